@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { VERSION } from '../server/node/process/version.ts';
 import { register as audit } from './audit/audit.ts';
 import { register as generateBank } from './bank/generate-bank.ts';
 import { register as replay } from './bank/replay.ts';
@@ -28,6 +29,7 @@ export async function main(): Promise<void> {
   const json = process.argv.includes('--json');
   const program = new Command('evenkeel')
     .description('A distributed core-banking ledger that stays level when a data centre goes down.')
+    .version(VERSION)
     .showHelpAfterError(!json && '(--help shows what there is)')
     // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
     .enablePositionalOptions()

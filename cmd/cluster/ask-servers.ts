@@ -4,7 +4,9 @@ import { reaching } from './reach.ts';
 const ANSWER_MS = 2_000;
 
 /** A server as it describes itself, or the reason why it doesn't. */
-export type Answer = { address: string; topology: Topology } | { address: string; error: string };
+export type Answer =
+  | { address: string; topology: Topology & { readonly program?: { readonly version: string } } }
+  | { address: string; error: string };
 
 /**
  * Asks each of these servers, and then the other servers that their answers name. Throws

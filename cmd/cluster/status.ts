@@ -71,6 +71,7 @@ export function describe(answers: readonly Answer[]): string {
       'books',
       'lag',
       'rules',
+      'version',
     ],
   ];
   const problems: string[] = [];
@@ -108,6 +109,7 @@ export function describe(answers: readonly Answer[]): string {
         `${unit.booksIndex}`,
         `${lag}`,
         `${unit.ruleVersion}`,
+        answer.topology.program?.version ?? '?',
       ]);
       if (unit.differsIndex !== 0) problems.push(differenceText(serverId, unit));
     }

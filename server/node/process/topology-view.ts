@@ -16,6 +16,7 @@ import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
 import { type SlotRange, slotRanges } from './slot-ranges.ts';
+import { VERSION } from './version.ts';
 
 /**
  * Gives the answer to GetTopology: the registry as far as this server has it, and its own replicas.
@@ -70,6 +71,7 @@ export function topologyView(
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
+    program: { version: VERSION },
     auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({
       ...trouble,
       unsignedMs: BigInt(unsignedMs),
