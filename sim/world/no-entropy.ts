@@ -124,6 +124,7 @@ function reached(name: string): EvenkeelError {
   );
 }
 
+/** Leaves out what this Node lacks, as Node 22 does `randomUUIDv7`. */
 function sourcesOf(owner: object, prefix: string, keys: readonly string[]): Source[] {
-  return keys.map((key) => ({ owner, name: `${prefix}${key}`, key }));
+  return keys.filter((key) => key in owner).map((key) => ({ owner, name: `${prefix}${key}`, key }));
 }
