@@ -6,6 +6,7 @@ import { isOk, summarize } from '../../bench/failover/report.ts';
 import { benchFailover } from '../../bench/failover/run.ts';
 import { reportText, roundLine } from '../../bench/failover/text.ts';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { COMMAND } from '../../package/command.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
@@ -58,7 +59,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     perSecond: parseWhole('--rate', rate, 5_000, 1),
     kinds: parseKinds(flags.kinds),
   };
-  const again = `npm run -s evenkeel -- bench failover --seed ${options.seed} --kinds '${options.kinds.join()}' --units ${units} --rate ${rate}`;
+  const again = `${COMMAND} bench failover --seed ${options.seed} --kinds '${options.kinds.join()}' --units ${units} --rate ${rate}`;
   const folder = dataFolder(flags.keep, 'failover');
   const progress = new Progress();
   try {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { COMMAND } from '../../package/command.ts';
 import type { Drill } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { PlanError } from '../../sim/plan/error.ts';
@@ -64,7 +65,7 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
 export function commandOf(plan: Plan, command: 'run' | 'live' = 'run'): string {
   const { drill, seed, load, durationMs, units, topology, weights } = plan;
   return [
-    `npm run -s evenkeel -- drill ${command} ${drill} --seed ${seed} --rate ${load.perSecond}`,
+    `${COMMAND} drill ${command} ${drill} --seed ${seed} --rate ${load.perSecond}`,
     `--duration ${durationMs}ms --units ${units} --topology ${topology} --weights ${weights}`,
   ].join(' ');
 }

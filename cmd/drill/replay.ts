@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { COMMAND } from '../../package/command.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { judgedBy, planFrom } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
@@ -10,7 +11,7 @@ export function register(drill: Command): void {
   addOutputFlags(command).action((source: string, flags: OutputFlags) =>
     interruptible(async (signal) => {
       const plan = planFrom(source);
-      const judged = judgedBy(plan, `npm run -s evenkeel -- drill replay ${source}`);
+      const judged = judgedBy(plan, `${COMMAND} drill replay ${source}`);
       await runAndTell(plan, judged, flags, signal);
     }),
   );

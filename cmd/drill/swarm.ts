@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { COMMAND } from '../../package/command.ts';
 import { drawPlan } from '../../sim/plan/draw.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
@@ -78,5 +79,5 @@ function tellFailure({ plan, failed }: PlanResult, folder: string, progress: Pro
   writeFileSync(file, `${JSON.stringify(plan, null, 2)}\n`);
   const { check, text } = failed[0]!;
   progress.note(`seed ${plan.seed} failed: ${check}: ${text.slice(0, TEXT_MAX)}`);
-  progress.note(`again: npm run -s evenkeel -- drill replay ${file}`);
+  progress.note(`again: ${COMMAND} drill replay ${file}`);
 }
