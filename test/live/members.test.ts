@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type EvenkeelClient, id } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
+import { AuditCalls } from '../../server/node/audit/calls.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
@@ -141,6 +142,37 @@ test(
     );
     const debits = balances.reduce((sum, { debitsPosted }) => sum + debitsPosted, 0n);
     expect(debits).toBe(BigInt(load.booked));
+  },
+  BUDGET_MS,
+);
+
+test(
+  'a server that was away and one that is added get the checkpoints, though nobody books any more',
+  async () => {
+    const { folder, cluster, addresses, evenkeel } = await start();
+    const calls = new AuditCalls();
+    onTestFinished(() => calls.close());
+    const logs = Array.from({ length: UNITS + 1 }, (_, log) => log);
+    // The lines before the signatures name the log, its size and its root.
+    const headsAt = async (address: string) => {
+      const notes = await Promise.all(logs.map((log) => calls.checkpoint(address, log)));
+      return notes.map((note) => note?.split('\n\n')[0]);
+    };
+    cluster.kill(3, 'SIGKILL', { hold: true });
+    await calls.seal(addresses[0]!, 0, 30_000);
+    const signed = await headsAt(addresses[0]!);
+    expect(signed).not.toContain(undefined);
+
+    await cluster.restart(3);
+    const { row, file, flags } = await fourth(folder);
+    const server = new Command(onTestFinished, ['server', '--config', file]);
+    await server.says('stderr', /listening/, 20_000);
+    expect((await evenkeel('member', 'add', '4', ...flags)).code).toBe(0);
+
+    const late = () => Promise.all([addresses[2]!, row.address].map(headsAt));
+    await expect.poll(late, { timeout: 20_000, interval: 250 }).toEqual([signed, signed]);
+    const status = async () => (await evenkeel('status')).stdout;
+    await expect.poll(status, { timeout: 20_000 }).not.toContain('checkpoint');
   },
   BUDGET_MS,
 );

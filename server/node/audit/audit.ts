@@ -11,6 +11,7 @@ import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsPlace } from './export/open-logs.ts';
 import type { LogProgress } from './log/progress.ts';
 import { EPOCHS_LOG } from './log/store.ts';
+import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
@@ -48,6 +49,7 @@ export class Audit {
   readonly #lagMax: number;
   readonly #others: () => readonly ServerRow[];
   readonly #rounds: Rounds;
+  readonly #missed: MissedCheckpoints;
   readonly #calls: AuditCalls;
   readonly #newsTimer: NodeJS.Timeout;
   readonly #sealTimer: NodeJS.Timeout;
@@ -76,6 +78,13 @@ export class Audit {
       calls: this.#calls,
       led: () => this.#led(),
       others: this.#others,
+      log,
+    });
+    this.#missed = new MissedCheckpoints({
+      logs: () => this.view,
+      others: this.#others,
+      calls: this.#calls,
+      keep: (note) => this.thread.ask('keep', [note]),
       log,
     });
     this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
@@ -146,6 +155,7 @@ export class Audit {
   async close(): Promise<void> {
     clearInterval(this.#newsTimer);
     clearInterval(this.#sealTimer);
+    this.#missed.close();
     const lastRound = this.#rounds.close();
     this.#calls.close();
     await this.thread.close();

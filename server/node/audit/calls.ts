@@ -4,7 +4,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
-import { Client, credentials } from '@grpc/grpc-js';
+import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import {
   Audit,
@@ -49,6 +49,16 @@ export class AuditCalls {
 
   async keep(address: string, notes: readonly string[]): Promise<void> {
     await this.#call(address, method.keepCheckpoints, { notes: [...notes] });
+  }
+
+  /** Gives the server's newest checkpoint of a log, or null if it has none. */
+  async checkpoint(address: string, log: number): Promise<string | null> {
+    try {
+      return (await this.#call(address, method.getCheckpoint, { log })).note;
+    } catch (error) {
+      if ((error as ServiceError).code === status.NOT_FOUND) return null;
+      throw error;
+    }
   }
 
   /** Seals the epoch `epoch`, or a new one if that is 0, and gives its number. */

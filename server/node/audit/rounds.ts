@@ -108,7 +108,7 @@ export class Rounds {
     if (items.length === 0) return;
     const { thread, calls, others, log } = this.#options;
     const notes = await thread.ask('sign', items);
-    // A server that does not answer gets the next checkpoints, so nobody waits for it.
+    // A server that does not answer fetches what it has missed, so nobody waits for it.
     for (const { id, address } of others()) {
       calls.keep(address, notes).catch((error: unknown) => {
         log('debug', 'checkpoints not taken', { server: id, error: String(error) });
