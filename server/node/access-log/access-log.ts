@@ -1,0 +1,217 @@
+import { join } from 'node:path';
+import { EvenkeelError } from '../../core/error.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { shortText } from '../text/plain-text.ts';
+import { Chain } from './chain.ts';
+import { DiskQueue } from './disk-queue.ts';
+import {
+  ACCESS_LOG_FOLDER,
+  type ChainName,
+  type Entry,
+  type Head,
+  RECORD_CHAINS,
+  type RecordChain,
+  type RecordEntry,
+} from './format.ts';
+import {
+  DETAIL_CHARS_MAX,
+  FIELD_CHARS_MAX,
+  READS_WAITING_MAX,
+  RETENTION,
+  TALLY_MS,
+  WRITES_WAITING_MAX,
+} from './limits.ts';
+import { type Page, readPage } from './segments.ts';
+import { leftOut, Tally } from './tally.ts';
+
+/** No field may hold an amount or a token. Any text is safe here, and long ones are cut. */
+export interface AccessRecord {
+  readonly who: string;
+  /** The caller's host. With a port, the same refusal would differ with each connection. */
+  readonly from: string;
+  readonly call: string;
+  readonly detail: string;
+  readonly outcome: string;
+}
+
+export type Heads = Readonly<Record<RecordChain, Head>>;
+
+/** The records of a batch share one sync. */
+interface Batch {
+  readonly entries: RecordEntry[];
+  readonly durable: Promise<void>;
+}
+
+/** The access log of one server: docs/access-log.md. Its first line makes its folder. */
+export class AccessLog {
+  readonly #folder: string;
+  readonly #log: LogLine;
+  readonly #disk = new DiskQueue();
+  readonly #chains = new Map<ChainName, Chain>();
+  readonly #problems = new Map<ChainName, string>();
+  /** The tally of calls counts the records that `write` has failed on. */
+  readonly #tallies = { calls: new Tally(), refusals: new Tally() };
+  #tallyTimer: NodeJS.Timeout | null = null;
+  #nextBatch: Batch | null = null;
+  #lastBatchEnded: Promise<void> = Promise.resolve();
+  #heads: Promise<Heads> | null = null;
+  #reads = 0;
+  #isClosed = false;
+
+  constructor(dataFolder: string, log: LogLine) {
+    this.#folder = join(dataFolder, ACCESS_LOG_FOLDER);
+    this.#log = log;
+  }
+
+  /** Says why the log can't be written, or is empty if all is well. */
+  get problem(): string {
+    return this.#problems.values().next().value ?? '';
+  }
+
+  /**
+   * Counts a refusal, to be written within a second. It never waits or throws. A flood may push
+   * such lines out, so the outcome of an administrative call belongs to `write`.
+   */
+  note(record: AccessRecord): void {
+    this.#tallies.refusals.add(entryOf(record));
+    this.#writeTalliesSoon();
+  }
+
+  /** Resolves once the line is durable. Rejects with `access_log_failed` and nothing else. */
+  async write(record: AccessRecord): Promise<void> {
+    const entry = entryOf(record);
+    try {
+      this.#checkOpen();
+      this.#nextBatch ??= this.#newBatch();
+      const { entries, durable } = this.#nextBatch;
+      if (entries.length >= WRITES_WAITING_MAX) throw new Error('too many lines wait for its disk');
+      entries.push(entry);
+      await durable;
+    } catch (error) {
+      // Trying to write this count is also how the log finds out that it is well again.
+      this.#tallies.calls.add(leftOut(entry, entry.who, entry.from));
+      this.#writeTalliesSoon();
+      throw failed('written', error);
+    }
+  }
+
+  /** Keeps the head that another server has told of its chain. */
+  async keepHead(chain: RecordChain, server: number, head: Head): Promise<void> {
+    this.#checkOpen();
+    await this.#append(`noted-${chain}`, [{ time: new Date().toISOString(), server, head }]);
+  }
+
+  /** Gives the newest durable lines. Readers can't crowd out the servers that ask for them. */
+  heads(): Promise<Heads> {
+    this.#heads ??= this.#read(async () => ({
+      calls: await this.#chain('calls').head(),
+      refusals: await this.#chain('refusals').head(),
+    })).finally(() => {
+      this.#heads = null;
+    });
+    return this.#heads;
+  }
+
+  async page(chain: ChainName, pageToken: string, fromMs = 0): Promise<Page> {
+    if (this.#reads >= READS_WAITING_MAX)
+      throw new EvenkeelError('overloaded', 'overloaded: too many read the access log; ask again');
+    this.#reads += 1;
+    try {
+      return await this.#read(() => readPage(join(this.#folder, chain), pageToken, fromMs));
+    } finally {
+      this.#reads -= 1;
+    }
+  }
+
+  /** Writes what is counted. Once it resolves, nothing touches the folder any more. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (this.#tallyTimer !== null) clearTimeout(this.#tallyTimer);
+    await this.#lastBatchEnded;
+    await this.#writeTallies();
+    await this.#disk.idle();
+  }
+
+  #newBatch(): Batch {
+    const entries: RecordEntry[] = [];
+    const durable = this.#lastBatchEnded.then(() => {
+      this.#nextBatch = null;
+      return this.#append('calls', entries);
+    });
+    this.#lastBatchEnded = durable.catch(() => {});
+    return { entries, durable };
+  }
+
+  #writeTalliesSoon(): void {
+    if (this.#isClosed) return;
+    this.#tallyTimer ??= setTimeout(() => void this.#onTallyTimer(), TALLY_MS).unref();
+  }
+
+  async #onTallyTimer(): Promise<void> {
+    await this.#writeTallies();
+    this.#tallyTimer = null;
+    if (RECORD_CHAINS.some((chain) => !this.#tallies[chain].isEmpty)) this.#writeTalliesSoon();
+  }
+
+  async #writeTallies(): Promise<void> {
+    await Promise.all(
+      RECORD_CHAINS.map(async (chain) => {
+        const tally = this.#tallies[chain];
+        if (tally.isEmpty) return;
+        const entries = tally.take();
+        await this.#append(chain, entries).catch(() => tally.putBack(entries));
+      }),
+    );
+  }
+
+  async #append(chain: ChainName, entries: readonly Entry[]): Promise<void> {
+    try {
+      await this.#disk.run(() => this.#chain(chain).append(entries));
+    } catch (error) {
+      const problem = `the access log can't be written: ${(error as Error).message}`;
+      if (!this.#problems.has(chain)) this.#log('error', problem, { chain });
+      this.#problems.set(chain, problem);
+      throw error;
+    }
+    if (this.#problems.delete(chain))
+      this.#log('info', 'the access log is written again', { chain });
+  }
+
+  async #read<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      this.#checkOpen();
+      return await this.#disk.run(work);
+    } catch (error) {
+      throw error instanceof EvenkeelError ? error : failed('read', error);
+    }
+  }
+
+  #chain(name: ChainName): Chain {
+    const chain =
+      this.#chains.get(name) ?? new Chain(join(this.#folder, name), RETENTION[name], this.#log);
+    this.#chains.set(name, chain);
+    return chain;
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new Error('the server is stopping');
+  }
+}
+
+function entryOf({ who, from, call, detail, outcome }: AccessRecord): RecordEntry {
+  return {
+    time: new Date().toISOString(),
+    who: shortText(who, FIELD_CHARS_MAX),
+    from: shortText(from, FIELD_CHARS_MAX),
+    call: shortText(call, FIELD_CHARS_MAX),
+    detail: shortText(detail, DETAIL_CHARS_MAX),
+    outcome: shortText(outcome, FIELD_CHARS_MAX),
+    count: 1,
+  };
+}
+
+function failed(what: 'read' | 'written', cause: unknown): EvenkeelError {
+  const why = (cause as Error).message;
+  const text = `access_log_failed: this server's access log can't be ${what} (${why}); mend that, or ask another server`;
+  return new EvenkeelError('access_log_failed', text, { cause, nothingDone: true });
+}

@@ -1,0 +1,39 @@
+import type { ChainName } from './format.ts';
+
+const MIB = 2 ** 20;
+
+/** How much of the disk a chain takes. */
+export interface Retention {
+  /** A file that has reached this size is never written again. */
+  readonly segmentBytes: number;
+  /** A file may go only while this much of newer lines stays. Verifiers rely on it. */
+  readonly keepBytes: number;
+  /** With this limit the server deletes nothing: a chain that has reached it takes no lines. */
+  readonly fullBytes?: number;
+}
+
+export const RETENTION: Readonly<Record<ChainName, Retention>> = {
+  // If old calls made room for new ones, an operator could wipe out a call by making many more.
+  calls: { segmentBytes: 4 * MIB, keepBytes: 256 * MIB, fullBytes: 1_024 * MIB },
+  refusals: { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
+  'noted-calls': { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
+  'noted-refusals': { segmentBytes: 4 * MIB, keepBytes: 16 * MIB },
+};
+
+export const FIELD_CHARS_MAX = 320;
+export const DETAIL_CHARS_MAX = 2_048;
+
+/** Refusals are counted for this long and then written. A log that failed is tried as often. */
+export const TALLY_MS = 1_000;
+export const TALLY_LINES_MAX = 100;
+/** One caller's flood must leave room for the refusals of others. */
+export const TALLY_LINES_PER_CALLER_MAX = 25;
+
+export const WRITES_WAITING_MAX = 1_024;
+/** A disk that takes longer for one step counts as failed, until it answers. */
+export const DISK_MS_MAX = 10_000;
+
+export const PAGE_BYTES_MAX = MIB;
+export const READS_WAITING_MAX = 8;
+
+export const NOTE_HEADS_MS = 60_000;

@@ -1,0 +1,83 @@
+// A chain lies in a folder of segments: files that are named by the number of their first line.
+import { open, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { EvenkeelError } from '../../core/error.ts';
+import { NEWLINE } from './format.ts';
+import { PAGE_BYTES_MAX } from './limits.ts';
+
+/** The times of files are coarse, and clocks are put back now and then. */
+const FILE_TIME_SLACK_MS = 3_600_000;
+
+export interface Page {
+  readonly lines: Uint8Array;
+  /** The last page has an empty token. */
+  readonly nextPageToken: string;
+}
+
+export function segmentPath(folder: string, segment: number): string {
+  return join(folder, `${String(segment).padStart(15, '0')}.jsonl`);
+}
+
+/** Gives the segments of a chain, oldest first. */
+export async function listSegments(folder: string): Promise<number[]> {
+  const names = (await unlessMissing(readdir(folder))) ?? [];
+  return names
+    .filter((name) => /^\d{15}\.jsonl$/.test(name))
+    .map((name) => Number.parseInt(name, 10))
+    .sort((a, b) => a - b);
+}
+
+/** Reads whole lines, and changes nothing. Segments from before `fromMs` are passed over. */
+export async function readPage(folder: string, pageToken: string, fromMs = 0): Promise<Page> {
+  const start = parseToken(pageToken);
+  const segments = (await listSegments(folder)).filter((segment) => segment >= start.segment);
+  for (const [i, segment] of segments.entries()) {
+    const path = segmentPath(folder, segment);
+    const stats = await unlessMissing(stat(path));
+    if (stats === null || stats.mtimeMs + FILE_TIME_SLACK_MS < fromMs) continue;
+    const offset = segment === start.segment ? start.offset : 0;
+    const leftBytes = stats.size - offset;
+    if (leftBytes <= 0) continue;
+    const bytes = await readAt(path, offset, Math.min(leftBytes, PAGE_BYTES_MAX));
+    const whole = wholeLines(bytes);
+    if (leftBytes > PAGE_BYTES_MAX) {
+      // A page without any newline is damage, which the reader must see and get past.
+      const lines = whole.length > 0 ? whole : bytes;
+      return { lines, nextPageToken: `${segment}:${offset + lines.length}` };
+    }
+    const next = segments[i + 1];
+    // Only the newest segment may end within a line, which was then never durable.
+    if (next === undefined) return { lines: whole, nextPageToken: '' };
+    return { lines: bytes, nextPageToken: `${next}:0` };
+  }
+  return { lines: new Uint8Array(), nextPageToken: '' };
+}
+
+export function wholeLines(bytes: Buffer): Buffer {
+  return bytes.subarray(0, bytes.lastIndexOf(NEWLINE) + 1);
+}
+
+/** Gives null where a file or folder doesn't exist. */
+export function unlessMissing<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return null;
+    throw error;
+  });
+}
+
+function parseToken(token: string): { segment: number; offset: number } {
+  const parts = /^(\d{1,15}):(\d{1,15})$/.exec(token === '' ? '0:0' : token);
+  if (parts !== null) return { segment: Number(parts[1]), offset: Number(parts[2]) };
+  const text = 'page_token: must be empty, or the next_page_token of the page before';
+  throw new EvenkeelError('invalid_request', text);
+}
+
+async function readAt(path: string, offset: number, length: number): Promise<Buffer> {
+  const file = await open(path, 'r');
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset);
+    return buffer.subarray(0, bytesRead);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,54 @@
+import type { RecordEntry } from './format.ts';
+import { TALLY_LINES_MAX, TALLY_LINES_PER_CALLER_MAX } from './limits.ts';
+
+const LEFT_OUT = 'left_out';
+
+/** Gives the entry that stands for records of which only the number is known. */
+export function leftOut({ time, count }: RecordEntry, who = '', from = ''): RecordEntry {
+  return { time, who, from, call: '', detail: '', outcome: LEFT_OUT, count };
+}
+
+/** Counts records into a bounded number of entries. The sum of the counts is always exact. */
+export class Tally {
+  readonly #entries = new Map<string, RecordEntry>();
+  readonly #linesByCaller = new Map<string, number>();
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  add(entry: RecordEntry): void {
+    if (this.#countAgain(entry)) return;
+    const caller = JSON.stringify([entry.who, entry.from]);
+    const lines = this.#linesByCaller.get(caller) ?? 0;
+    const own = lines < TALLY_LINES_PER_CALLER_MAX ? entry : leftOut(entry, entry.who, entry.from);
+    if (this.#countAgain(own)) return;
+    const kept = this.#entries.size < TALLY_LINES_MAX ? own : leftOut(entry);
+    if (this.#countAgain(kept)) return;
+    this.#entries.set(keyOf(kept), { ...kept });
+    this.#linesByCaller.set(caller, lines + 1);
+  }
+
+  /** Gives the entries, each with the time of its first record, and begins anew. */
+  take(): RecordEntry[] {
+    const entries = [...this.#entries.values()];
+    this.#entries.clear();
+    this.#linesByCaller.clear();
+    return entries;
+  }
+
+  /** Takes back entries that could not be written. They are older than what has come since. */
+  putBack(entries: readonly RecordEntry[]): void {
+    for (const entry of [...entries, ...this.take()]) this.add(entry);
+  }
+
+  #countAgain(entry: RecordEntry): boolean {
+    const known = this.#entries.get(keyOf(entry));
+    if (known !== undefined) known.count += entry.count;
+    return known !== undefined;
+  }
+}
+
+function keyOf({ who, from, call, detail, outcome }: RecordEntry): string {
+  return JSON.stringify([who, from, call, detail, outcome]);
+}

@@ -1,0 +1,39 @@
+import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { AccessLog } from '../access-log/access-log.ts';
+import { type Head, RECORD_CHAINS, type RecordChain } from '../access-log/format.ts';
+import { methodHandler } from './method-handler.ts';
+import type { Report } from './unary.ts';
+
+export function accessLogHandlers(log: AccessLog, serverId: number, report: Report) {
+  const { method } = AccessLogService;
+  return {
+    ReadAccessLog: methodHandler(method.readAccessLog, report, (request, reply) => {
+      const fromMs = Number(request.timestampMin / 1_000_000n);
+      const reading = log.page(chainOf(request.chain), request.pageToken, fromMs);
+      reading.then((page) => reply(null, () => page), reply);
+      return null;
+    }),
+    ListNotedHeads: methodHandler(method.listNotedHeads, report, (request, reply) => {
+      const reading = log.page(`noted-${chainOf(request.chain)}`, request.pageToken);
+      reading.then((page) => reply(null, () => page), reply);
+      return null;
+    }),
+    GetAccessLogHead: methodHandler(method.getAccessLogHead, report, (_request, reply) => {
+      log.heads().then(({ calls, refusals }) => {
+        reply(null, () => ({ serverId, calls: messageOf(calls), refusals: messageOf(refusals) }));
+      }, reply);
+      return null;
+    }),
+  };
+}
+
+function chainOf(name: string): RecordChain {
+  const chain = RECORD_CHAINS.find((known) => known === name);
+  if (chain !== undefined) return chain;
+  throw new EvenkeelError('invalid_request', `chain: must be ${RECORD_CHAINS.join(' or ')}`);
+}
+
+function messageOf({ line, hash }: Head) {
+  return { line: BigInt(line), hash };
+}
