@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fromBinary } from '@bufbuild/protobuf';
 import {
@@ -398,6 +399,11 @@ export class EvenkeelClient {
     return this.#read('Cluster/GetTrialBalance', encode, decodeTrialBalance, options);
   }
 
+  /** Counts the calls that wait for their turn or their answer, without watches. */
+  callsUnderWay(): number {
+    return this.#calls.size + this.#submitter.promises.length;
+  }
+
   /** Ends all connections. Requests without an answer reject with `closed`. */
   close(): void;
   /**
@@ -406,7 +412,8 @@ export class EvenkeelClient {
    */
   close(options: CloseOptions): Promise<void>;
   close(options?: CloseOptions): void | Promise<void> {
-    if (options !== undefined) return this.#closeAfterAnswers(options);
+    // As a listener, `close` is called with such things as the name of a signal.
+    if (options?.waitMs !== undefined) return this.#closeAfterAnswers(options);
     this.#closing.abort(new ClientError('closed', 'the client was closed'));
     this.#end();
   }

@@ -69,3 +69,18 @@ it('refuses a time that is none, and stays open', async () => {
   server.speak();
   expect((await calls).map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled']);
 });
+
+it.each(['SIGTERM', 0, null, new Event('abort')])('closes as a listener of %s', async (event) => {
+  const { client, calls } = await underWay();
+  expect(client.close(event as never)).toBeUndefined();
+  expect((await calls).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+});
+
+it('counts the calls under way', async () => {
+  const { server, client, calls } = await underWay();
+  await expect(client.transfer(transfer(3), { timeoutMs: 1 })).rejects.toThrow('in time');
+  expect(client.callsUnderWay()).toBe(2);
+  server.speak();
+  await calls;
+  expect(client.callsUnderWay()).toBe(0);
+});

@@ -144,6 +144,7 @@ it.each([
   { timeoutMs: 0 },
   { timeoutMs: 2 ** 31 },
   { timeoutMs: '5' as never },
+  { onSent: 'log' as never },
   { signal: {} as AbortSignal },
 ])('refuses %j', async (options) => {
   const client = connect('127.0.0.1:1');

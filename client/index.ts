@@ -4,7 +4,7 @@ export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossing
 export { ClientError, type ClientErrorCode } from './error.ts';
 export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
-export { jsonReplacer } from './json.ts';
+export { type Json, jsonReplacer, toJson } from './json.ts';
 export type { CallOptions, ClientOptions, CloseOptions } from './options.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { jsonReplacer } from './json.ts';
+import { jsonReplacer, toJson } from './json.ts';
 
 it('writes what the client gives as texts that lose nothing', () => {
   const result = {
@@ -22,4 +22,9 @@ it('writes what the client gives as texts that lose nothing', () => {
     balances: [{ debitsPosted: '0' }],
     transfer: null,
   });
+});
+
+it('gives a copy that needs no replacer', () => {
+  const copy: { amount: string; code: number }[] = toJson([{ amount: 1250n, code: 1 }]);
+  expect(JSON.stringify(copy)).toBe('[{"amount":"1250","code":1}]');
 });

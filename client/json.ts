@@ -16,3 +16,19 @@ export function jsonReplacer(
   if (typeof value !== 'bigint') return value;
   return key === 'id' || key.endsWith('Id') ? formatId(value) : value.toString();
 }
+
+/**
+ * Gives a copy of a result with the texts of `jsonReplacer`, for code that calls `JSON.stringify`
+ * by itself: `Response.json(toJson(account))`.
+ */
+export function toJson<T extends object>(result: T): Json<T> {
+  // Results have no `toJSON`, because that would hide their bigints from a program's own replacer.
+  return JSON.parse(JSON.stringify(result, jsonReplacer));
+}
+
+/** A result with texts in place of its bigints and bytes. */
+export type Json<T> = T extends bigint | Uint8Array
+  ? string
+  : T extends object
+    ? { [Name in keyof T]: Json<T[Name]> }
+    : T;

@@ -88,7 +88,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     silenceTimeoutMs: inRange('silenceTimeoutMs', options.silenceTimeoutMs ?? 1_000, 1),
     stallTimeoutMs: inRange('stallTimeoutMs', options.stallTimeoutMs ?? 10_000, 1),
     maxInFlight: inRange('maxInFlight', options.maxInFlight ?? 8_192, 1, Infinity),
-    onEvent: checkedListener(options.onEvent ?? (() => {})),
+    onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
   };
   refuseMisspelt(options, Object.keys(checked));
   return checked;
@@ -113,9 +113,10 @@ function refuseMisspelt(options: object, known: readonly string[]): void {
 
 /** Throws `invalid_argument` for options of a call that are not valid. */
 export function checkCallOptions(options: CallOptions): void {
-  const { signal, timeoutMs } = options;
+  const { signal, timeoutMs, onSent } = options;
   refuseMisspelt(options, CALL_OPTIONS);
   if (timeoutMs !== undefined) inRange('timeoutMs', timeoutMs, 1);
+  if (onSent) checkedListener('onSent', onSent);
   if (signal !== undefined && !(signal instanceof AbortSignal)) {
     throw new ClientError('invalid_argument', 'signal: must be an AbortSignal');
   }
@@ -139,9 +140,9 @@ function checkedAddresses(addresses: unknown): string[] {
   });
 }
 
-function checkedListener(onEvent: unknown): (event: ClientEvent) => unknown {
-  if (typeof onEvent === 'function') return onEvent as (event: ClientEvent) => unknown;
-  throw new ClientError('invalid_argument', `onEvent: ${String(onEvent)}, must be a function`);
+function checkedListener<Listener>(name: string, listener: Listener): Listener {
+  if (typeof listener === 'function') return listener;
+  throw new ClientError('invalid_argument', `${name}: ${String(listener)}, must be a function`);
 }
 
 export function inRange(name: string, value: unknown, min: number, max = TIMER_MS_MAX): number {

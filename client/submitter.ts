@@ -185,7 +185,9 @@ export class Submitter {
   /** Everything that is unanswered. */
   get promises(): Promise<unknown>[] {
     const sent = this.#stream?.unanswered.values() ?? [];
-    return [...sent, ...this.#queue.slice(this.#head)].map(({ promise }) => promise);
+    return [...sent, ...this.#queue.slice(this.#head)]
+      .filter(({ settled }) => !settled)
+      .map(({ promise }) => promise);
   }
 
   close(): void {

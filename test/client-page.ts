@@ -20,7 +20,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'transferPage',
     'watch',
   ],
-  'Beginning and end': ['connect', 'close', '[Symbol.asyncDispose]'],
+  'Beginning and end': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance'],
   'The cluster': [
     'topology',
@@ -70,7 +70,8 @@ export function clientPage(sources: Sources): string {
     );
   return `${[
     '# TypeScript client',
-    '`client/index.ts` exports everything on this page.',
+    'The package `@evenkeel/client` exports everything on this page, to `import` and to `require`.\n' +
+      'The package `evenkeel` and `client/index.ts` in a checkout export the same.',
     commentOf(client, files.get('client/client.ts')!),
     `## Options of the client\n\n${code(named('ClientOptions').source)}`,
     `## Options of each call\n\n${code(named('CallOptions').source)}`,

@@ -1,5 +1,8 @@
-import { constants, type IncomingHttpHeaders } from 'node:http2';
+import { constants } from 'node:http2';
 import { Trailer } from '../../proto/trailers.ts';
+
+/** Node has such a type too, but the client's types must check without `@types/node`. */
+type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /** The status codes of gRPC to which the client reacts. */
 export const GrpcStatus = {
@@ -39,7 +42,7 @@ export type NothingDone = 'overloaded' | 'disk_full';
 const MESSAGE = /^message (\d+): /;
 
 /** Reads what a server says at the end of a call. */
-export function endOfTrailers(trailers: IncomingHttpHeaders): CallEnd {
+export function endOfTrailers(trailers: Headers): CallEnd {
   const trailer = (name: string) => trailers[name]?.toString() ?? '';
   const numberIn = (text: string) => (/^\d+$/.test(text) ? Number(text) : undefined);
   const text = decodePercent(trailer('grpc-message'));
