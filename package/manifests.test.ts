@@ -1,0 +1,9 @@
+import { expect, it } from 'vitest';
+import whole from '../package.json' with { type: 'json' };
+import client from './client/package.json' with { type: 'json' };
+
+it('gives the client the version of the whole, and the one dependency that it is tested with', () => {
+  const name = '@bufbuild/protobuf';
+  expect(client.version).toBe(whole.version);
+  expect(client.dependencies).toEqual({ [name]: whole.dependencies[name] });
+});
