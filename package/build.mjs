@@ -1,19 +1,11 @@
-// Builds the installed package into dist/: `prepare` runs this for `npm pack` and for installs from
-// a git URL. A checkout needs no build, for it runs its sources.
-import { spawnSync } from 'node:child_process';
+// Builds the package `evenkeel` into dist/: `prepare` runs this for `npm pack` and for installs
+// from a git URL. A checkout needs no build, for it runs its sources.
 import { cpSync, existsSync, rmSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { isLean } from '../scripts/bootstrap.mjs';
+import { compile, hasCompiler } from './compile.mjs';
 
 const ROOT = new URL('../', import.meta.url);
 const DIST = new URL('dist/', ROOT);
-const TSC = fileURLToPath(new URL('node_modules/typescript/bin/tsc', ROOT));
-
-function build() {
-  rmSync(DIST, { recursive: true, force: true });
-  const config = fileURLToPath(new URL('tsconfig.json', import.meta.url));
-  const { status } = spawnSync(process.execPath, [TSC, '--project', config], { stdio: 'inherit' });
-  if (status !== 0) process.exit(1);
-}
 
 /** What is no TypeScript lies beside the compiled files as it lies beside the sources. */
 async function copyOthers() {
@@ -24,11 +16,24 @@ async function copyOthers() {
   }
 }
 
-if (existsSync(TSC)) {
-  build();
-  await copyOthers();
-} else if (['pack', 'publish'].includes(process.env.npm_command)) {
-  console.error('The compiler is missing: run `npm ci` first.');
+/**
+ * For `npm install -g` from a git URL, npm before 12 installs nothing in its temporary clone, but
+ * links the command to that clone and then deletes it. Its own error would tell nobody what to do.
+ */
+function isLinkedToTemporaryClone() {
+  const { _PACOTE_NO_PREPARE_, npm_config_global, npm_config_install_links } = process.env;
+  const isLinked = npm_config_global === 'true' && npm_config_install_links !== 'true';
+  return _PACOTE_NO_PREPARE_ !== undefined && isLinked && !hasCompiler();
+}
+
+if (isLinkedToTemporaryClone()) {
+  console.error('evenkeel: this npm needs --install-links to install with -g from a git URL.');
   process.exit(1);
 }
-// Otherwise `npm ci --omit=dev` has asked, after which a checkout has no compiler and needs none.
+
+// `npm ci --omit=dev` runs `prepare` too, and must stay without a compiler.
+if (!isLean() || ['pack', 'publish'].includes(process.env.npm_command)) {
+  rmSync(DIST, { recursive: true, force: true });
+  await compile(new URL('tsconfig.json', import.meta.url));
+  await copyOthers();
+}

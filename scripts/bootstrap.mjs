@@ -126,6 +126,11 @@ function writeStamp() {
   }
 }
 
+/** True after `npm ci --omit=dev`: all that a server needs is there, but no tools and no Node. */
+export function isLean() {
+  return !existsSync(join(MODULES, 'node')) && isTreeCurrent({ omitDev: true });
+}
+
 async function isReady() {
   return isTreeCurrent() && (await hasPinnedNode());
 }
@@ -134,13 +139,13 @@ async function isReady() {
  * True when npm's own record of the installed tree says what the lock file says: after an
  * `npm install` by hand there is nothing to do, and nothing is torn down under running programs.
  */
-function isTreeCurrent() {
+function isTreeCurrent({ omitDev = false } = {}) {
   try {
     const locked = readJson(join(ROOT, 'package-lock.json')).packages;
     const installed = readJson(join(MODULES, '.package-lock.json')).packages;
     if (!Object.keys(installed).every((path) => locked[path] !== undefined)) return false;
     return Object.entries(locked).every(([path, entry]) => {
-      if (path === '') return true;
+      if (path === '' || (omitDev && entry.dev === true)) return true;
       const found = installed[path];
       // Builds for other platforms are locked, though not installed here.
       if (found === undefined) return entry.optional === true || isForOtherPlatform(entry);
@@ -181,8 +186,14 @@ async function npm(args) {
     '--no-audit',
     '--no-fund',
   ];
-  // npm may have put node_modules/.bin on PATH; the Node there goes away while npm ci runs.
-  const env = { ...process.env, PATH: withoutModuleBins(process.env.PATH ?? '') };
+  const env = {
+    ...process.env,
+    // npm may have put node_modules/.bin on PATH; the Node there goes away while npm ci runs.
+    PATH: withoutModuleBins(process.env.PATH ?? ''),
+    // A build inherits these from `npm install -g` and from `npm pack --dry-run`.
+    npm_config_global: 'false',
+    npm_config_dry_run: 'false',
+  };
   const { code, output } = await capture('npm', [...args, ...flags], env);
   if (code === 0) return;
   const text = output.trim() === '' ? 'it said nothing' : output.trimEnd();

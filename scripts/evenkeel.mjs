@@ -1,35 +1,39 @@
 #!/usr/bin/env node
-// The command `evenkeel`, both of a checkout (`npm link`) and of the installed package. Older Nodes
-// must be able to read this file, for it tells them which one is needed.
-import { existsSync, readFileSync } from 'node:fs';
+// The command `evenkeel`, both of a checkout and of the installed package. Older Nodes must be able
+// to read this file, for it tells them which one is needed.
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const SOURCES = new URL('../cmd/main.ts', import.meta.url);
+const BUILT = new URL('../dist/cmd/main.js', import.meta.url);
+
+// This is `engines` of package.json. SQLite's addon crashes before Node 22.14, TypeScript runs from
+// 22.18 on, and `process.threadCpuUsage` came with 22.19.
+const [major, minor] = process.versions.node.split('.').map(Number);
+const isSupported = major >= 24 || (major === 22 && minor >= 19);
 
 if (existsSync(SOURCES)) void runSources();
 else void runPackage();
 
-/** A checkout installs what it needs, a Node too. */
+/** A checkout installs what it needs, a Node too, unless it can run as `--omit=dev` has left it. */
 async function runSources() {
-  const { bootstrap, run } = await import('./bootstrap.mjs');
-  await bootstrap();
+  const { bootstrap, isLean, run } = await import('./bootstrap.mjs');
+  if (isSupported && process.features.typescript && isLean()) return import(SOURCES.href);
+  await bootstrap().catch((error) => fail(`bootstrap failed: ${error.message}`));
   run(['node', fileURLToPath(SOURCES), ...process.argv.slice(2)]);
 }
 
 async function runPackage() {
-  const { engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
-  const needed = engines.node.replace('>=', '');
-  if (isOlderThan(needed)) {
-    console.error(
-      `evenkeel needs Node ${needed} or later, and this is Node ${process.versions.node}`,
-    );
-    process.exit(1);
+  if (!isSupported) {
+    fail(`needs Node 22 (from 22.19), 24 or later, and this is Node ${process.versions.node}`);
   }
-  await import('../dist/cmd/main.js');
+  if (!existsSync(BUILT)) {
+    fail('this package was not built: install it again without --ignore-scripts');
+  }
+  await import(BUILT.href);
 }
 
-function isOlderThan(version) {
-  const [major, minor] = version.split('.').map(Number);
-  const [ownMajor, ownMinor] = process.versions.node.split('.').map(Number);
-  return ownMajor < major || (ownMajor === major && ownMinor < minor);
+function fail(text) {
+  console.error(`evenkeel: ${text}`);
+  process.exit(1);
 }
