@@ -10,3 +10,8 @@ export function isAddress(text: string): boolean {
   const port = Number(ADDRESS.exec(text)?.[1] ?? 0);
   return port >= 1 && port <= PORT_MAX;
 }
+
+/** A certificate can bear a DNS name or an IP address. A wildcard names nobody. */
+export function isCertName(text: string): boolean {
+  return text.length <= 253 && /^(?:[\w-]+(?:\.[\w-]+)*|[\da-f]*:[\da-f]*:[\da-f:.]*)$/i.test(text);
+}

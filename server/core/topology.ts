@@ -32,6 +32,8 @@ export interface ServerPlace {
    */
   readonly address?: string;
   readonly peerAddress?: string;
+  /** The certificate of a server that was added later bears this name, if not its peer host. */
+  readonly certName?: string;
 }
 
 /**

@@ -12,7 +12,7 @@ const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
 // The tests take simulated minutes, on a machine that does other things too.
 vi.setConfig({ testTimeout: 120_000 });
-const place = (id: number, zone: string): Required<ServerPlace> => ({
+const place = (id: number, zone: string): Required<Omit<ServerPlace, 'certName'>> => ({
   id,
   zone,
   address: `127.0.0.1:${7400 + id}`,

@@ -276,7 +276,7 @@ export class World {
   /**
    * The machine is to take the place of another, under an id that nobody had. It is not started.
    */
-  addHost(zone: string): Required<ServerPlace> {
+  addHost(zone: string): Required<Omit<ServerPlace, 'certName'>> {
     const id = 1 + Math.max(...this.#places.map((place) => place.id));
     const place = {
       id,

@@ -2,6 +2,7 @@ import { comparableName, ledgerProblem } from '../../core/registry/ledger-defini
 import { hostAndPort } from '../net/host-and-port.ts';
 import type { LinkRule } from '../peers/emulation.ts';
 import type { ConfigFields } from './schema.ts';
+import { certNameOf } from './servers.ts';
 
 /**
  * Lists contradictions between fields that are valid by themselves. Each line begins with the
@@ -16,6 +17,7 @@ export function problemsOf(config: ConfigFields): string[] {
     ...timeProblems(config.consensus),
     ...drillProblems(config),
     ...addressProblems(config),
+    ...certNameProblems(config),
     ...linkProblems(config.links, config).map((problem) => `links.${problem}`),
   ];
 }
@@ -161,13 +163,23 @@ function drillProblems({ drill, controlPort }: ConfigFields): string[] {
   return [];
 }
 
+/** Servers of one name could speak for each other. */
+function certNameProblems({ tls, servers, join }: ConfigFields): string[] {
+  // A server that joins may stand on the machine of the one that it replaces.
+  if (tls === undefined || join) return [];
+  const names = servers.map((row) => certNameOf(row).toLowerCase());
+  return repeated('servers', 'certName', names).map(
+    (problem) => `${problem}; give each server its own (without one it is the host of peerAddress)`,
+  );
+}
+
 function addressProblems(config: ConfigFields): string[] {
-  if (config.allowNonLoopback) return [];
+  if (config.allowNonLoopback || config.tls !== undefined) return [];
   return addressesOf(config)
     .filter(({ address }) => !isLoopback(address))
     .map(
       ({ field, address }) =>
-        `${field}: ${address} is not this machine itself, and there is no TLS yet; allowNonLoopback allows it`,
+        `${field}: ${address} is not this machine itself, and there is no TLS yet; allowNonLoopback allows it, or set tls`,
     );
 }
 

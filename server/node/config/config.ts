@@ -98,7 +98,9 @@ export function checkConfig(input: unknown, source: string): ServerConfig {
 export function warningsOf(config: ServerConfig): string[] {
   const open = addressesOf(config).filter(({ address }) => !isLoopback(address));
   const warnings: string[] = [];
-  if (open.length > 0) {
+  if (config.tls?.plaintext === 'all') {
+    warnings.push('tls.plaintext: with all, whoever reaches the network can read and book');
+  } else if (config.tls === undefined && open.length > 0) {
     const names = open.map(({ field, address }) => `${field} ${address}`).join(', ');
     warnings.push(`no TLS yet: whoever reaches the network can read and book (${names})`);
   }
@@ -144,7 +146,7 @@ export function unwrapped(schema: z.ZodType): z.ZodType {
 function fromText(schema: z.ZodType, value: string | number | boolean): unknown {
   if (typeof value !== 'string') return value;
   const { type } = unwrapped(schema);
-  if (type === 'string') return value;
+  if (type === 'string' || type === 'enum') return value;
   if (type === 'array') return JSON.parse(value) as unknown;
   if (type === 'number' && value.trim() !== '' && Number.isFinite(Number(value)))
     return Number(value);

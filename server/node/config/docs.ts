@@ -8,14 +8,18 @@ const INTRODUCTION = `# Configuration of a server
 
 <!-- Written by server/node/config/docs.ts from the schema; a test compares. -->
 
-\`evenkeel server --config FILE\` reads one JSON file. The first of three servers, on a network that you trust:
+\`evenkeel server --config FILE\` reads one JSON file. The first of three servers:
 
 \`\`\`json
 {
   "clusterId": "b164a189e50cc5aabb8afbb29fec9e3a",
   "server": 1,
   "dataDir": "/var/lib/evenkeel",
-  "allowNonLoopback": true,
+  "tls": {
+    "certFile": "/etc/evenkeel/10.0.0.1.crt",
+    "keyFile": "/etc/evenkeel/10.0.0.1.key",
+    "caFile": "/etc/evenkeel/ca.crt"
+  },
   "servers": [
     { "id": 1, "zone": "hz1", "address": "10.0.0.1:7401", "peerAddress": "10.0.0.1:7501" },
     { "id": 2, "zone": "hz2", "address": "10.0.1.1:7401", "peerAddress": "10.0.1.1:7501" },
@@ -50,7 +54,9 @@ function fieldTable(): string {
   const rows = configFields().map(({ path, schema }) => [
     `\`${path}\``,
     typeOf(schema),
-    defaultOf(schema),
+    path.startsWith('tls.')
+      ? defaultOf(schema).replace('required', 'required with `tls`')
+      : defaultOf(schema),
     textOf(schema),
   ]);
   return table(['field', 'type', 'default', 'meaning'], rows);
@@ -92,7 +98,11 @@ function typeOf(schema: z.ZodType): string {
   const unit = schema.meta()?.unit;
   const { minimum, maximum } = z.toJSONSchema(inner) as { minimum?: number; maximum?: number };
   const kind =
-    inner.type === 'union' ? 'text or integer' : inner.type === 'string' ? 'text' : inner.type;
+    inner.type === 'union'
+      ? 'text or integer'
+      : ['string', 'enum'].includes(inner.type)
+        ? 'text'
+        : inner.type;
   const whole = kind === 'number' && (inner as z.ZodNumber).isInt ? 'integer' : kind;
   const range = minimum === undefined ? '' : ` ${minimum}..${maximum ?? ''}`;
   return `${whole}${range}${typeof unit === 'string' ? ` ${unit}` : ''}`;

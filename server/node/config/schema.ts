@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../../consensus/types.ts';
-import { isAddress, PORT_MAX } from '../../core/address.ts';
+import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
 import { LEDGERS_MAX } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
 
@@ -65,6 +65,14 @@ const serverSchema = z.strictObject({
   zone: zoneName.meta({ description: 'Where it is.' }),
   address: address().meta({ description: 'host:port that users reach it at.' }),
   peerAddress: address().meta({ description: 'host:port that the other servers reach it at.' }),
+  certName: z
+    .string()
+    .refine(isCertName, 'must be a DNS name without a wildcard, or an IP address')
+    .exactOptional()
+    .meta({
+      description:
+        'The subject alternative name that its certificate must bear, its own alone. Without it the host of `peerAddress`.',
+    }),
 });
 
 const ledgerSchema = z.strictObject({
@@ -157,6 +165,22 @@ const limitsSchema = z.strictObject({
   }),
 });
 
+const tlsSchema = z.strictObject({
+  certFile: z.string().min(1).meta({
+    description:
+      "PEM file of this server's certificate, with its chain behind it. See [TLS](tls.md).",
+  }),
+  keyFile: z.string().min(1).meta({ description: 'PEM file of its key, without a passphrase.' }),
+  caFile: z.string().min(1).meta({ description: 'PEM file of the CAs that sign servers.' }),
+  clientCaFile: z.string().min(1).exactOptional().meta({
+    description: 'PEM file of the CAs that sign clients. Without it those of `caFile`.',
+  }),
+  plaintext: z.enum(['off', 'loopback', 'all']).default('off').meta({
+    description:
+      'Who may do without TLS: nobody (`off`), clients on this machine (`loopback`), or `all` clients and servers, while a running cluster is moved over.',
+  }),
+});
+
 const auditSchema = z.strictObject({
   enabled: z.boolean().default(true).meta({
     description: 'Keeps the audit log, beside the books. Needs `secretFile`.',
@@ -207,8 +231,9 @@ export const configSchema = z.strictObject({
   }),
   allowNonLoopback: z.boolean().default(false).meta({
     description:
-      'Allows other addresses than this machine itself. There is no TLS yet: only on a network you trust.',
+      'Allows other addresses than this machine itself without `tls`: only on a network you trust.',
   }),
+  tls: tlsSchema.exactOptional().meta({ description: 'Encrypts all connections.' }),
   zones: z
     .array(zoneSchema)
     .min(1)

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Server as GrpcServer } from '@grpc/grpc-js';
+import type { Server as GrpcServer } from '@grpc/grpc-js';
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { Feed } from '../../core/feed/feed.ts';
@@ -22,20 +22,22 @@ import { StorageThread } from '../books/storage/storage-thread.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions } from '../config/core-options.ts';
-import { serversOf } from '../config/servers.ts';
+import { certNameOf, serversOf } from '../config/servers.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
 import { serveMetrics } from '../metrics/endpoint.ts';
 import { type Figures, metricsText } from '../metrics/metrics.ts';
 import { bind, checkFree } from '../net/bind.ts';
+import type { Member } from '../net/line.ts';
 import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
 import { createPeerServer } from '../peers/transport.ts';
 import { Front } from '../services/front.ts';
-import { registerServices, SERVER_OPTIONS, type ServicesHandle } from '../services/register.ts';
+import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { Feeds } from '../services/watch.ts';
+import { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
@@ -63,8 +65,9 @@ export class ServerProcess {
   readonly #core: Server;
   readonly #turns: Turns;
   readonly #peerServer = createPeerServer();
-  readonly #front = new Front();
-  readonly #clientServer = new GrpcServer(this.#front.options(SERVER_OPTIONS));
+  readonly #tls: ServerTls | null;
+  readonly #front: Front;
+  readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
   readonly #audit: Audit | null;
   readonly #disk: NodeDisk;
@@ -76,6 +79,7 @@ export class ServerProcess {
   #metrics: { close(): void } | null = null;
   #address = '';
   #knownTopology: Topology | null = null;
+  #members: readonly Member[];
   #stopping = false;
 
   /**
@@ -94,6 +98,7 @@ export class ServerProcess {
   ): Promise<ServerProcess> {
     const { clusterId, server, zone, audit } = config;
     if (audit.enabled && audit.secretFile !== undefined) AuditKeys.read(audit.secretFile);
+    const tls = await openTls(config, log);
     // Opening the log writes, so another server that runs here must be noticed before.
     await checkFree(config.peerListen);
     await checkFree(config.listen);
@@ -104,7 +109,7 @@ export class ServerProcess {
     let starting: ServerProcess;
     try {
       const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
-      starting = new ServerProcess(config, folder, takenIn, log, onFatal, release);
+      starting = new ServerProcess(config, tls, folder, takenIn, log, onFatal, release);
     } catch (error) {
       folder.release();
       throw error;
@@ -119,12 +124,14 @@ export class ServerProcess {
       throw error;
     }
     for (const warning of warningsOf(config)) log('warn', warning);
+    tls?.watch();
     starting.links.start();
     return starting;
   }
 
   private constructor(
     config: ServerConfig,
+    tls: ServerTls | null,
     folder: DataFolder,
     takenIn: ReadonlySet<string>,
     log: LogLine,
@@ -135,6 +142,10 @@ export class ServerProcess {
     this.#release = release;
     this.#folder = folder;
     this.#onFatal = onFatal;
+    this.#tls = tls;
+    this.#members = membersOf(config, null);
+    this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#members });
+    this.#clientServer = createUserServer(this.#front, tls);
     this.#disk = new NodeDisk(join(folder.path, 'log'));
     this.#knownLogs = new KnownLogs(folder.path);
     const epoch = randomInt(1, 2 ** 32);
@@ -227,12 +238,14 @@ export class ServerProcess {
     this.#stopping = true;
     clearInterval(this.#healthTimer);
     clearInterval(this.#knownLogsTimer);
+    this.#tls?.close();
     this.#control?.close();
     this.#metrics?.close();
     this.#services.setServing(false);
     await within(HAND_OVER_MS_MAX, () => this.#core.handOver());
     // Requests that are under way are still answered. New ones go to another server.
     let answered = false;
+    this.#front.close();
     this.#clientServer.tryShutdown(() => {
       answered = true;
     });
@@ -370,6 +383,7 @@ export class ServerProcess {
     const { topology } = this.#core.registry;
     if (topology === this.#knownTopology) return;
     this.#knownTopology = topology;
+    this.#members = membersOf(this.#config, topology);
     for (const { id, zone, peerAddress } of serversOf(this.#config, topology)) {
       if (id !== this.#config.server) this.links.add({ id, zone, address: peerAddress });
     }
@@ -452,6 +466,16 @@ export class ServerProcess {
 /** Tells whether this server knows a leader of the unit, and its slots. */
 function isLed(unit: LedgerUnit): boolean {
   return unit.group.leader !== 0 && unit.machine.initialised;
+}
+
+async function openTls(config: ServerConfig, log: LogLine): Promise<ServerTls | null> {
+  if (config.tls === undefined) return null;
+  const self = config.servers.find(({ id }) => id === config.server)!;
+  return ServerTls.open({ ...config.tls, certName: certNameOf(self), log });
+}
+
+function membersOf(config: ServerConfig, topology: Topology | null): Member[] {
+  return serversOf(config, topology).map((row) => ({ id: row.id, certName: certNameOf(row) }));
 }
 
 function booksFolder(dataFolder: string): string {

@@ -12,11 +12,14 @@ import type {
   ServerOptions,
 } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
+import { Acceptor } from '../net/acceptor.ts';
+import { type Line, type LineRules, lineOf } from '../net/line.ts';
 import {
   CALLS_MAX,
   CLOSING_LOOKS_MAX,
   CONNECTIONS_MAX,
   HEADER_BYTES_MAX,
+  REFUSED_LOOKS_MAX,
   STANDSTILL_LOOKS_MAX,
   UNFINISHED_BYTES_MAX,
   UNFINISHED_LOOK_MS,
@@ -61,7 +64,10 @@ const HEADER_PAIR_BYTES = 32;
 interface Connection {
   readonly session: ServerHttp2Session;
   readonly socket: Socket;
+  readonly line: Line;
   calls: number;
+  /** The server has looked so often since it refused the certificate. */
+  refusedLooks: number;
   /** The server has looked so often since it ended the session. */
   looks: number;
 }
@@ -79,6 +85,8 @@ interface Taken {
  */
 export class Front {
   readonly #limits: FrontLimits;
+  readonly #rules: LineRules | null;
+  readonly #acceptor: Acceptor | null;
   readonly #unfinished: Unfinished;
   readonly #connections = new Map<ServerHttp2Session, Connection>();
   /** Connections without a call are here, that which has been idle for longest first. */
@@ -91,11 +99,21 @@ export class Front {
   #taken: Taken | null = null;
   /** HTTP/2 tells of a socket, and next of its session, which shows nobody that socket. */
   #accepted: Socket | null = null;
+  #arrivingLine: Line | null = null;
   #lookTimer: NodeJS.Timeout | undefined;
 
-  constructor(limits: Partial<FrontLimits> = {}) {
+  /** `rules` is null on a server without TLS. */
+  constructor(limits: Partial<FrontLimits> = {}, rules: LineRules | null = null) {
+    this.#rules = rules;
+    this.#acceptor = rules === null ? null : new Acceptor(rules.tls, 'users');
     this.#limits = { ...LIMITS, ...limits };
     this.#unfinished = new Unfinished(this.#limits);
+  }
+
+  /** Gives the line of the call that is being set up. Only an interceptor may ask, and at once. */
+  get arrivingLine(): Line {
+    if (this.#arrivingLine === null) throw new Error('no call is being set up');
+    return this.#arrivingLine;
   }
 
   get connections(): number {
@@ -115,8 +133,15 @@ export class Front {
 
   /** Must be called before the server has a connection. */
   readonly guard = (server: Http2Server): void => {
-    server.prependListener('connection', (socket: Socket) => {
+    // HTTP/2 gets a connection only when it is known whether TLS lies between.
+    const [speak] = server.listeners('connection') as [(socket: Socket) => void];
+    const take = (socket: Socket) => {
       this.#accepted = socket;
+      speak.call(server, socket);
+    };
+    server.off('connection', speak).on('connection', (socket: Socket) => {
+      if (this.#acceptor === null) take(socket);
+      else this.#acceptor.accept(socket, take);
     });
     server.on('session', (session) => this.#connected(session, this.#accepted!));
     server.on('stream', (stream, headers) => this.#called(stream as ServerHttp2Stream, headers));
@@ -125,10 +150,16 @@ export class Front {
     server.once('close', () => clearInterval(this.#lookTimer));
   };
 
+  /** Ends the connections that gRPC has not got yet. Call it when the server stops listening. */
+  close(): void {
+    this.#acceptor?.close();
+  }
+
   /** Ends calls whose clients stand still, and connections that clients keep from ending. */
   look(): void {
     this.#unfinished.look();
     for (const connection of this.#connections.values()) {
+      sendAwayIfRefused(connection);
       if (!connection.session.destroyed) continue;
       connection.looks += 1;
       // Node itself waits for ever for a client to read what was sent before.
@@ -142,7 +173,11 @@ export class Front {
   };
 
   #connected(session: ServerHttp2Session, socket: Socket): void {
-    const connection: Connection = { session, socket, calls: 0, looks: 0 };
+    const line = lineOf(socket, this.#rules);
+    const connection: Connection = { session, socket, line, calls: 0, refusedLooks: 0, looks: 0 };
+    session.prependListener('stream', () => {
+      this.#arrivingLine = line;
+    });
     this.#connections.set(session, connection);
     this.#idle.add(connection);
     socket.once('close', () => {
@@ -154,14 +189,18 @@ export class Front {
     const [longest] = this.#idle;
     // Other connections may come before this one is closed, and must not choose it again.
     this.#idle.delete(longest!);
+    // Node would give what a newcomer has sent already to its session, even if that has ended.
+    if (longest === connection && socket.readableLength > 0) socket.read();
     longest!.session.destroy();
   }
 
   #called(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const taken = this.#taken;
     this.#taken = null;
+    this.#arrivingLine = null;
     const connection = this.#connections.get(stream.session as ServerHttp2Session);
     if (connection === undefined || stream.destroyed) return;
+    if (hasLapsed(connection.line)) connection.session.close();
     const left = this.#limits.calls - this.#calls;
     this.#count(connection, stream);
     if (connection.calls > left) {
@@ -204,6 +243,22 @@ export class Front {
     stream.once('end', done);
     stream.once('close', done);
   }
+}
+
+/**
+ * Only a new handshake can show a new certificate, and clients keep a connection for as long as
+ * they may. One that never had a good certificate is given time to hear why.
+ */
+function sendAwayIfRefused(connection: Connection): void {
+  const { line, session } = connection;
+  if (!line.isEncrypted || line.proof().kind !== 'refused') return;
+  connection.refusedLooks += 1;
+  if (hasLapsed(line) || connection.refusedLooks > REFUSED_LOOKS_MAX) session.close();
+}
+
+function hasLapsed(line: Line): boolean {
+  const proof = line.proof();
+  return proof.kind === 'refused' && proof.hasLapsed === true;
 }
 
 /** Tells the client that it may ask again as if for the first time. */

@@ -57,6 +57,8 @@ export const UNFINISHED_LOOK_MS = 1_000;
 export const STANDSTILL_LOOKS_MAX = 30;
 /** A connection that the server has ended may wait for so many looks for its client to read. */
 export const CLOSING_LOOKS_MAX = 10;
+/** A connection whose certificate was refused is asked to leave after so many looks. */
+export const REFUSED_LOOKS_MAX = 5;
 
 /** Each event stream holds a message of at most 256 KiB, and 4.3 MiB of balances. */
 export const WATCH_STREAMS_MAX = 32;

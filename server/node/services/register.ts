@@ -1,4 +1,4 @@
-import type { Server, ServerDuplexStream, ServerOptions } from '@grpc/grpc-js';
+import { Server, type ServerDuplexStream, type ServerOptions } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
@@ -10,10 +10,13 @@ import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
 import type { Audit } from '../audit/audit.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
 import { auditHandlers } from './audit.ts';
 import { clusterHandlers } from './cluster.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
+import type { Front } from './front.ts';
+import { gate } from './gate.ts';
 import {
   CALLS_PER_CONNECTION_MAX,
   KEEPALIVE_MS,
@@ -34,6 +37,16 @@ export const SERVER_OPTIONS: ServerOptions = {
   'grpc.keepalive_time_ms': KEEPALIVE_MS,
   'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
 };
+
+/** Makes the server of the users' port. It must be bound with `front.guard`. */
+export function createUserServer(
+  front: Front,
+  tls: ServerTls | null,
+  options = SERVER_OPTIONS,
+): Server {
+  const interceptors = [...(options.interceptors ?? []), gate(front, tls)];
+  return new Server(front.options({ ...options, interceptors }));
+}
 
 export interface ServiceDeps {
   readonly gateway: Gateway;

@@ -70,6 +70,10 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'transfer_not_found':
     case 'ledger_not_found':
       return { code: status.NOT_FOUND, details };
+    case 'unauthenticated':
+      return { code: status.UNAUTHENTICATED, details };
+    case 'permission_denied':
+      return { code: status.PERMISSION_DENIED, details };
     case 'overloaded':
       return { code: status.RESOURCE_EXHAUSTED, details, metadata: RETRY_LATER };
     case 'disk_full':

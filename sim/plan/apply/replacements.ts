@@ -17,7 +17,7 @@ export class Replacements {
    */
   #waiting: readonly ServerId[] = [];
   /** This server has yet to be added in the place of one that was removed. */
-  #coming: Required<ServerPlace> | null = null;
+  #coming: Required<Omit<ServerPlace, 'certName'>> | null = null;
   /** Each replaced server leads to the one that took its place. */
   readonly #successors = new Map<ServerId, ServerId>();
 

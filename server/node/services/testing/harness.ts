@@ -5,7 +5,7 @@ import {
   type ClientReadableStream,
   credentials,
   type Metadata,
-  Server,
+  type Server,
   type ServerOptions,
   type ServiceError,
   type StatusObject,
@@ -13,8 +13,14 @@ import {
 import { GetTopologyResponseSchema, Role } from '../../../../proto/evenkeel/v1/cluster_pb.ts';
 import { schema } from '../../../core/codec/testing/schema.ts';
 import { bind } from '../../net/bind.ts';
+import type { LineRules } from '../../net/line.ts';
 import { Front, type FrontLimits } from '../front.ts';
-import { registerServices, SERVER_OPTIONS, type ServicesHandle } from '../register.ts';
+import {
+  createUserServer,
+  registerServices,
+  SERVER_OPTIONS,
+  type ServicesHandle,
+} from '../register.ts';
 import { FakeChanges } from './fake-changes.ts';
 import { FakeFeeds } from './fake-feeds.ts';
 import { FakeGateway } from './fake-gateway.ts';
@@ -83,9 +89,13 @@ export class Harness {
   #client: Client | null = null;
   address = '';
 
-  constructor(options: ServerOptions = SERVER_OPTIONS, limits: Partial<FrontLimits> = {}) {
-    this.front = new Front(limits);
-    this.#server = new Server(this.front.options(options));
+  constructor(
+    options: ServerOptions = SERVER_OPTIONS,
+    limits: Partial<FrontLimits> = {},
+    rules: LineRules | null = null,
+  ) {
+    this.front = new Front(limits, rules);
+    this.#server = createUserServer(this.front, rules?.tls ?? null, options);
     this.services = registerServices(this.#server, {
       gateway: this.gateway,
       ledgers: this.ledgers,
@@ -109,6 +119,7 @@ export class Harness {
 
   stop(): void {
     this.#client?.close();
+    this.front.close();
     this.#server.forceShutdown();
   }
 

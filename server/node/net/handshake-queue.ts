@@ -1,0 +1,83 @@
+import {
+  ARRIVALS_MAX,
+  HANDSHAKE_ASIDE_MS,
+  HANDSHAKE_MS_MAX,
+  HANDSHAKES_ASIDE_MAX,
+  HANDSHAKES_MAX,
+} from './limits.ts';
+
+export interface Handshake {
+  /** The caller is on this machine. */
+  readonly host: string;
+  begin(): void;
+  /** Closes the connection. */
+  abort(): void;
+}
+
+/**
+ * Decides when the handshakes of one port begin, and ends those that take too long. Hosts take
+ * turns, so that one with a thousand connections doesn't keep the others waiting.
+ */
+export class HandshakeQueue {
+  /** The first host is next. */
+  readonly #waiting = new Map<string, Set<Handshake>>();
+  #waitingCount = 0;
+  readonly #running = new Map<Handshake, NodeJS.Timeout>();
+  readonly #aside = new Map<Handshake, NodeJS.Timeout>();
+  #isDue = false;
+
+  add(handshake: Handshake): void {
+    const ofHost = this.#waiting.get(handshake.host) ?? new Set();
+    this.#waiting.set(handshake.host, ofHost.add(handshake));
+    this.#waitingCount += 1;
+    if (this.#waitingCount > ARRIVALS_MAX) {
+      const [oldest] = [...this.#waiting.values()].reduce((a, b) => (b.size > a.size ? b : a));
+      this.#abort(oldest!);
+    }
+    this.#beginSoon();
+  }
+
+  /** The handshake has ended, well or not, or its caller has left before it began. */
+  remove(handshake: Handshake): void {
+    const ofHost = this.#waiting.get(handshake.host);
+    if (ofHost?.delete(handshake)) this.#waitingCount -= 1;
+    if (ofHost?.size === 0) this.#waiting.delete(handshake.host);
+    for (const timers of [this.#running, this.#aside]) {
+      clearTimeout(timers.get(handshake));
+      timers.delete(handshake);
+    }
+    this.#beginSoon();
+  }
+
+  /** A place is given away once in a turn of the event loop, so consensus runs in between. */
+  #beginSoon(): void {
+    if (this.#isDue || this.#waitingCount === 0) return;
+    this.#isDue = true;
+    setImmediate(() => {
+      while (this.#waitingCount > 0 && this.#running.size < HANDSHAKES_MAX) this.#beginNext();
+      this.#isDue = false;
+    });
+  }
+
+  #beginNext(): void {
+    const [host, ofHost] = this.#waiting.entries().next().value!;
+    const handshake = ofHost.values().next().value!;
+    this.remove(handshake);
+    if (this.#waiting.delete(host)) this.#waiting.set(host, ofHost);
+    const timer = setTimeout(() => this.#setAside(handshake), HANDSHAKE_ASIDE_MS);
+    this.#running.set(handshake, timer);
+    handshake.begin();
+  }
+
+  #setAside(handshake: Handshake): void {
+    this.remove(handshake);
+    const timer = setTimeout(() => this.#abort(handshake), HANDSHAKE_MS_MAX - HANDSHAKE_ASIDE_MS);
+    this.#aside.set(handshake, timer);
+    if (this.#aside.size > HANDSHAKES_ASIDE_MAX) this.#abort(this.#aside.keys().next().value!);
+  }
+
+  #abort(handshake: Handshake): void {
+    this.remove(handshake);
+    handshake.abort();
+  }
+}

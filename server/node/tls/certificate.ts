@@ -1,0 +1,92 @@
+import type { KeyObject, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { isCertName } from '../../core/address.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { shortLine } from '../text/plain-text.ts';
+import { COMMON_NAME_CHARS_MAX } from './limits.ts';
+
+/** A certificate comes first, and behind it those that lead to its CA. */
+export type Chain = readonly [X509Certificate, ...X509Certificate[]];
+
+export interface Pair {
+  readonly chain: Chain;
+  readonly key: KeyObject;
+}
+
+/** These are the extended key usages serverAuth and clientAuth. */
+export const Use = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+export type Use = (typeof Use)[keyof typeof Use];
+
+const QUOTE_CHARS_MAX = 120;
+
+export function badCertificate(text: string, cause?: unknown): EvenkeelError {
+  return new EvenkeelError('bad_certificate', `bad_certificate: ${text}`, { cause });
+}
+
+/** A certificate that names no uses is good for all. */
+export function isFor(certificate: X509Certificate, use: Use): boolean {
+  return (certificate.keyUsage as string[] | undefined)?.includes(use) ?? true;
+}
+
+/** Only subject alternative names count, and no wildcard among them. */
+export function bears(certificate: X509Certificate, name: string): boolean {
+  if (!isCertName(name)) return false;
+  if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
+  return certificate.checkHost(name, { subject: 'never', wildcards: false }) !== undefined;
+}
+
+export function commonNamesOf(certificate: X509Certificate): string[] {
+  const { subject } = certificate.toLegacyObject() as { subject?: { CN?: string | string[] } };
+  return [subject?.CN ?? []].flat();
+}
+
+/** Gives a name out of a certificate for a message. Whoever made it has chosen the text. */
+export function quoted(name: string | undefined): string {
+  return `"${shortLine((name ?? '').replaceAll('\n', ', '), QUOTE_CHARS_MAX)}"`;
+}
+
+export function timeText(ms: number): string {
+  return Number.isFinite(ms) ? new Date(ms).toISOString().replace(/\.\d+/, '') : 'no valid time';
+}
+
+// Each problem below is null, or continues a sentence that begins with "the certificate".
+
+/** Says why this is not the certificate of the server with that `certName`, whoever signed it. */
+export function serverProblem(certificate: X509Certificate, certName: string): string | null {
+  if (!bears(certificate, certName)) {
+    const { subjectAltName } = certificate;
+    const has = subjectAltName === undefined ? 'none' : quoted(subjectAltName);
+    return `does not bear the name ${certName} among its subject alternative names (${has}), and wildcards and common names don't count: issue one with that name, or correct certName`;
+  }
+  if (isFor(certificate, Use.server) && isFor(certificate, Use.client)) return null;
+  return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';
+}
+
+/** Says why a client can't be known by these common names. */
+export function commonNameProblem(names: readonly string[]): string | null {
+  if (names.length !== 1) return `has ${names.length} common names: issue one with exactly one`;
+  const name = names[0]!;
+  if (name.includes('*')) return 'has a wildcard as its common name: issue one for a single name';
+  const isPlain = name !== '' && name === name.trim() && !/[\p{C}\u2028\u2029]/u.test(name);
+  if (isPlain && name.length <= COMMON_NAME_CHARS_MAX) return null;
+  return `needs a common name of 1 to ${COMMON_NAME_CHARS_MAX} printable characters, without spaces at its ends`;
+}
+
+/** Says which certificate of a chain is not valid at this time. */
+export function timeProblem(chain: readonly X509Certificate[], nowMs: number): string | null {
+  for (const [i, { subject, validFromDate, validToDate }] of chain.entries()) {
+    const which = i === 0 ? '' : `depends on the CA ${quoted(subject)}, which `;
+    if (nowMs > validToDate.getTime()) {
+      return `${which}expired at ${timeText(validToDate.getTime())}: issue a new one`;
+    }
+    if (nowMs < validFromDate.getTime()) {
+      return `${which}is not valid before ${timeText(validFromDate.getTime())}: wait, or check the clocks`;
+    }
+  }
+  return null;
+}
+
+/** A chain ends with the first of its certificates that does. */
+export function endOf(chain: readonly X509Certificate[]): number {
+  return Math.min(...chain.map(({ validToDate }) => validToDate.getTime()));
+}

@@ -1,0 +1,73 @@
+import { constants } from 'node:crypto';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { Authorities, strangerProblem } from './authorities.ts';
+import { badCertificate, type Chain, type Pair, quoted, serverProblem } from './certificate.ts';
+import { pemOf, readCertificates } from './pem.ts';
+
+/** These are the fields `tls.*` of the configuration. */
+export interface TlsSettings {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string;
+  readonly clientCaFile?: string;
+  readonly plaintext: 'off' | 'loopback' | 'all';
+}
+
+export interface Trust {
+  readonly servers: Authorities;
+  readonly clients: Authorities;
+}
+
+/** A server shows this of itself, and believes this of others, until its files change. */
+export interface Credentials {
+  readonly pair: Pair;
+  /** The path leads from this server's certificate to its CA. */
+  readonly path: Chain;
+  readonly trust: Trust;
+  /** Each port makes its context of these options. */
+  readonly options: Readonly<Record<Port, SecureContextOptions>>;
+  /** Connections to other servers use this. */
+  readonly context: SecureContext;
+}
+
+export type Port = 'users' | 'peers';
+
+/** Throws `bad_certificate`. */
+export async function readTrust({ caFile, clientCaFile }: TlsSettings): Promise<Trust> {
+  const servers = await readAuthorities(caFile);
+  const clients = clientCaFile === undefined ? servers : await readAuthorities(clientCaFile);
+  return { servers, clients };
+}
+
+async function readAuthorities(file: string): Promise<Authorities> {
+  const certificates = await readCertificates(file);
+  const other = certificates.find(({ ca }) => !ca);
+  if (other === undefined) return new Authorities(certificates);
+  throw badCertificate(`${file}: ${quoted(other.subject)} is no CA: put only CAs into this file`);
+}
+
+/** Throws `bad_certificate` unless the pair names this server and leads to the servers' CA. */
+export function credentialsOf(
+  pair: Pair,
+  trust: Trust,
+  { certFile, caFile, certName }: TlsSettings & { readonly certName: string },
+): Credentials {
+  const refusal = (problem: string) => badCertificate(`${certFile}: the certificate ${problem}`);
+  const path = trust.servers.pathOf(pair.chain, Date.now());
+  if (path === null) throw refusal(strangerProblem(pair.chain[0], caFile));
+  const problem = serverProblem(pair.chain[0], certName);
+  if (problem !== null) throw refusal(problem);
+  const peers = {
+    ...pemOf(pair),
+    ca: trust.servers.pems,
+    minVersion: 'TLSv1.3',
+    // A resumed session shows no certificate, so it would let in a client whose own has expired.
+    secureOptions: constants.SSL_OP_NO_TICKET,
+  } as const;
+  const users = { ...peers, ca: [...new Set([...peers.ca, ...trust.clients.pems])] };
+  try {
+    return { pair, path, trust, options: { peers, users }, context: createSecureContext(peers) };
+  } catch (error) {
+    throw refusal(`is refused by OpenSSL (${(error as Error).message}): issue another`);
+  }
+}

@@ -1,0 +1,171 @@
+import {
+  generateKeyPairSync,
+  hash,
+  type KeyObject,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto';
+import { isIP, isIPv4 } from 'node:net';
+import { badCertificate, type Pair, Use } from './certificate.ts';
+import { childrenOf, contentOf, element, objectId, sequence, Tag, time } from './der.ts';
+import { COMMON_NAME_CHARS_MAX, DAY_MS } from './limits.ts';
+
+export const CA_DAYS = 3_653;
+export const LEAF_DAYS = 365;
+/** A new certificate is valid from this long ago, because clocks differ. */
+const BACKDATE_MS = 5 * 60_000;
+
+export interface Validity {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** A certificate says this of its holder. */
+export interface Subject {
+  readonly commonNames: readonly string[];
+  /** These DNS names and IP addresses become subject alternative names. */
+  readonly hosts: readonly string[];
+  readonly uses: 'ca' | readonly Use[];
+}
+
+export function validFor(days: number, nowMs = Date.now()): Validity {
+  return { fromMs: nowMs - BACKDATE_MS, untilMs: nowMs + days * DAY_MS };
+}
+
+export function issueCa(name: string, validity = validFor(CA_DAYS)): Pair {
+  return issue({ commonNames: [name], hosts: [], uses: 'ca' }, null, validity);
+}
+
+/** `hosts` are the server's `certName`, and the names and addresses that clients reach it by. */
+export function issueServer(
+  ca: Pair,
+  hosts: readonly [string, ...string[]],
+  validity = validFor(LEAF_DAYS),
+): Pair {
+  const commonNames = [hosts[0].slice(0, COMMON_NAME_CHARS_MAX)];
+  return issue({ commonNames, hosts, uses: [Use.server, Use.client] }, ca, validity);
+}
+
+export function issueClient(ca: Pair, name: string, validity = validFor(LEAF_DAYS)): Pair {
+  return issue({ commonNames: [name], hosts: [], uses: [Use.client] }, ca, validity);
+}
+
+const COMMON_NAME = objectId('2.5.4.3');
+const SUBJECT_KEY_ID = objectId('2.5.29.14');
+const KEY_USAGE = objectId('2.5.29.15');
+const ALT_NAMES = objectId('2.5.29.17');
+const BASIC_CONSTRAINTS = objectId('2.5.29.19');
+const AUTHORITY_KEY_ID = objectId('2.5.29.35');
+const EXTENDED_KEY_USAGE = objectId('2.5.29.37');
+
+const TRUE = element(Tag.boolean, Buffer.of(0xff));
+const VERSION_3 = element(Tag.explicit, element(Tag.integer, Buffer.of(2)));
+const SIGNS_HANDSHAKES = element(Tag.bitString, Buffer.of(7, 0x80));
+const SIGNS_CERTIFICATES = element(Tag.bitString, Buffer.of(1, 0x06));
+
+const SIGNATURES: Readonly<Record<string, { algorithm: Buffer; digest: string | null }>> = {
+  ec: { algorithm: sequence(objectId('1.2.840.10045.4.3.2')), digest: 'sha256' },
+  rsa: {
+    algorithm: sequence(objectId('1.2.840.113549.1.1.11'), element(Tag.null)),
+    digest: 'sha256',
+  },
+  ed25519: { algorithm: sequence(objectId('1.3.101.112')), digest: null },
+};
+
+/**
+ * Makes a key and its certificate (RFC 5280), which signs itself if there is no `ca`. The key is of
+ * the curve P-256, which the gRPC of every language takes.
+ */
+export function issue(subject: Subject, ca: Pair | null, validity: Validity): Pair {
+  const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const signingKey = ca?.key ?? key;
+  const { algorithm, digest } = signatureBy(signingKey);
+  const own = { name: nameOf(subject), keyId: keyIdOf(publicKey) };
+  const issuer = ca === null ? own : issuerOf(ca.chain[0]);
+  const signed = sequence(
+    VERSION_3,
+    // The first byte keeps the serial number positive.
+    element(Tag.integer, Buffer.of(1), randomBytes(16)),
+    algorithm,
+    issuer.name,
+    sequence(time(validity.fromMs), time(validity.untilMs)),
+    own.name,
+    publicKey.export({ type: 'spki', format: 'der' }),
+    element(
+      Tag.explicit + 3,
+      sequence(
+        ...extensionsOf(subject),
+        extension(SUBJECT_KEY_ID, element(Tag.octetString, own.keyId)),
+        extension(AUTHORITY_KEY_ID, sequence(element(Tag.implicit, issuer.keyId))),
+      ),
+    ),
+  );
+  const signature = element(Tag.bitString, Buffer.of(0), sign(digest, signed, signingKey));
+  const intermediates = ca?.chain.filter((one) => !one.checkIssued(one)) ?? [];
+  const certificate = new X509Certificate(sequence(signed, algorithm, signature));
+  return { chain: [certificate, ...intermediates], key };
+}
+
+function signatureBy({ asymmetricKeyType: type }: KeyObject) {
+  const signature = SIGNATURES[type ?? ''];
+  if (signature !== undefined) return signature;
+  throw badCertificate(`the CA's key is of type ${type}: take one of ECDSA, RSA or Ed25519`);
+}
+
+function nameOf({ commonNames }: Subject): Buffer {
+  const values = commonNames.map((name) => element(Tag.utf8String, Buffer.from(name)));
+  return sequence(...values.map((value) => element(Tag.set, sequence(COMMON_NAME, value))));
+}
+
+function keyIdOf(publicKey: KeyObject): Buffer {
+  const encoded = publicKey.export({ type: 'spki', format: 'der' });
+  return hash('sha256', encoded, 'buffer').subarray(0, 20);
+}
+
+/** A certificate must name its CA with the very bytes that the CA has for itself. */
+function issuerOf(ca: X509Certificate): { name: Buffer; keyId: Buffer } {
+  const fields = childrenOf(childrenOf(ca.raw)[0]!);
+  const [_version, _serial, _algorithm, _issuer, _validity, name] = fields;
+  const extensions = childrenOf(contentOf(fields.at(-1)!)).map(childrenOf);
+  const keyId = extensions.find(([id]) => id!.equals(SUBJECT_KEY_ID))?.at(-1);
+  return {
+    name: name!,
+    keyId: keyId === undefined ? keyIdOf(ca.publicKey) : contentOf(contentOf(keyId)),
+  };
+}
+
+function extensionsOf({ hosts, uses }: Subject): Buffer[] {
+  if (uses === 'ca') {
+    return [critical(BASIC_CONSTRAINTS, sequence(TRUE)), critical(KEY_USAGE, SIGNS_CERTIFICATES)];
+  }
+  return [
+    critical(BASIC_CONSTRAINTS, sequence()),
+    critical(KEY_USAGE, SIGNS_HANDSHAKES),
+    extension(EXTENDED_KEY_USAGE, sequence(...uses.map(objectId))),
+    ...(hosts.length === 0 ? [] : [extension(ALT_NAMES, sequence(...hosts.map(altName)))]),
+  ];
+}
+
+function extension(id: Buffer, value: Buffer): Buffer {
+  return sequence(id, element(Tag.octetString, value));
+}
+
+function critical(id: Buffer, value: Buffer): Buffer {
+  return sequence(id, TRUE, element(Tag.octetString, value));
+}
+
+function altName(host: string): Buffer {
+  if (isIP(host) === 0) return element(Tag.implicit + 2, Buffer.from(host));
+  return element(Tag.implicit + 7, addressBytes(host));
+}
+
+function addressBytes(address: string): Buffer {
+  if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
+  // A URL writes any IPv6 address in hex groups alone.
+  const [head, tail = ''] = new URL(`http://[${address}]`).hostname
+    .slice(1, -1)
+    .split('::')
+    .map((groups) => groups.replace(/(\w+):?/g, (_, group: string) => group.padStart(4, '0')));
+  return Buffer.from(head!.padEnd(32 - tail.length, '0') + tail, 'hex');
+}

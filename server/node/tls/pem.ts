@@ -1,0 +1,60 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { plainText } from '../text/text-file.ts';
+import { badCertificate, type Chain, type Pair } from './certificate.ts';
+
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
+/** Reads all certificates of a PEM file. Throws `bad_certificate`. */
+export async function readCertificates(file: string): Promise<Chain> {
+  const text = await readText(file);
+  const begun = text.match(/-----BEGIN/g)?.length ?? 0;
+  if (begun > (text.match(/-----END [A-Z\d ]+-----/g)?.length ?? 0)) {
+    throw badCertificate(`${file} is only half written: write it whole`);
+  }
+  const [first, ...others] = (text.match(CERTIFICATE) ?? []).map((block, i) => {
+    try {
+      return new X509Certificate(block);
+    } catch (cause) {
+      throw badCertificate(`${file}: certificate ${i + 1} is damaged: copy it again`, cause);
+    }
+  });
+  if (first !== undefined) return [first, ...others];
+  throw badCertificate(`${file} holds no certificate: give one in PEM form (BEGIN CERTIFICATE)`);
+}
+
+/** Reads a certificate with its chain, and the key that matches it. Throws `bad_certificate`. */
+export async function readPair(certFile: string, keyFile: string): Promise<Pair> {
+  const chain = await readCertificates(certFile);
+  const key = await readKey(keyFile);
+  if (chain[0].checkPrivateKey(key)) return { chain, key };
+  throw badCertificate(
+    `${keyFile} is not the key of the first certificate in ${certFile}: put in both files of one pair`,
+  );
+}
+
+/** Gives the texts of a pair's two files, by the names that node:tls has for them. */
+export function pemOf({ chain, key }: Pair): { cert: string; key: string } {
+  return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
+}
+
+async function readKey(file: string): Promise<KeyObject> {
+  const text = await readText(file);
+  if (/^(-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(text)) {
+    throw badCertificate(`${file} has a passphrase: take it off with 'openssl pkey'`);
+  }
+  try {
+    return createPrivateKey(text);
+  } catch (cause) {
+    throw badCertificate(`${file} holds no whole private key: give one in PEM form`, cause);
+  }
+}
+
+async function readText(file: string): Promise<string> {
+  try {
+    return plainText(await readFile(file)).toString('latin1');
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    throw badCertificate(`${file} can't be read (${code}): check its path and rights`, cause);
+  }
+}

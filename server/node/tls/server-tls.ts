@@ -1,0 +1,156 @@
+import type { LogLine } from '../../core/log-line.ts';
+import { badCertificate, endOf, type Pair, timeProblem, timeText } from './certificate.ts';
+import {
+  type Credentials,
+  credentialsOf,
+  readTrust,
+  type TlsSettings,
+  type Trust,
+} from './credentials.ts';
+import { DAY_MS, EXPIRY_NOTICE_MS, RELOAD_MS } from './limits.ts';
+import { readPair } from './pem.ts';
+
+export interface ServerTlsOptions extends TlsSettings {
+  /** This server's certificate must bear this name. */
+  readonly certName: string;
+  readonly log: LogLine;
+}
+
+/** `status` and the metrics tell this of the certificate in use. */
+export interface TlsState {
+  readonly plaintext: TlsSettings['plaintext'];
+  readonly serialNumber: string;
+  /** The certificate ends at this time, or one on the way to its CA does. */
+  readonly expiresAtMs: number;
+  /** Says what is wrong with the files as they are now. It is empty if nothing is. */
+  readonly filesProblem: string;
+}
+
+/** Keeps a server's credentials, and replaces them when its files hold good new ones. */
+export class ServerTls {
+  readonly #options: ServerTlsOptions;
+  readonly #listeners: (() => void)[] = [];
+  #credentials: Credentials;
+  #filesProblem = '';
+  #noticedMs = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  /**
+   * Throws `bad_certificate`. A certificate whose only fault is its time lets the server start. It
+   * is refused by all others, says why, and joins them as soon as there are new files.
+   */
+  static async open(options: ServerTlsOptions): Promise<ServerTls> {
+    const trust = await readTrust(options);
+    const pair = await readPair(options.certFile, options.keyFile);
+    const tls = new ServerTls(options, credentialsOf(pair, trust, options));
+    await tls.reload();
+    return tls;
+  }
+
+  private constructor(options: ServerTlsOptions, credentials: Credentials) {
+    this.#options = options;
+    this.#credentials = credentials;
+  }
+
+  /** The result is another object only when something has changed. */
+  get credentials(): Credentials {
+    return this.#credentials;
+  }
+
+  get plaintext(): TlsSettings['plaintext'] {
+    return this.#options.plaintext;
+  }
+
+  get state(): TlsState {
+    const { path } = this.#credentials;
+    return {
+      plaintext: this.plaintext,
+      serialNumber: path[0].serialNumber,
+      expiresAtMs: endOf(path),
+      filesProblem: this.#filesProblem,
+    };
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Reloads regularly until `close`. Reads of a disk that hangs don't pile up. */
+  watch(): void {
+    const look = () => void this.reload().then(() => this.#timer?.refresh());
+    this.#timer = setTimeout(look, RELOAD_MS).unref();
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Takes what is good of the files. What is wrong with them goes to the log, once. */
+  async reload(): Promise<void> {
+    let problem = '';
+    try {
+      await this.#takeFiles();
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+    if (problem !== '' && problem !== this.#filesProblem) {
+      this.#options.log('error', 'certificate files refused', { problem });
+    }
+    this.#filesProblem = problem;
+    this.#noticeExpiry();
+  }
+
+  async #takeFiles(): Promise<void> {
+    const { certFile, keyFile } = this.#options;
+    const trust = await readTrust(this.#options);
+    try {
+      const next = this.#with(await readPair(certFile, keyFile), trust);
+      const problem = timeProblem(next.path, Date.now());
+      if (problem !== null) throw badCertificate(`${certFile}: the certificate ${problem}`);
+      this.#use(next);
+    } catch (error) {
+      // A bad pair must not keep a CA trusted that was taken out of its file.
+      const { pair } = this.#credentials;
+      if (trust.servers.pathOf(pair.chain, Date.now()) !== null) this.#use(this.#with(pair, trust));
+      throw error;
+    }
+  }
+
+  #with(pair: Pair, trust: Trust): Credentials {
+    const old = this.#credentials;
+    const isSame = textOf(pair, trust) === textOf(old.pair, old.trust);
+    // Unchanged files may hold a renewed CA that has become valid since.
+    if (isSame && timeProblem(old.path, Date.now()) === null) return old;
+    const next = credentialsOf(pair, trust, this.#options);
+    return isSame && endOf(next.path) === endOf(old.path) ? old : next;
+  }
+
+  #use(credentials: Credentials): void {
+    if (credentials === this.#credentials) return;
+    this.#credentials = credentials;
+    const { serialNumber, expiresAtMs } = this.state;
+    const fields = { serialNumber, expires: timeText(expiresAtMs) };
+    this.#options.log('info', 'certificate files taken', fields);
+    for (const listener of this.#listeners) listener();
+  }
+
+  #noticeExpiry(): void {
+    const { expiresAtMs } = this.state;
+    const nowMs = Date.now();
+    const isNear = nowMs <= expiresAtMs && expiresAtMs - nowMs <= EXPIRY_NOTICE_MS;
+    if (!isNear || nowMs - this.#noticedMs < DAY_MS) return;
+    this.#noticedMs = nowMs;
+    const fields = { file: this.#options.certFile, expires: timeText(expiresAtMs) };
+    this.#options.log('warn', 'certificate expires soon', fields);
+  }
+}
+
+/** Servers take plaintext from each other only without TLS, or while a cluster is moved over. */
+export function peersMaySpeakPlaintext(tls: ServerTls | null): boolean {
+  return tls === null || tls.plaintext === 'all';
+}
+
+function textOf({ chain }: Pair, { servers, clients }: Trust): string {
+  return JSON.stringify([chain, servers.pems, clients.pems]);
+}
