@@ -37,3 +37,7 @@ export const PAGE_BYTES_MAX = MIB;
 export const READS_WAITING_MAX = 8;
 
 export const NOTE_HEADS_MS = 60_000;
+/** The first round comes early, so that a server that restarts often takes notes too. */
+export const FIRST_NOTE_HEADS_MS = 5_000;
+
+export const FINDINGS_PER_CHAIN_MAX = 20;

@@ -31,6 +31,11 @@ export async function listSegments(folder: string): Promise<number[]> {
 export async function readPage(folder: string, pageToken: string, fromMs = 0): Promise<Page> {
   const start = parseToken(pageToken);
   const segments = (await listSegments(folder)).filter((segment) => segment >= start.segment);
+  if (pageToken !== '' && segments[0] !== start.segment) {
+    // Going on with the next segment would show the reader a gap that the log never had.
+    const text = 'access_log_failed: old lines were removed while they were read; begin again';
+    throw new EvenkeelError('access_log_failed', text);
+  }
   for (const [i, segment] of segments.entries()) {
     const path = segmentPath(folder, segment);
     const stats = await unlessMissing(stat(path));

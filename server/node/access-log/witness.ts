@@ -1,0 +1,75 @@
+import { type ServiceError, status } from '@grpc/grpc-js';
+import type { GetAccessLogHeadResponse } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import type { AccessLog } from './access-log.ts';
+import { headSchema, RECORD_CHAINS } from './format.ts';
+import { FIRST_NOTE_HEADS_MS, NOTE_HEADS_MS } from './limits.ts';
+
+export interface OtherServer {
+  readonly id: number;
+  /** Calls GetAccessLogHead, with a deadline. */
+  askHeads(): Promise<GetAccessLogHeadResponse>;
+}
+
+/**
+ * Notes the newest hashes of the other servers' access logs each minute. A note never replaces an
+ * earlier one: after a forgery, only the notes from before it tell.
+ */
+export class Witness {
+  readonly #accessLog: AccessLog;
+  readonly #others: () => readonly OtherServer[];
+  readonly #log: LogLine;
+  readonly #lastHashes = new Map<string, string>();
+  readonly #failing = new Set<number>();
+  #timer: NodeJS.Timeout;
+  #isClosed = false;
+
+  constructor(accessLog: AccessLog, others: () => readonly OtherServer[], log: LogLine) {
+    this.#accessLog = accessLog;
+    this.#others = others;
+    this.#log = log;
+    this.#timer = this.#roundIn(FIRST_NOTE_HEADS_MS);
+  }
+
+  async round(): Promise<void> {
+    await Promise.all(
+      this.#others().map((other) =>
+        this.#note(other).catch((error: Error) => this.#tellOnce(other.id, error)),
+      ),
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+  }
+
+  #roundIn(delayMs: number): NodeJS.Timeout {
+    return setTimeout(() => {
+      this.#timer = this.#roundIn(NOTE_HEADS_MS);
+      void this.round();
+    }, delayMs).unref();
+  }
+
+  async #note(other: OtherServer): Promise<void> {
+    const answer = await other.askHeads();
+    if (answer.serverId !== other.id)
+      throw new Error(`server ${answer.serverId} answers at its address`);
+    for (const chain of RECORD_CHAINS) {
+      const told = answer[chain];
+      const head = headSchema.parse({ line: Number(told?.line), hash: told?.hash });
+      const key = `${other.id} ${chain}`;
+      if (head.line === 0 || this.#lastHashes.get(key) === head.hash) continue;
+      await this.#accessLog.keepHead(chain, other.id, head);
+      this.#lastHashes.set(key, head.hash);
+    }
+    this.#failing.delete(other.id);
+  }
+
+  #tellOnce(peer: number, error: Error): void {
+    const isOlderRelease = (error as ServiceError).code === status.UNIMPLEMENTED;
+    if (isOlderRelease || this.#isClosed || this.#failing.has(peer)) return;
+    this.#failing.add(peer);
+    this.#log('warn', "a peer's access log can't be noted", { peer, error: error.message });
+  }
+}
