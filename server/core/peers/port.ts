@@ -64,10 +64,21 @@ export class PeerPort {
 
   receive(from: ServerId, message: PeerMessage, handlers: PeerHandlers): void {
     this.silences.heard(from);
-    if (message.type !== 'relay') this.#deliver(from, message, handlers);
-    else if (message.to === this.#options.self)
-      this.#deliver(message.from, message.message, handlers);
-    else this.#options.send(message.to, message);
+    if (message.type === 'relay') this.#relayed(from, message, handlers);
+    else this.#deliver(from, message, handlers);
+  }
+
+  /**
+   * Only the sender of a line has proved who it is. A server therefore passes on nothing in another
+   * name, and the receiver has its word for the origin, which must be a peer.
+   */
+  #relayed(sender: ServerId, relay: RelayMessage, handlers: PeerHandlers): void {
+    const { self, cluster, send } = this.#options;
+    if (relay.to !== self) {
+      if (relay.from === sender) send(relay.to, relay);
+    } else if (cluster.peers.includes(relay.from)) {
+      this.#deliver(relay.from, relay.message, handlers);
+    }
   }
 
   #deliver(
