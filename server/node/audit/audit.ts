@@ -5,7 +5,7 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { type ServerRow, serversOf } from '../config/servers.ts';
-import { AuditCalls } from './calls.ts';
+import type { AuditCalls } from './calls.ts';
 import { ExportThread } from './export/export-thread.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsPlace } from './export/open-logs.ts';
@@ -59,7 +59,14 @@ export class Audit {
   readonly #unsigned = new Map<number, Unsigned>();
   #isSealing = false;
 
-  constructor(config: ServerConfig, secretFile: string, dataDir: string, core: Core, log: LogLine) {
+  constructor(
+    config: ServerConfig,
+    secretFile: string,
+    dataDir: string,
+    core: Core,
+    calls: AuditCalls,
+    log: LogLine,
+  ) {
     const { server, zone, clusterId, units, audit, limits } = config;
     this.#core = core;
     this.#log = log;
@@ -68,7 +75,7 @@ export class Audit {
     this.#place = { clusterId, units, dataDir, secretFile };
     const task = { ...this.#place, server, zone };
     this.thread = new AuditThread(task, log, () => this.#progressed());
-    this.#calls = new AuditCalls();
+    this.#calls = calls;
     this.#others = () =>
       serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
     this.#rounds = new Rounds({

@@ -4,7 +4,13 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
-import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
+import {
+  type ChannelCredentials,
+  Client,
+  credentials,
+  type ServiceError,
+  status,
+} from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import {
   Audit,
@@ -35,6 +41,13 @@ const pass = (bytes: Buffer): Buffer => bytes;
 /** Calls the Audit service of other servers, at the addresses that their users know. */
 export class AuditCalls {
   readonly #clients = new Map<string, Client>();
+  readonly #credentialsFor: (address: string) => ChannelCredentials;
+
+  constructor(
+    credentialsFor: (address: string) => ChannelCredentials = () => credentials.createInsecure(),
+  ) {
+    this.#credentialsFor = credentialsFor;
+  }
 
   async cosign(address: string, heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     const asked = heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) }));
@@ -134,7 +147,7 @@ export class AuditCalls {
   #client(address: string): Client {
     const known = this.#clients.get(address);
     if (known !== undefined) return known;
-    const client = new Client(address, credentials.createInsecure(), OPTIONS);
+    const client = new Client(address, this.#credentialsFor(address), OPTIONS);
     this.#clients.set(address, client);
     return client;
   }

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { lookup } from 'node:dns/promises';
 import type { Http2Server } from 'node:http2';
-import { createServer, type Server as NetServer } from 'node:net';
+import { createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
 import { hostAndPort } from './host-and-port.ts';
@@ -67,6 +68,31 @@ export async function listen(server: NetServer, address: string): Promise<void> 
   } catch (cause) {
     throw cannotListen(address, cause);
   }
+}
+
+/**
+ * Listens at each address of the host that this machine has, as gRPC does: `localhost` has two.
+ * Throws `port_in_use` if there is none.
+ */
+export async function listenOnAll(
+  address: string,
+  onConnection: (socket: Socket) => void,
+): Promise<NetServer[]> {
+  const { host, port } = hostAndPort(address);
+  const found = await lookup(host, { all: true }).catch((cause: unknown) => {
+    throw cannotListen(address, cause);
+  });
+  const attempts = await Promise.allSettled(
+    found.map(async (one) => {
+      const server = createServer(onConnection);
+      await listen(server, `${one.address}:${port}`);
+      // A connection that can't be accepted is tried again by its caller.
+      return server.on('error', () => {});
+    }),
+  );
+  const servers = attempts.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  if (servers.length === 0) throw (attempts[0] as PromiseRejectedResult).reason;
+  return servers;
 }
 
 function cannotListen(address: string, cause: unknown): EvenkeelError {

@@ -28,6 +28,7 @@ import {
   SNAPSHOT_MEMBERSHIP,
   VARINT,
 } from './frame-fields.ts';
+import { fillPrefix, PREFIX_BYTES } from './grpc-wire.ts';
 
 const CANCELS_KNOWN_SINCE = 5;
 
@@ -60,7 +61,15 @@ export function sizeBound(message: PeerMessage): number {
 
 /** `protocolVersion` is the version that the handshake of the connection has agreed on. */
 export function encodeFrame(messages: readonly PeerMessage[], protocolVersion: number): Uint8Array {
-  const writer = protobuf.Writer.create();
+  return encodePrefixedFrame(messages, protocolVersion).subarray(PREFIX_BYTES);
+}
+
+/** Writes the frame behind the prefix of gRPC, so that it is sent without another copy. */
+export function encodePrefixedFrame(
+  messages: readonly PeerMessage[],
+  protocolVersion: number,
+): Uint8Array {
+  const writer = protobuf.Writer.create().uint32(0).fixed32(0);
   for (const message of messages) {
     // Older peers don't know cancels. Any message may be lost, so a cancel may too.
     if (isCancel(message) && protocolVersion < CANCELS_KNOWN_SINCE) continue;
@@ -74,7 +83,7 @@ export function encodeFrame(messages: readonly PeerMessage[], protocolVersion: n
     }
     writer.ldelim();
   }
-  return writer.finish();
+  return fillPrefix(writer.finish());
 }
 
 function isCancel(message: PeerMessage): boolean {

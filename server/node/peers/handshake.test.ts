@@ -1,5 +1,5 @@
-import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
+import { laneEndOf } from './grpc-wire.ts';
 import { commonVersion, decodeHello, encodeHello, type Hello, saysOtherDisk } from './handshake.ts';
 
 describe('two servers speak', () => {
@@ -15,11 +15,7 @@ describe('two servers speak', () => {
 
 describe('a server ends itself where a peer knows it with another disk', () => {
   const saying = (details: string, trailers: Record<string, string> = {}) =>
-    Object.assign(new Error(details), {
-      code: status.FAILED_PRECONDITION,
-      details,
-      metadata: Metadata.fromHttp2Headers(trailers),
-    });
+    laneEndOf({ 'grpc-status': '9', 'grpc-message': encodeURI(details), ...trailers })!;
 
   it.each([
     ['and says so by its trailer', saying('why', { 'evenkeel-other-disk': '1' }), true],

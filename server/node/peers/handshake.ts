@@ -1,10 +1,9 @@
-import type { ServiceError } from '@grpc/grpc-js';
 import protobuf, { type Reader } from 'protobufjs/minimal.js';
 import type { ServerId } from '../../../consensus/types.ts';
-import { Trailer } from '../../../proto/trailers.ts';
 import type { Lane } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
 import type { Place } from './emulation.ts';
+import type { LaneEnd } from './grpc-wire.ts';
 
 /** A stream begins with this frame. */
 export interface Hello {
@@ -63,14 +62,18 @@ export function otherDisk(text: string): HelloRefusal {
 }
 
 /** Tells whether a peer refuses this server for its disk. */
-export function saysOtherDisk({ metadata, details }: ServiceError): boolean {
-  return metadata.get(Trailer.otherDisk).length > 0 || details.startsWith(OTHER_DISK);
+export function saysOtherDisk({ isOtherDisk, details }: LaneEnd): boolean {
+  return isOtherDisk === true || details.startsWith(OTHER_DISK);
 }
 
 /** Gives the highest version that both know, or null. */
 export function commonVersion(a: VersionRange, b: VersionRange): number | null {
   const highest = Math.min(a.max, b.max);
   return highest >= Math.max(a.min, b.min) ? highest : null;
+}
+
+export function unknownServer({ serverId }: Hello): string {
+  return `unknown server: ${serverId} is not configured here, nor added by 'evenkeel member add'`;
 }
 
 function rangeText({ min, max }: VersionRange): string {
@@ -96,8 +99,7 @@ function placeRefusal(hello: Hello, rules: HelloRules): string | null {
   const otherFounders = foundersRefusal(hello, rules);
   if (otherFounders !== null) return otherFounders;
   const peer = rules.peerOf(hello.serverId);
-  if (peer === undefined)
-    return `unknown server: ${hello.serverId} is not configured here, nor added by 'evenkeel member add'`;
+  if (peer === undefined) return unknownServer(hello);
   if (peer.zone !== hello.zone) {
     return `unknown server: ${hello.serverId} is in zone ${peer.zone}, the caller says ${hello.zone}`;
   }

@@ -1,112 +1,99 @@
-import {
-  Metadata,
-  type Server,
-  type ServerDuplexStream,
-  type StatusObject,
-  status,
-} from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { ServerId } from '../../../consensus/types.ts';
-import { Trailer } from '../../../proto/trailers.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { messageProblem } from '../../core/peers/message-problem.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 import { FrameDecoder, FrameError } from './decode-frame.ts';
+import type { Place } from './emulation.ts';
 import {
   commonVersion,
   decodeHello,
   encodeWelcome,
   type Hello,
+  type HelloRefusal,
   type HelloRules,
   refusalOf,
+  unknownServer,
 } from './handshake.ts';
-import { LANE_METHOD } from './transport.ts';
+import type { Caller, IncomingCall } from './incoming-call.ts';
+import { REFUSALS_LOGGED_MAX } from './limits.ts';
 
 export interface IncomingLanesOptions extends HelloRules {
   readonly epoch: number;
   readonly log: LogLine;
+  peerOf(id: ServerId): (Place & { readonly certName: string }) | undefined;
   /** An error from this function ends the process. */
   receive(from: ServerId, message: PeerMessage): void;
   /** The process of this peer has shown that it lives. */
   onHello(from: ServerId): void;
 }
 
-type Stream = ServerDuplexStream<Uint8Array, Uint8Array>;
-
-/** Takes what peers send to this server. Only the newest stream of a peer and lane counts. */
+/** Takes what peers send to this server. Only the newest call of a peer and lane counts. */
 export class IncomingLanes {
   readonly #options: IncomingLanesOptions;
-  readonly #streams = new Map<string, Stream>();
+  readonly #calls = new Map<string, IncomingCall>();
+  #logged = { second: 0, refusals: 0 };
 
   constructor(options: IncomingLanesOptions) {
     this.#options = options;
   }
 
-  addTo(server: Server): void {
-    server.addService({ lane: LANE_METHOD }, { lane: (stream: Stream) => this.#accept(stream) });
+  accept(call: IncomingCall): void {
+    call.onMessage = (frame) => this.#greet(call, frame);
   }
 
   close(): void {
-    for (const stream of this.#streams.values()) stream.end();
-    this.#streams.clear();
+    for (const call of this.#calls.values()) call.end({ code: status.OK, details: 'OK' });
+    this.#calls.clear();
   }
 
-  #accept(stream: Stream): void {
-    let decoder: FrameDecoder | null = null;
-    let hello: Hello | null = null;
-    let isOver = false;
-    const leave: Leave = (...reason) => {
-      isOver = true;
-      refuse(stream, ...reason);
-    };
-    stream.on('data', (frame: Uint8Array) => {
-      if (isOver) return;
-      if (hello === null || decoder === null) {
-        hello = this.#greet(stream, frame, leave);
-        decoder = hello === null ? null : new FrameDecoder(hello.serverId, this.#options.self);
-      } else this.#deliver(hello, decoder, frame, leave);
-    });
-    const over = () => {
-      isOver = true;
-      if (hello !== null && this.#streams.get(keyOf(hello)) === stream) {
-        this.#streams.delete(keyOf(hello));
-      }
-    };
-    stream.on('end', () => {
-      over();
-      stream.end();
-    });
-    stream.on('cancelled', over);
-    stream.on('error', over);
-  }
-
-  #greet(stream: Stream, frame: Uint8Array, leave: Leave): Hello | null {
-    const { self, epoch, protocol, log } = this.#options;
+  #greet(call: IncomingCall, first: Uint8Array): void {
+    const { self, epoch, protocol } = this.#options;
     let hello: Hello;
     try {
-      hello = decodeHello(frame);
+      hello = decodeHello(first);
     } catch (error) {
-      leave(status.INVALID_ARGUMENT, `the first frame must be a hello: ${String(error)}`);
-      return null;
+      const details = `the first frame must be a hello: ${String(error)}`;
+      call.end({ code: status.INVALID_ARGUMENT, details });
+      return;
     }
-    const refusal = refusalOf(hello, this.#options);
+    const refusal = this.#nameRefusal(hello, call.caller) ?? refusalOf(hello, this.#options);
     if (refusal !== null) {
-      const { text, isOtherDisk } = refusal;
-      log('warn', 'hello refused', { server: hello.serverId, lane: hello.lane, refusal: text });
-      const trailers = new Metadata();
-      if (isOtherDisk) trailers.set(Trailer.otherDisk, '1');
-      leave(status.FAILED_PRECONDITION, text, trailers);
-      return null;
+      this.#refuse(call, hello, refusal);
+      return;
     }
-    const older = this.#streams.get(keyOf(hello));
-    this.#streams.set(keyOf(hello), stream);
-    if (older !== undefined) refuse(older, status.ABORTED, 'replaced by a newer stream');
+    const key = `${hello.serverId}/${hello.lane}`;
+    this.#calls.get(key)?.end({ code: status.ABORTED, details: 'replaced by a newer stream' });
+    this.#calls.set(key, call);
+    const decoder = new FrameDecoder(hello.serverId, self);
+    call.onMessage = (frame) => this.#deliver(call, hello, decoder, frame);
     const protocolVersion = commonVersion(hello.protocol, protocol)!;
-    stream.write(encodeWelcome({ serverId: self, epoch, protocolVersion }));
+    call.welcome(encodeWelcome({ serverId: self, epoch, protocolVersion }));
     this.#options.onHello(hello.serverId);
-    return hello;
   }
 
-  #deliver(hello: Hello, decoder: FrameDecoder, frame: Uint8Array, leave: Leave): void {
+  /** This check comes first: other refusals tell of the cluster, and a hello's disk is remembered. */
+  #nameRefusal(hello: Hello, caller: Caller): HelloRefusal | null {
+    const peer = this.#options.peerOf(hello.serverId);
+    // No certificate bears the empty name.
+    const why = caller.refusalAs(peer?.certName ?? '');
+    if (why === null) return null;
+    if (peer === undefined) return { text: unknownServer(hello) };
+    return { text: `not proved to be server ${hello.serverId}: ${why}` };
+  }
+
+  #refuse(call: IncomingCall, hello: Hello, { text, isOtherDisk }: HelloRefusal): void {
+    call.end({ code: status.FAILED_PRECONDITION, details: text, isOtherDisk });
+    const second = Math.floor(performance.now() / 1_000);
+    if (second !== this.#logged.second) this.#logged = { second, refusals: 0 };
+    this.#logged.refusals += 1;
+    if (this.#logged.refusals > REFUSALS_LOGGED_MAX) return;
+    const { serverId: server, lane } = hello;
+    const fields = { server, lane, refusal: text, from: call.caller.address };
+    this.#options.log('warn', 'hello refused', fields);
+  }
+
+  #deliver(call: IncomingCall, hello: Hello, decoder: FrameDecoder, frame: Uint8Array): void {
     let messages: PeerMessage[];
     try {
       messages = decoder.decode(frame);
@@ -117,25 +104,9 @@ export class IncomingLanes {
     } catch (error) {
       const { serverId, lane } = hello;
       this.#options.log('error', 'bad frame', { server: serverId, lane, error: String(error) });
-      leave(status.INVALID_ARGUMENT, String(error));
+      call.end({ code: status.INVALID_ARGUMENT, details: String(error) });
       return;
     }
     for (const message of messages) this.#options.receive(hello.serverId, message);
   }
-}
-
-type Leave = (code: status, details: string, trailers?: Metadata) => void;
-
-function keyOf(hello: Hello): string {
-  return `${hello.serverId}/${hello.lane}`;
-}
-
-function refuse(
-  stream: Stream,
-  code: status,
-  details: string,
-  metadata: Metadata = new Metadata(),
-): void {
-  const reason: StatusObject = { code, details, metadata };
-  stream.emit('error', reason);
 }

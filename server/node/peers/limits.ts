@@ -11,6 +11,16 @@ export const MESSAGE_BYTES_MAX = 4 << 20;
 export const FRAME_BYTES_MAX = 4 << 20;
 /** gRPC must let a full frame pass, with its framing. */
 export const GRPC_MESSAGE_BYTES_MAX = FRAME_BYTES_MAX + (64 << 10);
+/** A caller that has not been welcomed may send a message of this size. */
+export const HELLO_BYTES_MAX = 16 << 10;
+
+/** The peers' port keeps this many connections that carry no lane, each for this long. */
+export const STRANGERS_MAX = 256;
+export const STRANGER_MS_MAX = 5_000;
+/** A server makes one call on each connection. */
+export const CALLS_PER_CONNECTION_MAX = 4;
+/** Anybody who reaches the port can be refused, so the log takes only this many a second. */
+export const REFUSALS_LOGGED_MAX = 16;
 
 /**
  * Control messages that wait for one peer may take this much. They are small, and each heartbeat
@@ -24,7 +34,7 @@ export const CONTROL_QUEUE_BYTES_MAX = 1 << 20;
 export const BULK_QUEUE_BYTES_MAX = 32 << 20;
 
 /**
- * No frame is written while gRPC holds this many bytes of a lane that the kernel has not taken. A
+ * No frame is written while HTTP/2 holds this many bytes of a lane that the kernel has not taken. A
  * slow peer therefore costs its queue, this much and one frame, and never more.
  */
 export const UNWRITTEN_BYTES_MAX = 4 << 20;
@@ -56,12 +66,11 @@ export const CONNECT_MS_MAX = 1_000;
 export const WELCOME_MS_MAX = 2_000;
 
 /**
- * HTTP/2 pings are sent on an idle or blocked connection, and must be answered within this time.
+ * HTTP/2 pings are sent this often, and each must be answered before the next.
  * Otherwise the connection is opened again. TCP repeats lost packets minutes apart after a long
  * silence, so a healed link would stay unused for long.
  */
 export const KEEPALIVE_MS = 5_000;
-export const KEEPALIVE_TIMEOUT_MS = 5_000;
 /** A link that is emulated as silent is checked this often, to open a connection once it is not. */
 export const SILENT_POLL_MS = 50;
 

@@ -1,23 +1,29 @@
 import { once } from 'node:events';
 import { createServer, type Socket, type Server as TcpServer } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
 import {
   Client,
   credentials,
-  type Server,
+  Server,
   type ServerDuplexStream,
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 import { RELEASE } from '../../core/release.ts';
 import { bind } from '../net/bind.ts';
+import { type Pair, Use } from '../tls/certificate.ts';
+import { issue, issueCa, issueClient, issueServer, validFor } from '../tls/issue.ts';
+import { DAY_MS } from '../tls/limits.ts';
+import { pemOf } from '../tls/pem.ts';
+import { FUTURE, PAST, TestPki } from '../tls/testing/test-pki.ts';
 import { cityLinks, type LinkRule } from './emulation.ts';
 import { encodeFrame } from './encode-frame.ts';
 import { encodeHello, encodeWelcome, type Hello, otherDisk } from './handshake.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
-import { createPeerServer, LANE_METHOD } from './transport.ts';
+import { LANE_METHOD } from './testing/lane-method.ts';
 
 const CLUSTER = '0123456789abcdef0123456789abcdef';
 const ZONES = ['', 'hz1', 'hz2', 'sh1'];
@@ -39,13 +45,6 @@ afterEach(() => {
   for (const close of closers.splice(0)) close();
 });
 
-async function listen(port: number, links: PeerLinks): Promise<Server> {
-  const server = createPeerServer();
-  links.addService(server);
-  await bind(server, `127.0.0.1:${port}`);
-  return server;
-}
-
 /** Starts server `id` of a cluster in which server n listens on ports[n - 1]. */
 async function startNode(
   id: number,
@@ -56,7 +55,12 @@ async function startNode(
   const events: string[] = [];
   const logs: string[] = [];
   const peers = ports
-    .map((port, i) => ({ id: i + 1, zone: ZONES[i + 1]!, address: `127.0.0.1:${port}` }))
+    .map((port, i) => ({
+      id: i + 1,
+      zone: ZONES[i + 1]!,
+      address: `127.0.0.1:${port}`,
+      certName: `server-${i + 1}`,
+    }))
     .filter((peer) => peer.id !== id);
   const links = new PeerLinks({
     self: id,
@@ -69,18 +73,16 @@ async function startNode(
     diskRefusal: ({ serverId, disk }) => (disk === diskOf(serverId) ? null : otherDisk(disk)),
     logEnd: () => 0,
     peers,
+    tls: null,
     receive: (from, message) => received.push({ from, message, atMs: performance.now() }),
     onPeerDown: (peer) => events.push(`down ${peer}`),
     onPeerUp: (peer) => events.push(`up ${peer}`),
     log: (level, text, fields) => logs.push(`${level} ${text} ${JSON.stringify(fields ?? {})}`),
     ...changes,
   });
-  const server = await listen(ports[id - 1]!, links);
+  await links.listen(`127.0.0.1:${ports[id - 1]}`);
   links.start();
-  const kill = () => {
-    links.close();
-    server.forceShutdown();
-  };
+  const kill = () => links.close();
   closers.push(kill);
   return { id, links, received, events, logs, kill };
 }
@@ -171,7 +173,7 @@ describe('messages', () => {
     const ports = await freePorts(2);
     const one = await startNode(1, [ports[0]!]);
     const two = await startNode(2, ports);
-    one.links.add({ id: 2, zone: 'z', address: `127.0.0.1:${ports[1]}` });
+    one.links.add({ id: 2, zone: 'z', address: `127.0.0.1:${ports[1]}`, certName: 'server-2' });
     one.links.send(2, request(1));
     one.links.flush();
     await until(() => two.received.length === 1);
@@ -407,7 +409,7 @@ describe('a peer', () => {
 
   test('that stops reading costs what gRPC may hold and its bounded queue, no more', async () => {
     const ports = await freePorts(2);
-    const server = createPeerServer();
+    const server = new Server();
     server.addService(
       { lane: LANE_METHOD },
       {
@@ -536,4 +538,126 @@ test('after close nothing is delivered, sent or tried again', async () => {
   await sleep(100);
   expect(one.received).toEqual([]);
   expect(two.links.stats()[0]!.lanes.map((lane) => lane.state)).toEqual(['closed', 'closed']);
+});
+
+describe('with TLS', () => {
+  let pki: TestPki;
+  const apps = issueCa('apps');
+  beforeEach(() => {
+    pki = new TestPki();
+    closers.push(
+      () => pki.remove(),
+      () => vi.useRealTimers(),
+    );
+  });
+  const refusalAt = (node: Node) => node.links.stats()[0]!.refusal;
+  const named = (commonName: string, hosts: string[], uses: Use[], ca: Pair | null = pki.ca) =>
+    issue({ commonNames: [commonName], hosts, uses }, ca, validFor(1));
+  const BOTH = [Use.server, Use.client];
+  const TWO = 'two.bank.example';
+
+  test.each<[string, () => Pair, RegExp]>([
+    ['of an application', () => issueClient(pki.ca, TWO), /does not bear the name/],
+    ['of an application with its name', () => named('a', [TWO], [Use.client]), /not for servers/],
+    ['of the CA for clients', () => issueServer(apps, [TWO]), /not signed by a CA in tls.caFile/],
+    ['of another server', () => issueServer(pki.ca, ['server-3']), /does not bear the name/],
+    ['with a wildcard', () => issueServer(pki.ca, ['*.bank.example']), /does not bear the name/],
+    ['with a common name alone', () => named(TWO, [], BOTH), /does not bear the name/],
+    ['that signs itself', () => named(TWO, [TWO], BOTH, null), /not signed by/],
+    ['that has expired', () => issueServer(pki.ca, [TWO], PAST), /expired at/],
+    ['that is not valid yet', () => issueServer(pki.ca, [TWO], FUTURE), /not valid before/],
+    [
+      'that is expired and forged',
+      () => issueServer({ ...pki.ca, key: apps.key }, [TWO], PAST),
+      /not signed by/,
+    ],
+  ])('a certificate %s is not server 2, at either end', async (_, make, why) => {
+    const ports = await freePorts(2);
+    const own = pemOf(make());
+    const heard: unknown[] = [];
+    const impostor = createTlsServer({ ...own, ALPNProtocols: ['h2'] }, (socket) => {
+      socket.on('data', (chunk) => heard.push(chunk)).on('error', () => {});
+    });
+    await once(impostor.listen(ports[1], '127.0.0.1'), 'listening');
+    const one = await startNode(1, ports, {
+      tls: await pki.open(1, { clientCaFile: pki.writeCas('apps', apps), plaintext: 'all' }),
+      peers: [{ id: 2, zone: 'hz2', address: `127.0.0.1:${ports[1]}`, certName: TWO }],
+    });
+    const [ca, key, cert] = [pemOf(pki.ca).cert, own.key, own.cert].map((pem) => Buffer.from(pem));
+    const client = new Client(`127.0.0.1:${ports[0]}`, credentials.createSsl(ca, key, cert), {
+      'grpc.ssl_target_name_override': 'server-1',
+    });
+    closers.push(
+      () => client.close(),
+      () => impostor.close(),
+    );
+    const { path, requestSerialize, responseDeserialize } = LANE_METHOD;
+    const stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    // A refusal for the wrong cluster would tell the right one.
+    const place = { clusterId: 'other', serverId: 2, zone: 'hz2', protocol: { min: 1, max: 2 } };
+    const more = { epoch: 1, disk: diskOf(2), logEnd: 0, founders: [] };
+    stream.write(encodeHello({ ...place, ...more, lane: 'control' }));
+    const [{ details }] = await once(stream, 'error');
+    expect(details).toMatch(/^not proved to be server 2/);
+    expect(details).toMatch(why);
+    await until(() => refusalAt(one) !== '');
+    expect(refusalAt(one)).toMatch(why);
+    expect(heard).toEqual([]);
+  });
+
+  async function startBoth(first: PeerLinksOptions['tls'], second: PeerLinksOptions['tls']) {
+    const ports = await freePorts(2);
+    return Promise.all([startNode(1, ports, { tls: first }), startNode(2, ports, { tls: second })]);
+  }
+
+  test.each([
+    ['all', null],
+    ['all', 'off'],
+    ['loopback', 'off'],
+  ] as const)('servers with plaintext %s and %s hear each other', async (first, second) => {
+    const [one, two] = await startBoth(
+      await pki.open(1, { plaintext: first }),
+      second === null ? null : await pki.open(2, { plaintext: second }),
+    );
+    await until(() => isConnected(one) && isConnected(two));
+    for (let i = 1; i <= 20; i += 1) one.links.send(2, request(i, 1 << 20));
+    one.links.flush();
+    await until(() => two.received.length === 20);
+  });
+
+  test('a server without it is refused even on loopback, and both say why', async () => {
+    const [one, two] = await startBoth(await pki.open(1, { plaintext: 'loopback' }), null);
+    await until(() => refusalAt(one) !== '' && refusalAt(two) !== '');
+    expect(refusalAt(one)).toContain('speaks no TLS');
+    expect(refusalAt(two)).toContain('takes no plaintext from servers');
+  });
+
+  test('servers may come by way of intermediate CAs', async () => {
+    const upper = issue({ commonNames: ['upper'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
+    const lower = issue({ commonNames: ['lower'], hosts: [], uses: 'ca' }, upper, validFor(1));
+    const files = pki.writePair('deep', issueServer(lower, ['server-2']));
+    const nodes = await startBoth(await pki.open(1), await pki.open(2, files));
+    await until(() => nodes.every(isConnected));
+  });
+
+  test('lanes outlive their certificates, but not the trust in their CA', async () => {
+    const tls = await pki.open(1);
+    const [one, two] = await startBoth(tls, await pki.open(2));
+    await until(() => isConnected(one) && isConnected(two));
+    one.events.length = 0;
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 400 * DAY_MS });
+    const newer = issueCa('newer', validFor(800, vi.getRealSystemTime()));
+    pki.writeCas('ca', pki.ca, newer);
+    await tls.reload();
+    one.links.send(2, request(1));
+    one.links.flush();
+    await until(() => two.received.length === 1);
+    expect(one.events).toEqual([]);
+
+    vi.useRealTimers();
+    pki.writeCas('ca', newer);
+    pki.writeServer(1, newer);
+    await tls.reload();
+    await until(() => [one, two].every((node) => refusalAt(node).includes('not signed by')));
+  });
 });

@@ -1,15 +1,19 @@
 import { performance } from 'node:perf_hooks';
-import type { Server } from '@grpc/grpc-js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
+import type { Callee } from '../net/dial.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
 import { DueTimer } from './due-timer.ts';
 import { isSilent, type LinkRule, linkOf, type Place } from './emulation.ts';
 import { encodeHello, type Hello, type HelloRefusal } from './handshake.ts';
 import { IncomingLanes } from './incoming-lanes.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
 import { type LaneStats, OutgoingLane } from './outgoing-lane.ts';
+import { PeerListener } from './peer-listener.ts';
+
+export type PeerPlace = Place & Callee;
 
 export interface PeerLinksOptions {
   readonly self: ServerId;
@@ -26,7 +30,9 @@ export interface PeerLinksOptions {
   /** Gives the position up to which this server's log is durable. */
   logEnd(): number;
   /** These are all servers but this one. */
-  readonly peers: readonly { id: ServerId; zone: string; address: string }[];
+  readonly peers: readonly PeerPlace[];
+  /** A server without TLS has null here. */
+  readonly tls: ServerTls | null;
   /** The rules of the emulated network. There is none without them. */
   readonly links?: readonly LinkRule[];
   /** Bulk messages that wait for one peer may take this much. */
@@ -51,6 +57,7 @@ export interface PeerLinksOptions {
 }
 
 interface Peer extends Place {
+  readonly certName: string;
   readonly lanes: Readonly<Record<Lane, OutgoingLane>>;
   /**
    * The state is unknown before the first contact, and after a lost connection, which proves
@@ -75,6 +82,7 @@ export class PeerLinks {
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
   readonly #incoming: IncomingLanes;
+  readonly #listener: PeerListener;
   readonly #timer = new DueTimer(nowMs, () => this.flush());
   #rules: readonly LinkRule[] = [];
 
@@ -88,12 +96,13 @@ export class PeerLinks {
       receive: (from, message) => options.receive(from, message),
       onHello: (from) => this.#heard(from),
     });
+    this.#listener = new PeerListener(options.tls, (call) => this.#incoming.accept(call));
     this.#rules = options.links ?? [];
     for (const peer of options.peers) this.add(peer);
   }
 
   /** Adds a server that came later. One that is known already changes nothing. */
-  add(place: { id: ServerId; zone: string; address: string }): void {
+  add(place: PeerPlace): void {
     if (place.id === this.#self.id) throw new Error(`server ${place.id} is listed as its own peer`);
     if (this.#peers.has(place.id)) return;
     const peer = this.#peer(place);
@@ -102,9 +111,9 @@ export class PeerLinks {
     if (this.#started) this.#startPeer(peer);
   }
 
-  /** Peers reach this server through `server`, which `createPeerServer` has made. */
-  addService(server: Server): void {
-    this.#incoming.addTo(server);
+  /** Takes the lanes of peers at this host:port until `close`. Throws `port_in_use`. */
+  listen(address: string): Promise<void> {
+    return this.#listener.listen(address);
   }
 
   /**
@@ -176,20 +185,22 @@ export class PeerLinks {
   close(): void {
     this.#timer.close();
     this.#incoming.close();
+    this.#listener.close();
     for (const { lanes } of this.#peers.values()) {
       lanes.control.close();
       lanes.bulk.close();
     }
   }
 
-  #peer({ id, zone, address }: { id: ServerId; zone: string; address: string }): Peer {
+  #peer({ id, zone, address, certName }: PeerPlace): Peer {
     const lane = (lane: Lane) => {
       const { self: serverId, zone: ownZone, ...own } = this.#options;
       const { clusterId, protocol, epoch, disk, founders } = own;
       const bulkBytesMax = this.#options.bulkQueueBytesMax ?? BULK_QUEUE_BYTES_MAX;
       return new OutgoingLane({
         lane,
-        peer: { id, address },
+        peer: { id, address, certName },
+        tls: own.tls,
         hello: () =>
           encodeHello({
             clusterId,
@@ -214,7 +225,7 @@ export class PeerLinks {
       });
     };
     const lanes = { control: lane('control'), bulk: lane('bulk') };
-    return { id, zone, state: 'unknown', isCut: false, lanes };
+    return { id, zone, certName, state: 'unknown', isCut: false, lanes };
   }
 
   #opened(id: ServerId, lane: Lane): void {

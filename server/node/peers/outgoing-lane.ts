@@ -1,15 +1,13 @@
-import {
-  Client,
-  type ClientDuplexStream,
-  credentials,
-  type ServiceError,
-  status,
-} from '@grpc/grpc-js';
+import type { Socket } from 'node:net';
+import { status } from '@grpc/grpc-js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Lane, PeerMessage } from '../../core/peers/messages.ts';
+import type { Callee } from '../net/dial.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
 import { type Link, PLAIN_LINK } from './emulation.ts';
-import { encodeFrame, sizeBound } from './encode-frame.ts';
+import { encodePrefixedFrame, sizeBound } from './encode-frame.ts';
+import type { LaneEnd } from './grpc-wire.ts';
 import { decodeWelcome, saysOtherDisk, type Welcome } from './handshake.ts';
 import {
   BACKOFF_MS_MAX,
@@ -19,15 +17,15 @@ import {
   MESSAGE_BYTES_MAX,
   SILENT_POLL_MS,
   UNWRITTEN_BYTES_MAX,
-  WELCOME_MS_MAX,
 } from './limits.ts';
 import { LinkQueue } from './link-queue.ts';
+import { OutgoingCall } from './outgoing-call.ts';
 import { probe } from './probe.ts';
-import { CHANNEL_OPTIONS, LANE_METHOD } from './transport.ts';
 
 export interface OutgoingLaneOptions {
   readonly lane: Lane;
-  readonly peer: { readonly id: ServerId; readonly address: string };
+  readonly peer: Callee & { readonly id: ServerId };
+  readonly tls: ServerTls | null;
   /** Gives the first frame of a stream. */
   hello(): Uint8Array;
   readonly queueBytesMax: number;
@@ -46,8 +44,6 @@ export interface OutgoingLaneOptions {
   onProgress(): void;
 }
 
-type Stream = ClientDuplexStream<Uint8Array, Uint8Array>;
-
 /**
  * A lane is closed for good, waiting for its next attempt, probing whether anybody listens, opening
  * after its hello, or open after the welcome.
@@ -56,11 +52,10 @@ type State =
   | { readonly name: 'closed' }
   | { readonly name: 'waiting'; readonly timer: NodeJS.Timeout }
   | { readonly name: 'probing'; readonly cancel: () => void }
-  | { readonly name: 'opening'; readonly client: Client; readonly stream: Stream }
+  | { readonly name: 'opening'; readonly call: OutgoingCall }
   | {
       readonly name: 'open';
-      readonly client: Client;
-      readonly stream: Stream;
+      readonly call: OutgoingCall;
       /** The peer takes messages of this version. */
       readonly protocolVersion: number;
     };
@@ -80,7 +75,7 @@ export class OutgoingLane {
    * seen to close.
    */
   #silent = false;
-  /** gRPC holds this many bytes that the kernel has not taken. */
+  /** HTTP/2 holds this many bytes that the kernel has not taken. */
   #unwrittenBytes = 0;
   #frames = 0;
   #frameBytes = 0;
@@ -149,12 +144,12 @@ export class OutgoingLane {
     this.#queue.push(message, bytes, nowMs, this.#link);
   }
 
-  /** Gives gRPC what is due, in as few frames as possible, while the peer keeps up. */
+  /** Sends what is due, in as few frames as possible, while the peer keeps up. */
   release(nowMs: number): void {
     while (this.#state.name === 'open' && this.#unwrittenBytes < UNWRITTEN_BYTES_MAX) {
       const messages = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
       if (messages.length === 0) return;
-      this.#write(encodeFrame(messages, this.#state.protocolVersion));
+      this.#write(encodePrefixedFrame(messages, this.#state.protocolVersion));
     }
   }
 
@@ -179,7 +174,7 @@ export class OutgoingLane {
     this.#unwrittenBytes += frame.length;
     this.#frames += 1;
     this.#frameBytes += frame.length;
-    state.stream.write(frame, () => {
+    state.call.write(frame, () => {
       if (this.#state !== state) return; // The stream has ended, and its count with it.
       this.#unwrittenBytes -= frame.length;
       this.release(this.#options.nowMs());
@@ -210,8 +205,8 @@ export class OutgoingLane {
       return;
     }
     const { cancel } = probe(this.#options.peer.address, (result) => {
-      if (result === 'accepts') {
-        this.#open();
+      if (typeof result !== 'string') {
+        this.#open(result);
         return;
       }
       this.#backOff();
@@ -220,44 +215,19 @@ export class OutgoingLane {
     this.#state = { name: 'probing', cancel };
   }
 
-  #open(): void {
-    const client = new Client(
-      this.#options.peer.address,
-      credentials.createInsecure(),
-      CHANNEL_OPTIONS,
-    );
-    const { path, requestSerialize, responseDeserialize } = LANE_METHOD;
-    const stream: Stream = client.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-    );
-    const opening = { name: 'opening', client, stream } as const;
-    this.#leave();
-    this.#state = opening;
+  #open(socket: Socket): void {
+    const call: OutgoingCall = new OutgoingCall(socket, {
+      callee: this.#options.peer,
+      tls: this.#options.tls,
+      hello: () => this.#options.hello(),
+      onWelcome: (reply) => this.#welcomed(call, reply),
+      onEnd: (end) => this.#ended(end),
+    });
+    this.#state = { name: 'opening', call };
     this.#unwrittenBytes = 0;
-    const timer = setTimeout(() => stream.cancel(), WELCOME_MS_MAX);
-    stream.on('data', (reply: Uint8Array) => {
-      if (this.#state !== opening) return;
-      clearTimeout(timer);
-      this.#welcomed(opening, reply);
-    });
-    stream.on('error', (error: ServiceError) => {
-      clearTimeout(timer);
-      if (this.#owns(stream)) this.#ended(error);
-    });
-    stream.on('end', () => {
-      clearTimeout(timer);
-      if (this.#owns(stream)) this.#ended(null);
-    });
-    stream.write(this.#options.hello());
   }
 
-  #owns(stream: Stream): boolean {
-    return 'stream' in this.#state && this.#state.stream === stream;
-  }
-
-  #welcomed(opening: { client: Client; stream: Stream }, reply: Uint8Array): void {
+  #welcomed(call: OutgoingCall, reply: Uint8Array): void {
     const { peer, lane, log } = this.#options;
     const welcome = welcomeOf(reply);
     if (welcome?.serverId !== peer.id) {
@@ -268,8 +238,7 @@ export class OutgoingLane {
       this.#backOff();
       return;
     }
-    const { client, stream } = opening;
-    this.#state = { name: 'open', client, stream, protocolVersion: welcome.protocolVersion };
+    this.#state = { name: 'open', call, protocolVersion: welcome.protocolVersion };
     this.#backoffMs = BACKOFF_MS_MIN;
     this.#lastRefusal = '';
     const nowMs = this.#options.nowMs();
@@ -280,19 +249,19 @@ export class OutgoingLane {
     this.#options.onProgress();
   }
 
-  #ended(error: ServiceError | null): void {
+  #ended(end: LaneEnd): void {
     const { peer, lane, log } = this.#options;
     const wasOpen = this.isOpen;
-    log('debug', 'lane ended', { peer: peer.id, lane, wasOpen, reason: error?.details ?? 'end' });
-    if (error?.code === status.FAILED_PRECONDITION) {
-      this.#refuse(error.details);
-      if (saysOtherDisk(error)) this.#options.onDisowned(error.details);
+    log('debug', 'lane ended', { peer: peer.id, lane, wasOpen, reason: end.details });
+    if (end.code === status.FAILED_PRECONDITION) {
+      this.#refuse(end.details);
+      if (saysOtherDisk(end)) this.#options.onDisowned(end.details);
       this.#backoffMs = BACKOFF_MS_MAX;
     }
     // The peer could not read a message of this server, and the next one may be as wrong.
-    const wasWrong = error?.code === status.INVALID_ARGUMENT;
+    const wasWrong = end.code === status.INVALID_ARGUMENT;
     if (wasWrong) {
-      this.#refuse(error.details);
+      this.#refuse(end.details);
       this.#backoffMs = BACKOFF_MS_MAX;
     }
     // Followers wait to learn whether the process of a lane that was open is dead, so that is
@@ -317,10 +286,7 @@ export class OutgoingLane {
     this.#state = { name: 'closed' };
     if (state.name === 'waiting') clearTimeout(state.timer);
     else if (state.name === 'probing') state.cancel();
-    else if ('stream' in state) {
-      state.stream.cancel();
-      state.client.close();
-    }
+    else if ('call' in state) state.call.close();
   }
 }
 

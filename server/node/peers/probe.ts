@@ -1,14 +1,14 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { hostAndPort } from '../net/host-and-port.ts';
 import { CONNECT_MS_MAX } from './limits.ts';
 
 /**
- * `accepts`: somebody listens there. `refused`: the machine answers that nobody does, so the
+ * A socket: somebody listens there. `refused`: the machine answers that nobody does, so the
  * process is dead. `silent`: no answer in time, or any other failure, which proves nothing.
  */
-export type ProbeResult = 'accepts' | 'refused' | 'silent';
+export type ProbeResult = Socket | 'refused' | 'silent';
 
-/** Opens and closes one TCP connection, because gRPC reports a refused connection only in prose. */
+/** Opens a TCP connection. Whoever gets the socket must close it. */
 export function probe(
   address: string,
   done: (result: ProbeResult) => void,
@@ -18,11 +18,12 @@ export function probe(
   const end = (result: ProbeResult | null) => {
     if (ended) return;
     ended = true;
-    socket.destroy();
+    if (result === socket) socket.setTimeout(0);
+    else socket.destroy();
     if (result !== null) done(result);
   };
   socket.setTimeout(CONNECT_MS_MAX, () => end('silent'));
-  socket.on('connect', () => end('accepts'));
+  socket.on('connect', () => end(socket));
   // A destroyed socket may still report an error, which would end the process without this
   // listener.
   socket.on('error', (error: NodeJS.ErrnoException) => {

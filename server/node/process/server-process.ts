@@ -14,6 +14,7 @@ import { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { Audit } from '../audit/audit.ts';
+import { AuditCalls } from '../audit/calls.ts';
 import { AuditKeys } from '../audit/signing/keys.ts';
 import { troublesOf } from '../audit/troubles.ts';
 import { booksFile } from '../books/file/connection.ts';
@@ -22,23 +23,21 @@ import { StorageThread } from '../books/storage/storage-thread.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions } from '../config/core-options.ts';
-import { certNameOf, serversOf } from '../config/servers.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
 import { serveMetrics } from '../metrics/endpoint.ts';
 import { type Figures, metricsText } from '../metrics/metrics.ts';
 import { bind, checkFree } from '../net/bind.ts';
-import type { Member } from '../net/line.ts';
 import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
-import { createPeerServer } from '../peers/transport.ts';
 import { Front } from '../services/front.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { Feeds } from '../services/watch.ts';
-import { ServerTls } from '../tls/server-tls.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
+import { memberChannels, membersOf, type NamedServer, openTls, peersAmong } from './members.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 
@@ -64,7 +63,6 @@ export class ServerProcess {
   readonly #storage: StorageThread;
   readonly #core: Server;
   readonly #turns: Turns;
-  readonly #peerServer = createPeerServer();
   readonly #tls: ServerTls | null;
   readonly #front: Front;
   readonly #clientServer: GrpcServer;
@@ -79,7 +77,7 @@ export class ServerProcess {
   #metrics: { close(): void } | null = null;
   #address = '';
   #knownTopology: Topology | null = null;
-  #members: readonly Member[];
+  #members: readonly NamedServer[];
   #stopping = false;
 
   /**
@@ -115,7 +113,7 @@ export class ServerProcess {
       throw error;
     }
     try {
-      await bind(starting.#peerServer, config.peerListen);
+      await starting.links.listen(config.peerListen);
       starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);
       await starting.#openControl();
       await starting.#openMetrics(log);
@@ -174,11 +172,11 @@ export class ServerProcess {
       void this.#storage.close();
       throw error;
     }
-    this.links.addService(this.#peerServer);
+    const channels = memberChannels(() => this.#members, tls);
     const { enabled, secretFile } = config.audit;
     this.#audit =
       enabled && secretFile !== undefined
-        ? new Audit(config, secretFile, folder.path, this.#core, log)
+        ? new Audit(config, secretFile, folder.path, this.#core, new AuditCalls(channels), log)
         : null;
     this.#services = registerServices(this.#clientServer, {
       gateway: this.#core.gateway,
@@ -252,7 +250,6 @@ export class ServerProcess {
     await within(ANSWER_MS_MAX, () => answered);
     clearInterval(this.#cutOffTimer);
     this.links.close();
-    this.#peerServer.forceShutdown();
     this.#clientServer.forceShutdown();
     await within(FOLD_MS_MAX, () => this.#core.foldAll());
     this.#turns.stop();
@@ -329,7 +326,7 @@ export class ServerProcess {
   }
 
   #createLinks(epoch: number, { protocol }: Release, log: LogLine): PeerLinks {
-    const { server: self, zone, clusterId, servers, links, limits } = this.#config;
+    const { server: self, zone, clusterId, links, limits } = this.#config;
     const knownDisks = new KnownDisks(this.#folder.path);
     return new PeerLinks({
       self,
@@ -343,9 +340,8 @@ export class ServerProcess {
       diskRefusal: (hello) =>
         knownDisks.refusalOf(hello.serverId, hello.disk) ?? this.#olderLogRefusal(hello),
       logEnd: () => this.#core.logEnd,
-      peers: servers
-        .filter((server) => server.id !== self)
-        .map((server) => ({ id: server.id, zone: server.zone, address: server.peerAddress })),
+      peers: peersAmong(this.#members, self),
+      tls: this.#tls,
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
       receive: (from, message) => this.#input(() => this.#core.receive(from, message)),
@@ -384,9 +380,7 @@ export class ServerProcess {
     if (topology === this.#knownTopology) return;
     this.#knownTopology = topology;
     this.#members = membersOf(this.#config, topology);
-    for (const { id, zone, peerAddress } of serversOf(this.#config, topology)) {
-      if (id !== this.#config.server) this.links.add({ id, zone, address: peerAddress });
-    }
+    for (const peer of peersAmong(this.#members, this.#config.server)) this.links.add(peer);
   }
 
   /** Clients get events directly from what this server has applied. */
@@ -466,16 +460,6 @@ export class ServerProcess {
 /** Tells whether this server knows a leader of the unit, and its slots. */
 function isLed(unit: LedgerUnit): boolean {
   return unit.group.leader !== 0 && unit.machine.initialised;
-}
-
-async function openTls(config: ServerConfig, log: LogLine): Promise<ServerTls | null> {
-  if (config.tls === undefined) return null;
-  const self = config.servers.find(({ id }) => id === config.server)!;
-  return ServerTls.open({ ...config.tls, certName: certNameOf(self), log });
-}
-
-function membersOf(config: ServerConfig, topology: Topology | null): Member[] {
-  return serversOf(config, topology).map((row) => ({ id: row.id, certName: certNameOf(row) }));
 }
 
 function booksFolder(dataFolder: string): string {

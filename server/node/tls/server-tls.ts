@@ -29,7 +29,7 @@ export interface TlsState {
 /** Keeps a server's credentials, and replaces them when its files hold good new ones. */
 export class ServerTls {
   readonly #options: ServerTlsOptions;
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners = new Set<() => void>();
   #credentials: Credentials;
   #filesProblem = '';
   #noticedMs = 0;
@@ -71,8 +71,10 @@ export class ServerTls {
     };
   }
 
-  onChange(listener: () => void): void {
-    this.#listeners.push(listener);
+  /** Calls `listener` after each change of the credentials, until the result is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   /** Reloads regularly until `close`. Reads of a disk that hangs don't pile up. */

@@ -1,0 +1,109 @@
+// A lane is the gRPC call Peers.Lane of proto/evenkeel/v1/peer.proto. Both ends speak it directly
+// over node:http2, because they need their sockets to check names, and each entry of the log passes
+// here.
+import type { Http2Session, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
+import { unescape as percentDecoded } from 'node:querystring';
+import { Trailer } from '../../../proto/trailers.ts';
+import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
+import { shortLine } from '../text/plain-text.ts';
+import { HELLO_BYTES_MAX, KEEPALIVE_MS } from './limits.ts';
+
+export const LANE_PATH = '/evenkeel.v1.Peers/Lane';
+export const CONTENT_TYPE = { 'content-type': 'application/grpc+proto' } as const;
+/** A message follows one byte that tells of compression, and four of its length. */
+export const PREFIX_BYTES = 5;
+/** The limits of a lane bound its memory. Node's own 10 MB would end a lane that is busy. */
+export const SESSION_OPTIONS = { maxSessionMemory: 64 } as const;
+
+/** A lane has ended with this status of gRPC. */
+export interface LaneEnd {
+  readonly code: number;
+  readonly details: string;
+  readonly isOtherDisk?: boolean | undefined;
+}
+
+export function trailersOf({ code, details, isOtherDisk }: LaneEnd): OutgoingHttpHeaders {
+  return {
+    'grpc-status': code,
+    'grpc-message': encodeURI(shortLine(details, DETAILS_CHARS_MAX)),
+    ...(isOtherDisk === true && { [Trailer.otherDisk]: '1' }),
+  };
+}
+
+/** Gives null for headers that don't end the call. */
+export function laneEndOf(headers: IncomingHttpHeaders): LaneEnd | null {
+  if (headers['grpc-status'] === undefined) return null;
+  return {
+    code: Number(headers['grpc-status']),
+    details: shortLine(percentDecoded(String(headers['grpc-message'] ?? '')), DETAILS_CHARS_MAX),
+    isOtherDisk: headers[Trailer.otherDisk] !== undefined,
+  };
+}
+
+/** Fills in the prefix of a message that has left room for it. */
+export function fillPrefix(bytes: Uint8Array): Uint8Array {
+  bytes[0] = 0;
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(1, bytes.length - PREFIX_BYTES);
+  return bytes;
+}
+
+export function prefixed(message: Uint8Array): Uint8Array {
+  return fillPrefix(Buffer.concat([Buffer.alloc(PREFIX_BYTES), message]));
+}
+
+/** Cuts a stream into messages. Only one that comes in several chunks is copied, and only once. */
+export class MessageReader {
+  /** A longer message ends the reading. The limit is raised once the sender is known. */
+  bytesMax = HELLO_BYTES_MAX;
+  readonly #prefix = Buffer.alloc(PREFIX_BYTES);
+  #prefixBytes = 0;
+  #parts = Buffer.alloc(0);
+  #partsBytes = 0;
+
+  /**
+   * Gives null, or why the stream can't be read on. `take` must not keep a message, because the next
+   * one is written over it.
+   */
+  push(chunk: Buffer, take: (message: Buffer) => void): string | null {
+    for (let at = 0; at < chunk.length; ) {
+      while (this.#prefixBytes < PREFIX_BYTES) {
+        if (at === chunk.length) return null;
+        this.#prefix[this.#prefixBytes++] = chunk[at++]!;
+      }
+      if (this.#prefix[0] !== 0) return 'a message is compressed';
+      const length = this.#prefix.readUInt32BE(1);
+      if (length > this.bytesMax) return `a message of ${length} bytes: at most ${this.bytesMax}`;
+      const part = chunk.subarray(at, at + length - this.#partsBytes);
+      at += part.length;
+      const message = part.length === length ? part : this.#gather(part, length);
+      if (message === null) return null;
+      this.#prefixBytes = 0;
+      this.#partsBytes = 0;
+      take(message);
+    }
+    return null;
+  }
+
+  #gather(part: Buffer, length: number): Buffer | null {
+    if (this.#parts.length < length) this.#parts = Buffer.allocUnsafeSlow(length);
+    this.#partsBytes += part.copy(this.#parts, this.#partsBytes);
+    return this.#partsBytes < length ? null : this.#parts.subarray(0, length);
+  }
+}
+
+/** Pings until the session ends, and calls `onSilent` if a ping has no answer by the next. */
+export function keepAlive(session: Http2Session, onSilent: () => void): void {
+  let isAnswered = true;
+  const timer = setInterval(() => {
+    if (!isAnswered || session.destroyed) {
+      clearInterval(timer);
+      onSilent();
+      return;
+    }
+    isAnswered = false;
+    session.ping((error) => {
+      isAnswered = error === null;
+    });
+  }, KEEPALIVE_MS).unref();
+  session.once('close', () => clearInterval(timer));
+}

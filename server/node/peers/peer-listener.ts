@@ -1,0 +1,110 @@
+import { performServerHandshake } from 'node:http2';
+import type { Server, Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import { Acceptor } from '../net/acceptor.ts';
+import { listenOnAll } from '../net/bind.ts';
+import { holdToName } from '../net/dial.ts';
+import { addressOf } from '../net/line.ts';
+import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
+import { ShownCertificate } from '../tls/shown-certificate.ts';
+import { keepAlive, LANE_PATH, SESSION_OPTIONS } from './grpc-wire.ts';
+import { type Caller, IncomingCall } from './incoming-call.ts';
+import { CALLS_PER_CONNECTION_MAX, STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
+
+const NO_PLAINTEXT =
+  "this server takes no plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
+
+/** The peers' port. It gives each call of a lane to `onCall`, and keeps no other connection long. */
+export class PeerListener {
+  readonly #tls: ServerTls | null;
+  readonly #onCall: (call: IncomingCall) => void;
+  readonly #acceptor: Acceptor | null;
+  readonly #sockets = new Set<Socket>();
+  /** These connections carry no lane. The oldest is first. */
+  readonly #strangers = new Map<Socket, NodeJS.Timeout>();
+  #servers: readonly Server[] = [];
+
+  constructor(tls: ServerTls | null, onCall: (call: IncomingCall) => void) {
+    this.#tls = tls;
+    this.#onCall = onCall;
+    this.#acceptor = tls === null ? null : new Acceptor(tls, 'peers');
+  }
+
+  /** Throws `port_in_use`. */
+  async listen(address: string): Promise<void> {
+    this.#servers = await listenOnAll(address, (socket) => {
+      if (this.#acceptor === null) this.#serve(socket);
+      else this.#acceptor.accept(socket, (accepted) => this.#serve(accepted));
+    });
+  }
+
+  /** The port closes first, so that a peer that loses its lane finds this server gone. */
+  close(): void {
+    for (const server of this.#servers) server.close();
+    this.#acceptor?.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #serve(socket: Socket): void {
+    this.#sockets.add(socket);
+    this.#addStranger(socket);
+    socket.once('close', () => {
+      this.#sockets.delete(socket);
+      this.#removeStranger(socket);
+    });
+    const caller = this.#callerOf(socket);
+    const session = performServerHandshake(socket, {
+      ...SESSION_OPTIONS,
+      settings: { maxConcurrentStreams: CALLS_PER_CONNECTION_MAX },
+    });
+    const hangUp = () => void socket.destroy();
+    keepAlive(session, hangUp);
+    session.on('error', hangUp).on('close', hangUp);
+    session.on('stream', (stream, headers) => {
+      const call = new IncomingCall(stream, caller);
+      if (headers[':path'] === LANE_PATH) this.#onCall(call);
+      else
+        call.end({
+          code: status.UNIMPLEMENTED,
+          details: "this port is for servers: ask at the server's address for users",
+        });
+    });
+  }
+
+  #callerOf(socket: Socket): Caller {
+    const tls = this.#tls;
+    const isEncrypted = socket instanceof TLSSocket;
+    const shown = isEncrypted ? ShownCertificate.of(socket) : null;
+    let lanes = 0;
+    return {
+      address: addressOf(socket),
+      refusalAs: (certName) => {
+        if (tls !== null && isEncrypted) return holdToName(socket, shown, certName, tls);
+        return peersMaySpeakPlaintext(tls) ? null : NO_PLAINTEXT;
+      },
+      keep: () => {
+        lanes += 1;
+        this.#removeStranger(socket);
+        return () => {
+          lanes -= 1;
+          if (lanes === 0 && !socket.destroyed) this.#addStranger(socket);
+        };
+      },
+    };
+  }
+
+  #addStranger(socket: Socket): void {
+    const timer = setTimeout(() => socket.destroy(), STRANGER_MS_MAX);
+    this.#strangers.set(socket, timer);
+    if (this.#strangers.size <= STRANGERS_MAX) return;
+    const oldest = this.#strangers.keys().next().value!;
+    this.#removeStranger(oldest);
+    oldest.destroy();
+  }
+
+  #removeStranger(socket: Socket): void {
+    clearTimeout(this.#strangers.get(socket));
+    this.#strangers.delete(socket);
+  }
+}

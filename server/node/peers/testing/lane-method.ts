@@ -1,0 +1,13 @@
+import type { MethodDefinition } from '@grpc/grpc-js';
+import { LANE_PATH } from '../grpc-wire.ts';
+
+/** Servers of 0.1.0 speak lanes through grpc-js, so tests play the other end with it. */
+export const LANE_METHOD: MethodDefinition<Uint8Array, Uint8Array> = {
+  path: LANE_PATH,
+  requestStream: true,
+  responseStream: true,
+  requestSerialize: (bytes) => Buffer.from(bytes),
+  requestDeserialize: (bytes) => bytes,
+  responseSerialize: (bytes) => Buffer.from(bytes),
+  responseDeserialize: (bytes) => bytes,
+};
