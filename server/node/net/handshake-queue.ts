@@ -4,10 +4,11 @@ import {
   HANDSHAKE_MS_MAX,
   HANDSHAKES_ASIDE_MAX,
   HANDSHAKES_MAX,
+  HOST_ASIDE_MAX,
 } from './limits.ts';
 
 export interface Handshake {
-  /** The caller is on this machine. */
+  /** This is the address of the caller's machine. */
   readonly host: string;
   begin(): void;
   /** Closes the connection. */
@@ -54,14 +55,26 @@ export class HandshakeQueue {
     if (this.#isDue || this.#waitingCount === 0) return;
     this.#isDue = true;
     setImmediate(() => {
-      while (this.#waitingCount > 0 && this.#running.size < HANDSHAKES_MAX) this.#beginNext();
+      while (this.#running.size < HANDSHAKES_MAX) {
+        const host = this.#nextHost();
+        if (host === undefined) break;
+        this.#beginOneOf(host);
+      }
       this.#isDue = false;
     });
   }
 
-  #beginNext(): void {
-    const [host, ofHost] = this.#waiting.entries().next().value!;
-    const handshake = ofHost.values().next().value!;
+  #nextHost(): string | undefined {
+    const aside = [...this.#aside.keys()];
+    const isAnswering = (host: string) =>
+      aside.filter((one) => one.host === host).length < HOST_ASIDE_MAX;
+    return this.#waiting.keys().find(isAnswering);
+  }
+
+  /** The newest goes first, so that a caller never waits for a whole flood that came before it. */
+  #beginOneOf(host: string): void {
+    const ofHost = this.#waiting.get(host)!;
+    const handshake = [...ofHost].at(-1)!;
     this.remove(handshake);
     if (this.#waiting.delete(host)) this.#waiting.set(host, ofHost);
     const timer = setTimeout(() => this.#setAside(handshake), HANDSHAKE_ASIDE_MS);

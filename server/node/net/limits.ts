@@ -10,8 +10,10 @@ export const HANDSHAKE_MS_MAX = 5_000;
  * that fall silent would lock all others out.
  */
 export const HANDSHAKE_ASIDE_MS = 100;
-/** Beyond this many handshakes that were set aside the oldest is ended, for all may go on at once. */
-export const HANDSHAKES_ASIDE_MAX = 64;
+/** A host with this many set aside begins no more. It may only be busy, so they keep their time. */
+export const HOST_ASIDE_MAX = 32;
+/** Beyond this many that were set aside the oldest is ended, for all may go on at once. */
+export const HANDSHAKES_ASIDE_MAX = 128;
 /** A port holds this many connections that are silent, and as many that wait for a handshake. */
 export const ARRIVALS_MAX = 2_048;
 /** A caller may send this much before its handshake begins. A TLS record has at most 16 KiB. */
