@@ -4,6 +4,7 @@ import { register as audit } from './audit/audit.ts';
 import { register as generateBank } from './bank/generate-bank.ts';
 import { register as replay } from './bank/replay.ts';
 import { register as bench } from './bench/bench.ts';
+import { register as cert } from './cert/cert.ts';
 import { register as member } from './cluster/member.ts';
 import { register as status } from './cluster/status.ts';
 import { register as unit } from './cluster/unit.ts';
@@ -40,6 +41,7 @@ export async function main(): Promise<void> {
     demo,
     up,
     server,
+    cert,
     status,
     member,
     zone,

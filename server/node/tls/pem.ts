@@ -1,5 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { plainText } from '../text/text-file.ts';
 import { badCertificate, type Chain, type Pair } from './certificate.ts';
 
@@ -36,6 +38,26 @@ export async function readPair(certFile: string, keyFile: string): Promise<Pair>
 /** Gives the texts of a pair's two files, by the names that node:tls has for them. */
 export function pemOf({ chain, key }: Pair): { cert: string; key: string } {
   return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
+}
+
+export interface PairFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/** No file is replaced before both are written whole. Only the owner may read the key. */
+export function writePair(pair: Pair, { certFile, keyFile }: PairFiles): void {
+  const { cert, key } = pemOf(pair);
+  const draftOf = (file: string) => `${file}.${process.pid}.new`;
+  const files = [keyFile, certFile];
+  for (const file of files) mkdirSync(dirname(file), { recursive: true });
+  try {
+    writeFileSync(draftOf(keyFile), key, { flag: 'wx', flush: true, mode: 0o600 });
+    writeFileSync(draftOf(certFile), cert, { flag: 'wx', flush: true });
+    for (const file of files) renameSync(draftOf(file), file);
+  } finally {
+    for (const file of files) rmSync(draftOf(file), { force: true });
+  }
 }
 
 async function readKey(file: string): Promise<KeyObject> {

@@ -1,0 +1,120 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
+import { join } from 'node:path';
+import { isCertName } from '../../server/core/address.ts';
+import {
+  commonNameProblem,
+  endOf,
+  type Pair,
+  quoted,
+  timeProblem,
+  timeText,
+} from '../../server/node/tls/certificate.ts';
+import {
+  issueCa,
+  issueClient,
+  issueServer,
+  type Validity,
+  validFor,
+} from '../../server/node/tls/issue.ts';
+import { type PairFiles, readPair, writePair } from '../../server/node/tls/pem.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import { toJson } from '../terminal/show.ts';
+import { asMisuse } from './show.ts';
+
+const DAYS_MAX = 36_500;
+
+interface Flags {
+  readonly dir: string;
+  readonly days: string;
+  readonly json?: true;
+}
+
+interface SignedFlags extends Flags {
+  readonly caDir?: string;
+  readonly force?: true;
+}
+
+export function makeCa(flags: Flags & { readonly name?: string }): void {
+  // While one CA replaces another, messages must tell them apart.
+  const { name = `Evenkeel CA ${randomBytes(3).toString('hex')}` } = flags;
+  checkCommonName(name);
+  const files = filesOf(flags.dir, 'ca');
+  checkAbsent(files, 'a CA is never replaced, so give the new one another --dir');
+  save(issueCa(name, validityOf(flags)), files, flags);
+}
+
+export async function makeServer(
+  name: string,
+  flags: SignedFlags & { readonly host: readonly string[] },
+): Promise<void> {
+  for (const host of [name, ...flags.host]) {
+    if (isCertName(host) && (!host.includes(':') || isIPv6(host))) continue;
+    throw new MisuseError(
+      `${quoted(host)} must be a DNS name or an IP address, without wildcard and port`,
+    );
+  }
+  await makeSigned(name, flags, (ca, validity) => issueServer(ca, [name, ...flags.host], validity));
+}
+
+export async function makeClient(name: string, flags: SignedFlags): Promise<void> {
+  checkCommonName(name);
+  await makeSigned(name, flags, (ca, validity) => issueClient(ca, name, validity));
+}
+
+async function makeSigned(
+  name: string,
+  flags: SignedFlags,
+  issue: (ca: Pair, validity: Validity) => Pair,
+): Promise<void> {
+  if (name.toLowerCase() === 'ca')
+    throw new MisuseError('the files of the CA have the name ca: take another');
+  const { fromMs, untilMs } = validityOf(flags);
+  const files = filesOf(flags.dir, name);
+  if (flags.force !== true) checkAbsent(files, '--force replaces it');
+  const ca = await readCa(flags.caDir ?? flags.dir);
+  // A certificate is of no use after the end of its CA, and should not seem so.
+  save(issue(ca, { fromMs, untilMs: Math.min(untilMs, endOf(ca.chain)) }), files, flags);
+}
+
+async function readCa(folder: string): Promise<Pair> {
+  const { certFile, keyFile } = filesOf(folder, 'ca');
+  if (!existsSync(certFile)) {
+    throw new MisuseError(
+      `there is no ${certFile}: make it with 'evenkeel cert ca', or give --ca-dir`,
+    );
+  }
+  const ca = await readPair(certFile, keyFile).catch(asMisuse);
+  const problem = ca.chain[0].ca ? timeProblem(ca.chain, Date.now()) : 'is no CA: give one that is';
+  if (problem !== null) throw new MisuseError(`${certFile}: the certificate ${problem}`);
+  return ca;
+}
+
+function validityOf({ days }: Flags): Validity {
+  return validFor(parseWhole('--days', days, DAYS_MAX, 1));
+}
+
+function checkCommonName(name: string): void {
+  const problem = commonNameProblem([name]);
+  if (problem !== null) throw new MisuseError(`a certificate for ${quoted(name)} ${problem}`);
+}
+
+/** A name is any text, and must not lead out of the folder. */
+function filesOf(folder: string, name: string): PairFiles {
+  const stem = join(folder, name.replace(/^\.|[^\p{L}\p{N}.@_-]/gu, '_'));
+  return { certFile: `${stem}.crt`, keyFile: `${stem}.key` };
+}
+
+function checkAbsent({ certFile, keyFile }: PairFiles, advice: string): void {
+  const there = [certFile, keyFile].find((file) => existsSync(file));
+  if (there !== undefined) throw new MisuseError(`${there} is there already: ${advice}`);
+}
+
+function save(pair: Pair, files: PairFiles, { json }: Flags): void {
+  writePair(pair, files);
+  const validUntil = timeText(endOf(pair.chain));
+  if (json) console.log(toJson({ ok: true, ...files, validUntil }));
+  else console.log(`wrote ${files.certFile} and ${files.keyFile}, valid until ${validUntil}`);
+}
