@@ -202,6 +202,18 @@ export interface Topology {
   readonly ruleVersion: number;
   /** The audit logs of the answering server that are not as they should be. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
+  /** The certificate that the answering server uses. A server without TLS has none. */
+  readonly tls?:
+    | {
+        /** Says who may do without TLS: `off`, `loopback` or `all`. */
+        readonly plaintext: string;
+        readonly serialNumber: string;
+        /** The certificate ends at this time of `Date.now()`, or one on the way to its CA does. */
+        readonly expiresAtMs: number;
+        /** The reason why the server can't use its files as they are now. It is empty if it can. */
+        readonly filesProblem: string;
+      }
+    | undefined;
 }
 
 export interface TopologyAuditTrouble {
@@ -236,6 +248,8 @@ export interface ClusterServer {
   readonly address: string;
   /** host:port at which the other servers reach the server. */
   readonly peerAddress: string;
+  /** The name that the server's certificate must bear, if not the host of `peerAddress`. */
+  readonly certName?: string | undefined;
 }
 
 /** A unit as the answering server sees it. */

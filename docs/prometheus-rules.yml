@@ -93,3 +93,19 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s; at 0.5 s it leads no more"
+      - alert: EvenkeelCertificateExpires
+        expr: evenkeel_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than 30 days left"
+      - alert: EvenkeelCertificateLastDay
+        expr: evenkeel_tls_certificate_expiry_timestamp_seconds - time() < 86400
+        labels: { severity: page }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than a day left"
+      - alert: EvenkeelCertificateFilesRefused
+        expr: evenkeel_tls_files_refused == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} can't use its certificate files: {{ $labels.problem }}"

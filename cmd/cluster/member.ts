@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { FailedError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { table, toJson } from '../terminal/show.ts';
-import { type Answer, ask } from './ask-servers.ts';
+import { type Answer, ask, topologiesOf } from './ask-servers.ts';
 import { type ChangeFlags, report, timeoutMs, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 import { watchCluster } from './watch-cluster.ts';
@@ -18,6 +19,7 @@ interface AddFlags extends ChangeFlags {
   readonly zone: string;
   readonly address: string;
   readonly peerAddress: string;
+  readonly certName?: string;
 }
 
 interface RemoveFlags extends ChangeFlags {
@@ -32,7 +34,11 @@ export function register(program: Command): void {
       .description('bring in a server that was started with `join`: it catches up, then votes')
       .requiredOption('--zone <name>', 'where it is')
       .requiredOption('--address <host:port>', 'that users reach it at')
-      .requiredOption('--peer-address <host:port>', 'that the other servers reach it at'),
+      .requiredOption('--peer-address <host:port>', 'that the other servers reach it at')
+      .option(
+        '--cert-name <name>',
+        'that its certificate bears; by default the host of --peer-address',
+      ),
     THROUGH,
     TIMEOUT_SECONDS,
   ).action((id: string, flags: AddFlags) => withClient(flags, (client) => add(client, id, flags)));
@@ -53,8 +59,9 @@ export function register(program: Command): void {
 
 async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Promise<void> {
   const id = parseId(idText);
-  const { zone, address, peerAddress } = flags;
-  await client.addServer({ id, zone, address, peerAddress });
+  const { zone, address, peerAddress, certName } = flags;
+  if (certName !== undefined) await checkAllKnowCertNames(client);
+  await client.addServer({ id, zone, address, peerAddress, certName });
   let standsByIn = 0;
   if (flags.background !== true) {
     const { units } = await watchCluster(
@@ -73,6 +80,17 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
     flags,
     { added: id, zone, voting: flags.background !== true, standsByIn },
     `server ${id} is a member${followsText}`,
+  );
+}
+
+/** A server of the first release would write the entry without the name, and the id be spent. */
+async function checkAllKnowCertNames(client: EvenkeelClient): Promise<void> {
+  const { servers } = await client.topology();
+  const answers = await Promise.all(servers.map(({ address }) => ask(address)));
+  const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
+  if (old === undefined) return;
+  throw new FailedError(
+    `release_too_old: server ${old.serverId} knows no --cert-name: upgrade it first`,
   );
 }
 

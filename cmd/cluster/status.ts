@@ -8,6 +8,7 @@ import type {
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { ageText, table, toJson } from '../terminal/show.ts';
 import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
+import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
 import { NoServerError } from './reach.ts';
 import { addressesOf } from './servers.ts';
@@ -20,7 +21,8 @@ const EXIT_CODES = `
 Exit codes:
   0  every server answers, and every unit books
   1  a server does not answer, or refuses another; a unit can't book, for it has no leader, no majority or no room on
-     disks; a replica differs from its leader's; or an audit log stands still. What it is stands below the table
+     disks; a replica differs from its leader's; an audit log stands still; or a certificate has expired.
+     What it is stands below the table
   2  wrong usage`;
 
 /** Adds `status`. EXIT_CODES explains its exit codes. */
@@ -45,6 +47,7 @@ export function register(program: Command): void {
 
 export function isHealthy(answers: readonly Answer[]): boolean {
   if (standstillTexts(topologiesOf(answers)).length > 0) return false;
+  if (expiredTexts(topologiesOf(answers)).length > 0) return false;
   return answers.every(
     (answer) =>
       'topology' in answer &&
@@ -115,8 +118,18 @@ export function describe(answers: readonly Answer[]): string {
     }
   }
   const topologies = topologiesOf(answers);
-  const notes = [upgradeText(topologies), aheadText(topologies)].filter((text) => text !== null);
-  return [table(rows), ...notes, ...standstillTexts(topologies), ...problems].join('\n');
+  const notes = [
+    upgradeText(topologies),
+    aheadText(topologies),
+    ...certificateNotes(topologies),
+  ].filter((text) => text !== null);
+  return [
+    table(rows),
+    ...notes,
+    ...standstillTexts(topologies),
+    ...expiredTexts(topologies),
+    ...problems,
+  ].join('\n');
 }
 
 /** Describes bookings with a time in the future, or gives null if there are none. */

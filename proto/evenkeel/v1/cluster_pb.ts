@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QikAQKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0iGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iPAoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCCJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSI9CgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJGChNDcmVhdGVMZWRnZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iNwoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXIiEwoRQWRkU2VydmVyUmVzcG9uc2UiPwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDRITCgthY2NlcHRfcmlzaxgCIAEoCCIXChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2UiIAoQRHJhaW5ab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhMKEURyYWluWm9uZVJlc3BvbnNlIiIKElJlc3RvcmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhUKE1Jlc3RvcmVab25lUmVzcG9uc2UiTgoYTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SEgoKbWluX2FnZV9tcxgCIAEoDRINCgVsaW1pdBgDIAEoDSJXChlMaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlEiwKCWNyb3NzaW5ncxgBIAMoCzIZLmV2ZW5rZWVsLnYxLk9wZW5Dcm9zc2luZxIMCgRtb3JlGAIgASgIItMBCgxPcGVuQ3Jvc3NpbmcSCgoCaWQYASABKAwSGAoQZGViaXRfYWNjb3VudF9pZBgCIAEoDBIZChFjcmVkaXRfYWNjb3VudF9pZBgDIAEoDBIOCgZhbW91bnQYBCABKAwSDgoGbGVkZ2VyGAUgASgNEhQKDGhvbWVfdW5pdF9pZBgGIAEoDRITCgtmYXJfdW5pdF9pZBgHIAEoDRInCgRzdGVwGAggASgOMhkuZXZlbmtlZWwudjEuQ3Jvc3NpbmdTdGVwEg4KBmFnZV9ucxgJIAEoBiJKChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwifQoXR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USDQoFZXBvY2gYASABKA0SKwoHbGVkZ2VycxgCIAMoCzIaLmV2ZW5rZWVsLnYxLkxlZGdlckJhbGFuY2USDQoFd3JvbmcYAyADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgMInIKDUxlZGdlckJhbGFuY2USDgoGbGVkZ2VyGAEgASgNEicKBWNvZGVzGAIgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2USKAoFcGFpcnMYAyADKAsyGS5ldmVua2VlbC52MS5DbGVhcmluZ1BhaXIijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIv4DCgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUyhgYKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QirwQKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzIl0KA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iPAoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCCJvCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCRIWCgljZXJ0X25hbWUYBSABKAlIAIgBAUIMCgpfY2VydF9uYW1lIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyI3ChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlciITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi0wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGIkoKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDCJ9ChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwicgoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpciKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi/gMKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0iKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTKGBgoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -130,6 +130,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.Program program = 16;
    */
   program?: Program | undefined;
+
+  /**
+   * The certificate that the answering server uses. Absent: it has no TLS.
+   *
+   * @generated from field: evenkeel.v1.Tls tls = 17;
+   */
+  tls?: Tls | undefined;
 };
 
 /**
@@ -138,6 +145,46 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * @generated from message evenkeel.v1.Tls
+ */
+export type Tls = Message<"evenkeel.v1.Tls"> & {
+  /**
+   * Who may do without TLS: "off", "loopback" or "all".
+   *
+   * @generated from field: string plaintext = 1;
+   */
+  plaintext: string;
+
+  /**
+   * The certificate's serial number, in hex.
+   *
+   * @generated from field: string serial_number = 2;
+   */
+  serialNumber: string;
+
+  /**
+   * When the certificate ends, or one on the way to its CA, in milliseconds since 1970.
+   *
+   * @generated from field: int64 expires_at_ms = 3;
+   */
+  expiresAtMs: bigint;
+
+  /**
+   * Why the server can't use its certificate files as they are now. Empty: it uses them.
+   *
+   * @generated from field: string files_problem = 4;
+   */
+  filesProblem: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.Tls.
+ * Use `create(TlsSchema)` to create a new message.
+ */
+export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -156,7 +203,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 3);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -189,7 +236,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -213,7 +260,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 5);
 
 /**
  * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
@@ -261,7 +308,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
  * A data centre.
@@ -294,7 +341,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -323,6 +370,13 @@ export type Server = Message<"evenkeel.v1.Server"> & {
    * @generated from field: string peer_address = 4;
    */
   peerAddress: string;
+
+  /**
+   * The subject alternative name that its certificate must bear. Absent: the host of peer_address.
+   *
+   * @generated from field: optional string cert_name = 5;
+   */
+  certName?: string | undefined;
 };
 
 /**
@@ -330,7 +384,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
@@ -365,7 +419,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -401,7 +455,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -425,7 +479,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -438,7 +492,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -455,7 +509,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -474,7 +528,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -487,7 +541,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -513,7 +567,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -526,7 +580,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -543,7 +597,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -556,7 +610,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -573,7 +627,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -586,7 +640,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -620,7 +674,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -644,7 +698,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * Ids and amount as in Transfer.
@@ -709,7 +763,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -741,7 +795,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -777,7 +831,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * Debits equal credits over all codes, posted and pending alike.
@@ -808,7 +862,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * Sums are as amounts in Transfer, but may be longer than 16 bytes.
@@ -856,7 +910,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
@@ -908,7 +962,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * A shard of the books, and the answering server's replica of it. Replicas that show the same
@@ -1070,7 +1124,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * Both ends are included.
@@ -1094,7 +1148,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from enum evenkeel.v1.CrossingStep

@@ -1,5 +1,5 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
-import { isAddress } from '../address.ts';
+import { isAddress, isCertName } from '../address.ts';
 import type { ServerPlace, Topology } from '../topology.ts';
 
 /** An operator's change of the cluster itself. The registry's log keeps it as it is. */
@@ -82,7 +82,9 @@ function serverProblem(server: ServerPlace): string | null {
   for (const field of ['address', 'peerAddress'] as const) {
     if (!isAddress(server[field] ?? '')) return `${field}: must be host:port`;
   }
-  return null;
+  const { certName } = server;
+  if (certName === undefined || (typeof certName === 'string' && isCertName(certName))) return null;
+  return 'certName: must be a DNS name without a wildcard, or an IP address';
 }
 
 function isServerId(id: unknown): id is ServerId {

@@ -29,10 +29,16 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
 
 function plainChange(change: ClusterChange): ClusterChange {
   if (change.change === 'addServer') {
-    const { id, zone, address, peerAddress } = change.server;
+    const { id, zone, address, peerAddress, certName } = change.server;
     return {
       change: 'addServer',
-      server: { id, zone, address: address!, peerAddress: peerAddress! },
+      server: {
+        id,
+        zone,
+        address: address!,
+        peerAddress: peerAddress!,
+        ...(certName !== undefined && { certName }),
+      },
     };
   }
   if (change.change === 'removeServers') return { change: 'removeServers', ids: [...change.ids] };

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
-import { Role, ServerSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Role, ServerSchema, TlsSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { TOPOLOGY } from '../services/testing/harness.ts';
 import { type Figures, METRICS, metricsText } from './metrics.ts';
 
@@ -10,6 +10,7 @@ const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
 const FIGURES: Figures = {
   topology: {
     ...TOPOLOGY,
+    tls: create(TlsSchema, { expiresAtMs: 1_800_000_000_000n, filesProblem: '"a" is no CA' }),
     servers: [1, 2, 3, 4].map((id) => create(ServerSchema, { id, zone: 'hz1' })),
     units: [
       { ...UNIT!, openCrossings: 3n, oldestCrossingAgeMs: 12_400n },
@@ -72,6 +73,8 @@ it('and of the server itself', async () => {
     'evenkeel_audit_unsigned_seconds{log="2"} 1.5',
     'evenkeel_audit_differs{log="2"} 1',
     'evenkeel_audit_stopped{log="2"} 1',
+    'evenkeel_tls_certificate_expiry_timestamp_seconds 1800000000',
+    'evenkeel_tls_files_refused{problem="\\"a\\" is no CA"} 1',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',
     'evenkeel_peer_heard{peer="1"} 1',

@@ -144,6 +144,18 @@ export const METRICS = {
     help: '1 where an audit log of this server stands still; its log says why.',
     ...ofLogs(({ error }) => Number(error !== '')),
   },
+  evenkeel_tls_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the certificate in use ends, or one on the way to its CA. With TLS only.',
+    samples: ({ topology: { tls } }) => (tls ? [[Number(tls.expiresAtMs) / 1_000]] : []),
+  },
+  evenkeel_tls_files_refused: {
+    type: 'gauge',
+    help: "1 while this server can't use its certificate files as they are, and why. With TLS only.",
+    label: 'problem',
+    samples: ({ topology: { tls } }) =>
+      tls ? [[Number(tls.filesProblem !== ''), tls.filesProblem]] : [],
+  },
   evenkeel_ailing: {
     type: 'gauge',
     help: "1 while this server gives away what it leads; 'evenkeel status' says why.",

@@ -290,7 +290,36 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelCertificateExpires: [
+    {
+      what: 'an end that is near',
+      series: endsInDays(30),
+      sounds: [[{ ...AT_A, ...TICKET }, 'The certificate of a has less than 30 days left']],
+    },
+    { what: 'an end that is further', series: endsInDays(31), sounds: [] },
+  ],
+  EvenkeelCertificateLastDay: [
+    {
+      what: 'an end that is near',
+      series: endsInDays(1),
+      sounds: [[{ ...AT_A, ...PAGE }, 'The certificate of a has less than a day left']],
+    },
+    { what: 'an end that is further', series: endsInDays(2), sounds: [] },
+  ],
+  EvenkeelCertificateFilesRefused: [
+    {
+      what: 'files that stay bad',
+      series: { [`evenkeel_tls_files_refused{${a},problem="why"}`]: '1' },
+      sounds: [[{ ...AT_A, ...TICKET, problem: 'why' }, "a can't use its certificate files: why"]],
+    },
+    { what: 'good files', series: { [`evenkeel_tls_files_refused{${a}}`]: '0' }, sounds: [] },
+  ],
 };
+
+/** The time of promtool begins at 0. */
+function endsInDays(days: number): Scene['series'] {
+  return { [`evenkeel_tls_certificate_expiry_timestamp_seconds{${a}}`]: `${days * 86_400}` };
+}
 
 function promtool(...args: string[]) {
   return spawnSync('promtool', args, { encoding: 'utf8' });

@@ -312,6 +312,7 @@ export class ServerProcess {
       this.#core,
       refusedPeers(this.links),
       troubles,
+      this.#tls?.state,
     );
   }
 

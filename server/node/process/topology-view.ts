@@ -15,6 +15,7 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
+import type { TlsState } from '../tls/server-tls.ts';
 import { type SlotRange, slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 
@@ -27,6 +28,7 @@ export function topologyView(
   core: Server,
   refusedPeers: readonly { readonly serverId: number; readonly reason: string }[],
   auditTroubles: readonly AuditTrouble[],
+  tls: TlsState | undefined,
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
@@ -44,12 +46,7 @@ export function topologyView(
       leaderWeight,
       drained,
     })),
-    servers: servers.map(({ id, zone, address, peerAddress }) => ({
-      id,
-      zone,
-      address,
-      peerAddress,
-    })),
+    servers: [...servers],
     ledgers: (topology?.ledgers ?? []).map(({ ledger, currency, scale }) => ({
       number: ledger,
       currency,
@@ -71,6 +68,7 @@ export function topologyView(
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
+    tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs) },
     program: { version: VERSION },
     auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({
       ...trouble,

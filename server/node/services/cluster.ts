@@ -53,7 +53,7 @@ export function clusterHandlers(deps: ServiceDeps) {
       );
     }),
     AddServer: change(method.addServer, ({ server }) => {
-      const { id = 0, zone = '', address = '', peerAddress = '' } = server ?? {};
+      const { id = 0, zone = '', address = '', peerAddress = '', certName = '' } = server ?? {};
       // Only this server's view has all addresses: the registry lacks those of the first servers.
       const taken = topology().servers.find(
         (one) => one.id !== id && one.peerAddress === peerAddress,
@@ -62,7 +62,10 @@ export function clusterHandlers(deps: ServiceDeps) {
         const message = `member_exists: server ${taken.id} is at ${taken.peerAddress} already`;
         throw new EvenkeelError('member_exists', message);
       }
-      return { change: 'addServer', server: { id, zone, address, peerAddress } };
+      return {
+        change: 'addServer',
+        server: { id, zone, address, peerAddress, ...(certName !== '' && { certName }) },
+      };
     }),
     RemoveServers: change(method.removeServers, ({ serverIds, acceptRisk }) => {
       if (serverIds.length > SERVERS_MAX) throw invalid(`server_ids: more than ${SERVERS_MAX}`);

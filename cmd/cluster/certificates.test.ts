@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { DAY_MS } from '../../server/node/tls/limits.ts';
+import { certificateNotes, expiredTexts } from './certificates.ts';
+
+it('tells of a certificate from 30 days before its end, and of files that are refused', () => {
+  const good = { plaintext: 'off', serialNumber: '01', expiresAtMs: 31 * DAY_MS, filesProblem: '' };
+  const servers = [
+    { serverId: 1 },
+    { serverId: 2, tls: good },
+    { serverId: 3, tls: { ...good, expiresAtMs: 30 * DAY_MS } },
+    { serverId: 4, tls: { ...good, filesProblem: 'why' } },
+    { serverId: 5, tls: { ...good, expiresAtMs: 0 } },
+  ];
+  expect(certificateNotes(servers, 1)).toEqual([
+    'server 3: its certificate expires at 1970-01-31T00:00:00Z: put in new files',
+    'server 4: it keeps the certificate that it has: why',
+  ]);
+  expect(expiredTexts(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
+});

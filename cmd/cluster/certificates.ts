@@ -1,0 +1,29 @@
+import type { Topology } from '../../client/index.ts';
+import { timeText } from '../../server/node/tls/certificate.ts';
+import { EXPIRY_NOTICE_MS } from '../../server/node/tls/limits.ts';
+
+type Server = Pick<Topology, 'serverId' | 'tls'>;
+
+/** Tells of servers that can open no new connection. */
+export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): string[] {
+  return servers.flatMap(({ serverId, tls }) => {
+    if (tls === undefined || tls.expiresAtMs >= nowMs) return [];
+    return `server ${serverId}: its certificate expired at ${timeText(tls.expiresAtMs)}, so new connections fail: put in new files`;
+  });
+}
+
+/** Tells what an operator should see to, though all works for now. */
+export function certificateNotes(servers: readonly Server[], nowMs = Date.now()): string[] {
+  return servers.flatMap(({ serverId, tls }) => {
+    if (tls === undefined) return [];
+    const { expiresAtMs, filesProblem, plaintext } = tls;
+    const notes: string[] = [];
+    if (expiresAtMs >= nowMs && expiresAtMs - nowMs <= EXPIRY_NOTICE_MS) {
+      notes.push(`its certificate expires at ${timeText(expiresAtMs)}: put in new files`);
+    }
+    if (filesProblem !== '') notes.push(`it keeps the certificate that it has: ${filesProblem}`);
+    if (plaintext === 'all')
+      notes.push('it takes plaintext from everybody: set tls.plaintext to off once all have TLS');
+    return notes.map((note) => `server ${serverId}: ${note}`);
+  });
+}
