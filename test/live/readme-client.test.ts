@@ -8,7 +8,7 @@ import { tempFolder } from './support/defer.ts';
 
 const BUDGET_MS = 60_000;
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const IMPORT = "from './client/index.ts'";
+const IMPORT = "from '@evenkeel/client'";
 const ADDRESSES = "['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403']";
 
 /** The README's only block of TypeScript, and what it says that it prints. */

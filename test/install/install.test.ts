@@ -1,0 +1,119 @@
+// Installs Evenkeel as README.md and docs/install.md say, and uses it. EVENKEEL_SEED draws one Node
+// and one source. With EVENKEEL_EXHAUSTIVE=1 all are tried, and no command is shortened.
+import { expect, test } from 'vitest';
+import { forFile, tempFolder } from '../live/support/defer.ts';
+import { seededRandom } from '../live/support/seed.ts';
+import { booksInCommonJs, booksInModule, booksInTypeScript, README } from './programs.ts';
+import { release } from './release.ts';
+import { User } from './user.ts';
+
+const IS_EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE === '1';
+const SHORT_DRILL = '--duration 10s --rate 500';
+const TOOLS = [
+  { node: '22.19', npm: '10' },
+  { node: '24', npm: '11' },
+  { node: '26', npm: '12' },
+];
+const MATRIX = (['tarball', 'git'] as const).flatMap((source) =>
+  TOOLS.map((tools) => ({ ...tools, source })),
+);
+
+const { seed } = seededRandom('installs');
+const drawn = <T>(all: readonly T[]) => (IS_EXHAUSTIVE ? all : [all[seed % all.length]!]);
+const released = release(tempFolder(forFile()));
+
+async function booksAndAudits(user: User, evenkeel: string): Promise<void> {
+  for (const id of [1, 2])
+    await user.runs(`${evenkeel} account create ${id} --ledger EUR --code 1`);
+  await user.runs(`${evenkeel} transfer 1 2 12.50 --ledger EUR`);
+  expect(await user.runs(`${evenkeel} statement 2`)).toContain('12.50');
+  await user.runs(`${evenkeel} audit export books`);
+  for (const verify of [`${evenkeel} audit verify`, 'node books/verify.mjs']) {
+    expect(await user.runs(`${verify} books --policy evenkeel-data/policy.txt`)).toContain(
+      'VERIFIED',
+    );
+  }
+}
+
+test.each(drawn(MATRIX))('a project on Node $node installs from $source', async (tools) => {
+  const user = new User();
+  await user.gets(tools);
+  const flags = tools.source === 'git' ? '--allow-git=root' : '';
+  await user.runs(`npm install ${flags} ${released[tools.source]}`);
+
+  const demo = await user.runs(`npx evenkeel demo ${IS_EXHAUSTIVE ? '' : '--rate max'}`);
+  const drill = await user.runs(`npx evenkeel drill run zone-loss ${SHORT_DRILL}`);
+  expect(drill).toContain('npx evenkeel drill run zone-loss --seed');
+  expect(demo + drill).not.toMatch(/npm run|Warning/);
+  const namingScripts = await user.runs("grep -rl 'npm run' node_modules/evenkeel/dist");
+  expect(namingScripts).toBe('node_modules/evenkeel/dist/package/command.js\n');
+
+  const programmer = new User(user);
+  const added = await programmer.runs(`npm install ${released.client}`);
+  expect(added).toContain('added 2 packages');
+  await programmer.runs('npm install typescript@5');
+
+  await user.hasCluster('npx evenkeel up', async () => {
+    await booksAndAudits(user, 'npx evenkeel');
+    await booksInModule(user, 'evenkeel');
+    await booksInTypeScript(programmer, '@evenkeel/client');
+    await booksInCommonJs(programmer);
+  });
+});
+
+test.each(drawn(TOOLS))('a lean checkout on Node $node runs, and stays lean', async (tools) => {
+  const user = new User();
+  await user.gets(tools);
+  await user.runs(`git clone ${released.repository} . && npm ci --omit=dev`);
+  const programmer = new User(user);
+  await programmer.runs(`npm install ${user.folder}`);
+
+  await user.hasCluster('npm run -s evenkeel -- up', async () => {
+    await booksAndAudits(user, 'scripts/evenkeel.mjs');
+    await booksInModule(programmer, 'evenkeel/client/index.ts');
+  });
+  const megabytes = Number.parseInt(await user.runs('du -sm --apparent-size node_modules'), 10);
+  expect(megabytes).toBeLessThan(80);
+});
+
+test("the README's first screen works as it is written", async () => {
+  const screen = README.slice(0, README.indexOf('\n## '));
+  const blocks = screen.match(/(^ {4}.*\n)+/gm)!.map((block) => block.trim().split('\n'));
+  const commands = blocks.map((lines) => lines.map((line) => line.replace(/#.*/, '').trim()));
+  expect(commands).toHaveLength(4);
+  const [first, up, uses, installs] = commands;
+  const user = new User();
+  await user.gets({ node: '20', npm: '10' });
+  await user.runs(`git clone ${released.repository} .`);
+  const programmer = new User(user);
+  await programmer.runs(`npm install ${released.client}`);
+
+  // The tests have a suite of their own, and so has the whole demo.
+  expect(first).toEqual(['npm start', 'npm test']);
+  await user.runs(IS_EXHAUSTIVE ? 'npm start' : 'npm start -- --help');
+  await user.hasCluster(up![0]!, async () => {
+    for (const command of uses!) {
+      const isShortened = command.includes('drill run') && !IS_EXHAUSTIVE;
+      await user.runs(isShortened ? `${command} ${SHORT_DRILL}` : command);
+    }
+    await booksInCommonJs(programmer);
+  });
+
+  for (const command of installs!) await user.runs(command);
+  await expect(user.runs('evenkeel up')).rejects.toThrow(
+    'ended with 1:\nevenkeel: needs Node 22 (from 22.19), 24 or later, and this is Node 20.',
+  );
+  await user.gets({ node: '24' });
+  const drill = await user.runs(`cd && evenkeel drill run zone-loss ${SHORT_DRILL}`);
+  expect(drill).toMatch(/(?<!npx) evenkeel drill run zone-loss --seed/);
+});
+
+// Each of these builds the package twice more, which takes too long for every commit.
+test.runIf(IS_EXHAUSTIVE).each(TOOLS)('npm $npm installs globally from git', async (tools) => {
+  const user = new User();
+  await user.gets(tools);
+  const install = `npm install -g --allow-git=root ${released.git}`;
+  if (tools.npm !== '12') await expect(user.runs(install)).rejects.toThrow('needs --install-links');
+  await user.runs(`${install} --install-links`);
+  await user.runs(`evenkeel drill run zone-loss ${SHORT_DRILL}`);
+});

@@ -1,0 +1,40 @@
+// The README's program, in the kinds of projects that use the client.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { ROOT } from './release.ts';
+import type { User } from './user.ts';
+
+export const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+
+const [, NAMES, BODY] = /```ts\nimport (.*?) from '@evenkeel\/client';(.*?)```/s.exec(README)!;
+const MAIN = `async function main() {${BODY}}\nvoid main();\n`;
+const PRINTED = 'created 1250n\n';
+
+/** This compiles only while the client's types are found and are more than `any`. */
+const MISTAKE = '// @ts-expect-error\nexport const mistake: number = id();\n';
+
+/** The project needs TypeScript 5, which is the last to know `node10` without a warning. */
+export async function booksInTypeScript(user: User, from: string): Promise<void> {
+  for (const ending of ['ts', 'mts', 'cts']) {
+    user.writes(`book.${ending}`, `import ${NAMES} from '${from}';\n${MAIN}${MISTAKE}`);
+  }
+  const tsc = 'npx tsc --strict --exactOptionalPropertyTypes --target es2020 --skipDefaultLibCheck';
+  await user.runs(`${tsc} --module preserve --moduleResolution bundler --noEmit book.ts`);
+  await user.runs(`${tsc} --module commonjs --moduleResolution node10 book.ts`);
+  await user.runs(`${tsc} --module nodenext book.mts book.cts`);
+  for (const ending of ['js', 'mjs', 'cjs']) {
+    expect(await user.runs(`node book.${ending}`)).toBe(PRINTED);
+  }
+}
+
+export async function booksInModule(user: User, from: string): Promise<void> {
+  user.writes('plain.mjs', `import ${NAMES} from '${from}';\n${MAIN}`);
+  expect(await user.runs('node plain.mjs')).toBe(PRINTED);
+}
+
+export async function booksInCommonJs(user: User): Promise<void> {
+  user.writes('plain.cjs', `const ${NAMES} = require('@evenkeel/client');\n${MAIN}`);
+  // Without the flag, Node would take the ES modules.
+  expect(await user.runs('node --no-experimental-require-module plain.cjs')).toBe(PRINTED);
+}
