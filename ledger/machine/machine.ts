@@ -177,6 +177,14 @@ export class Machine {
     return this.#state.accounts.find(words, offset);
   }
 
+  ledgerOf(handle: number): number {
+    return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.ledger);
+  }
+
+  codeOf(handle: number): number {
+    return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags) & 0xffff;
+  }
+
   /** Writes the account's record, with its balances. */
   readAccount(handle: number, out: Uint32Array, offset: number): void {
     invariant(handle >= 0 && handle < this.accountCount, 'there is no account with this handle');

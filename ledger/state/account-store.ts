@@ -125,6 +125,11 @@ export class AccountStore {
     return (handle & PAGE_MASK) * HOT_WORDS;
   }
 
+  /** `word` is one of HotWord. */
+  wordOf(handle: AccountHandle, word: number): number {
+    return this.pageOf(handle)[this.offsetOf(handle) + word]!;
+  }
+
   /** Creates an account from a record whose id is new. Its balances are zero. */
   create(record: Uint32Array, at: number, timestampLo: number, timestampHi: number): AccountHandle {
     const handle = this.#append(record, at);

@@ -298,3 +298,18 @@ export const LOG_NEEDED_BYTES_MIN = 64 << 20;
 
 /** A server that lacks entries because of rot says so at this interval. */
 export const RECOVERIES_LOG_MS = 10_000;
+
+/** A caller's name, with its prefix, has at most this many UTF-16 units. */
+export const NAME_CHARS_MAX = 261;
+/**
+ * These limits decide what an entry of the registry does. They must never change without a new kind
+ * of entry, or two releases would come to different rights.
+ */
+export const GRANTS_MAX = 8_192;
+export const GRANTS_PER_NAME_MAX = 256;
+export const CODE_RANGES_MAX = 32;
+/** One name may have this many requests that wait for a second person, each for a day. */
+export const APPROVALS_MAX = 32;
+export const APPROVAL_WAIT_MS = 86_400_000;
+/** The registry recognises a repeat of this many of the newest requests about rights. */
+export const ACCESS_OUTCOMES_KEPT = 1_024;

@@ -66,6 +66,9 @@ export interface Gateway {
   onRoom(callback: () => void): void;
 }
 
+/** Readers and writers get this part of a gateway. */
+export type LedgerGateway = Omit<Gateway, 'openCrossings' | 'trialBalance' | 'hasRoom' | 'onRoom'>;
+
 export interface CrossingsQuery {
   /** Units are numbered from 1. */
   readonly unit: number;

@@ -2,6 +2,8 @@ import { keysSubBatch } from '../../../ledger/entry-builder.ts';
 import { EvenkeelError } from '../error.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import { type AccessRequest, accessRequestProblem } from '../registry/access-change.ts';
+import type { AccessOutcome } from '../registry/access-state.ts';
 import {
   type ChangeRefusal,
   type ClusterChange,
@@ -11,6 +13,8 @@ import { decodeJson, encodeJson } from '../registry/request.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
 import type { OpenRequests } from './open-requests.ts';
+
+type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => void;
 
 /** Changes of the cluster itself, made by the registry's leader. */
 export class ClusterChanges {
@@ -32,15 +36,27 @@ export class ClusterChanges {
   make(change: ClusterChange, done: (error: EvenkeelError | null) => void): RequestHandle {
     const problem = changeProblem(change);
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);
-    const words = encodeJson(change);
-    const kind = RequestKind.changeCluster;
+    return this.#askRegistry<ChangeRefusal>(RequestKind.changeCluster, change, (error, refusal) =>
+      done(refusal === null ? error : errorOf(refusal)),
+    );
+  }
+
+  /**
+   * The caller must have made sure that all servers can read entries about rights. An invalid
+   * request throws `invalid_request` at once.
+   */
+  changeAccess(request: AccessRequest, done: Answered<AccessOutcome>): RequestHandle {
+    const problem = accessRequestProblem(request);
+    if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    return this.#askRegistry<AccessOutcome>(RequestKind.changeAccess, request, (error, outcome) =>
+      done(outcome?.outcome === 'refused' ? errorOf(outcome) : error, outcome),
+    );
+  }
+
+  #askRegistry<Answer>(kind: number, asked: object, done: Answered<Answer>): RequestHandle {
     const sent = this.#open.send(
-      (answered) => this.#router.request(REGISTRY_UNIT, kind, words, answered),
-      (error, answer) => {
-        const refusal = error === null ? (decodeJson(answer) as ChangeRefusal | null) : null;
-        if (refusal === null) done(error);
-        else done(new EvenkeelError(refusal.code, `${refusal.code}: ${refusal.message}`));
-      },
+      (answered) => this.#router.request(REGISTRY_UNIT, kind, encodeJson(asked), answered),
+      (error, answer) => done(error, decodeJson(answer) as Answer | null),
     );
     this.#wake();
     return sent;
@@ -62,4 +78,8 @@ export class ClusterChanges {
     this.#wake();
     return sent;
   }
+}
+
+function errorOf({ code, message }: { code: string; message: string }): EvenkeelError {
+  return new EvenkeelError(code, `${code}: ${message}`);
 }

@@ -101,6 +101,8 @@ export const RequestKind = {
    * (registry/request.ts); the answer is empty, or a ChangeRefusal.
    */
   changeCluster: 34,
+  /** Asks the registry to change rights: an AccessRequest, answered by an AccessOutcome, as JSON. */
+  changeAccess: 35,
 } as const;
 
 /**

@@ -5,13 +5,17 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { equal, greater } from '../../../ledger/u128.ts';
+import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { putU64, u64At } from '../words.ts';
 import type { AccountQuery, AccountTransfersRequest, TransferQuery } from './query.ts';
 import { isTransfer, sideOfAccount } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
 
-/** A filter is packed into words on its way to the units. All reads that page use the same form. */
+/**
+ * A filter is packed into words on its way to the units. All reads that page use the same form. The
+ * words of a scope may follow.
+ */
 export const FILTER_WORDS = 28;
 export const FilterWord = {
   /** The FilterBit values that are set. */
@@ -52,6 +56,8 @@ export const FilterBit = {
    * (accountTransfers).
    */
   part: 1 << 9,
+  /** Only releases that know rights get this, for no other can be a member once they count. */
+  scoped: 1 << 10,
 } as const;
 const CONDITIONS =
   FilterBit.userData128 |
@@ -84,7 +90,7 @@ export function packAccountQuery(query: AccountQuery): Uint32Array {
 }
 
 function packShared(query: AccountQuery): Uint32Array {
-  const words = new Uint32Array(FILTER_WORDS);
+  const words = new Uint32Array(FILTER_WORDS + (query.scope?.words.length ?? 0));
   let bits = query.reversed ? FilterBit.reversed : 0;
   words[FilterWord.limit] = query.limit;
   putU64(words, FilterWord.from, query.fromTimestamp);
@@ -110,12 +116,20 @@ function packShared(query: AccountQuery): Uint32Array {
     bits |= FilterBit.code;
     words[FilterWord.code] = query.code;
   }
+  if (query.scope !== undefined) {
+    bits |= FilterBit.scoped;
+    words.set(query.scope.words, FILTER_WORDS);
+  }
   words[FilterWord.bits] = bits;
   return words;
 }
 
 export function hasBit(filter: Uint32Array, bit: number): boolean {
   return (filter[FilterWord.bits]! & bit) !== 0;
+}
+
+export function scopeOf(filter: Uint32Array): Scope | null {
+  return hasBit(filter, FilterBit.scoped) ? new Scope(filter.subarray(FILTER_WORDS)) : null;
 }
 
 export function boundsOf(filter: Uint32Array): { readonly from: bigint; readonly to: bigint } {
@@ -182,7 +196,9 @@ export function isListed(filter: Uint32Array, row: Uint32Array): boolean {
 
 /** Says why a peer's filter can't be served, or null. */
 export function filterProblem(words: Uint32Array): string | null {
-  if (words.length !== FILTER_WORDS) return 'no filter';
+  const rest = words.length - FILTER_WORDS;
+  const isScope = rest > 0 && hasBit(words, FilterBit.scoped) && rest % SCOPE_RANGE_WORDS === 0;
+  if (rest !== 0 && !isScope) return 'no filter';
   const { from, to } = boundsOf(words);
   if (from > to || to > TIMESTAMP_MAX) return 'its times are out of bounds';
   const limit = words[FilterWord.limit]!;

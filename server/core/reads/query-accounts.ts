@@ -4,7 +4,7 @@ import { isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax } from '../../../ledger/u128.ts';
 import { READ_SCAN_ACCOUNTS_MAX } from '../limits.ts';
 import { u64At } from '../words.ts';
-import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared } from './filter.ts';
+import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared, scopeOf } from './filter.ts';
 import { collectPage, packPage } from './page.ts';
 import type { MachineReads } from './source.ts';
 
@@ -18,6 +18,9 @@ export function queryAccounts(machine: MachineReads, filter: Uint32Array): Uint3
   const { from, to } = boundsOf(filter);
   let first = machine.firstAccountFrom(from);
   let end = machine.firstAccountFrom(to + 1n);
+  const scope = scopeOf(filter);
+  const isWanted = (record: Uint32Array) =>
+    isOwn(machine, record) && meetsShared(filter, record) && (scope?.hasAccount(record, 0) ?? true);
   const page = collectPage(
     {
       limit: filter[FilterWord.limit]!,
@@ -30,7 +33,7 @@ export function queryAccounts(machine: MachineReads, filter: Uint32Array): Uint3
         else first += count;
         return records;
       },
-      pick: (record) => (isOwn(machine, record) && meetsShared(filter, record) ? record : null),
+      pick: (record) => (isWanted(record) ? record : null),
       timestampOf: (record) => u64At(record, AccountWord.timestamp),
     },
     READ_SCAN_ACCOUNTS_MAX,

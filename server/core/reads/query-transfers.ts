@@ -1,8 +1,9 @@
-import { Leg, PendingState } from '../../../ledger/layout.ts';
+import { Leg, PendingState, TransferWord } from '../../../ledger/layout.ts';
 import { isZero } from '../../../ledger/u128.ts';
+import type { Scope } from '../access/scope.ts';
 import type { ScanQuery } from '../books/books.ts';
 import { u64At } from '../words.ts';
-import { boundsOf, FilterBit, FilterWord, hasBit, meetsTransfer } from './filter.ts';
+import { boundsOf, FilterBit, FilterWord, hasBit, meetsTransfer, scopeOf } from './filter.ts';
 import { collectPage, packPage } from './page.ts';
 import { legOf, rowTimestampOf } from './row.ts';
 import type { Source } from './source.ts';
@@ -17,13 +18,30 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
     ...boundsOf(filter),
     reversed: hasBit(filter, FilterBit.reversed),
   });
+  const scope = scopeOf(filter);
+  const isWanted = (row: Uint32Array) =>
+    legOf(row) < Leg.far &&
+    meetsTransfer(filter, row) &&
+    (scope === null || mayShow(source, scope, row));
   const page = collectPage({
     limit: filter[FilterWord.limit]!,
     next: (max) => rows.next(max),
-    pick: (row) => (legOf(row) < Leg.far && meetsTransfer(filter, row) ? row : null),
+    pick: (row) => (isWanted(row) ? row : null),
     timestampOf: rowTimestampOf,
   });
-  return packPage(page);
+  if (scope === null || page.more) return packPage(page);
+  // The last row that was looked at may lie outside, and its time would stand in the page token.
+  const last = page.rows.at(-1);
+  return packPage({ ...page, position: last === undefined ? 0n : rowTimestampOf(last) });
+}
+
+/** The gateway decides on a transfer with an account that this server doesn't know yet. */
+function mayShow({ isInside }: Source, scope: Scope, row: Uint32Array): boolean {
+  return (
+    scope.touches(row[TransferWord.ledger]!) &&
+    (isInside?.(scope, row, TransferWord.debitAccountId) !== false ||
+      isInside(scope, row, TransferWord.creditAccountId) !== false)
+  );
 }
 
 /** Chooses the narrowest scan of the books that misses nothing. */

@@ -1,4 +1,5 @@
 import type { PendingState } from '../../../ledger/layout.ts';
+import type { Scope } from '../access/scope.ts';
 
 /** An absent condition accepts everything. All conditions that are present must be met. */
 export interface AccountQuery {
@@ -18,6 +19,8 @@ export interface AccountQuery {
   readonly userData32?: number;
   readonly ledger?: number;
   readonly code?: number;
+  /** Only accounts inside count, and transfers that have one. */
+  readonly scope?: Scope;
 }
 
 export interface TransferQuery extends AccountQuery {

@@ -1,4 +1,5 @@
 import type { Machine } from '../../../ledger/machine/machine.ts';
+import type { IsInside } from '../access/scope.ts';
 import type { Books } from '../books/books.ts';
 
 /** Timestamps in ns end here. */
@@ -37,4 +38,6 @@ export type BooksReads = Pick<
 export interface Source {
   readonly machine: MachineReads;
   readonly books: BooksReads;
+  /** This knows the accounts of all units on the same server. */
+  readonly isInside?: IsInside;
 }

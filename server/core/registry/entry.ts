@@ -1,13 +1,17 @@
 import { EvenkeelError } from '../error.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
+import type { AccessRequest } from './access-change.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /**
- * A command of the registry's log. The first one is a topology; later ones add ledgers and change
- * the cluster.
+ * A command of the registry's log. The first one is a topology; later ones add ledgers, and change
+ * the cluster and its rights.
  */
 export type RegistryEntry =
   | { readonly entry: 'topology'; readonly topology: Topology }
+  /** A release that knows no rights ends at this kind, where it would pass over a mere field. */
+  | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
+  | { readonly entry: 'access'; readonly request: AccessRequest }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
@@ -19,7 +23,10 @@ export function encodeRegistryEntry(entry: RegistryEntry): Uint8Array {
 function plainEntry(entry: RegistryEntry): RegistryEntry {
   switch (entry.entry) {
     case 'topology':
-      return { entry: 'topology', topology: plainTopology(entry.topology) };
+    case 'topologyWithRights':
+      return { entry: entry.entry, topology: plainTopology(entry.topology) };
+    case 'access':
+      return entry;
     case 'ledger':
       return { entry: 'ledger', ledger: plainLedger(entry.ledger) };
     case 'cluster':
@@ -45,7 +52,7 @@ function plainChange(change: ClusterChange): ClusterChange {
   return { change: change.change, zone: change.zone };
 }
 
-const KNOWN: readonly string[] = ['topology', 'ledger', 'cluster'];
+const KNOWN: readonly string[] = ['topology', 'topologyWithRights', 'ledger', 'cluster', 'access'];
 
 /**
  * Throws `registry_entry_unknown` for an entry that this release can't read. Skipping it would

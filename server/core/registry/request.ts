@@ -1,7 +1,8 @@
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
 import type { LedgerDefinition } from '../topology.ts';
 import { asWords } from '../words.ts';
-import { type ClusterChange, changeProblem } from './cluster-change.ts';
+import { accessRequestProblem } from './access-change.ts';
+import { changeProblem } from './cluster-change.ts';
 import { ledgerProblem } from './ledger-definition.ts';
 
 /**
@@ -83,7 +84,9 @@ export function registryRequestProblem({ kind, body }: RequestMessage): string |
     case RequestKind.createLedger:
       return createProblem(body);
     case RequestKind.changeCluster:
-      return changeBodyProblem(body);
+      return changeBodyProblem(body, changeProblem);
+    case RequestKind.changeAccess:
+      return changeBodyProblem(body, accessRequestProblem);
     default:
       return 'its kind is unknown';
   }
@@ -101,10 +104,13 @@ function createProblem(body: Uint8Array): string | null {
   return ledgerProblem(ledger);
 }
 
-function changeBodyProblem(body: Uint8Array): string | null {
+function changeBodyProblem<Change>(
+  body: Uint8Array,
+  problemOf: (change: Change) => string | null,
+): string | null {
   try {
     const change = decodeJson(asWords(body));
-    return change === null ? 'no change' : changeProblem(change as ClusterChange);
+    return change === null ? 'no change' : problemOf(change as Change);
   } catch (error) {
     return (error as Error).message;
   }

@@ -2,6 +2,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../error.ts';
 import { LEDGERS_MAX } from '../limits.ts';
 import { type LedgerDefinition, slotOwners, type Topology } from '../topology.ts';
+import type { AccessRequest } from './access-change.ts';
+import { type AccessState, type AccessStep, applyAccess, UNTOUCHED } from './access-state.ts';
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, plainZones, type RegistryEntry } from './entry.ts';
@@ -21,8 +23,8 @@ export const LedgerOutcome = {
 } as const;
 
 /**
- * Holds what the registry's log adds up to: the cluster with its changes, and its ledgers, which
- * are only ever added.
+ * Holds what the registry's log adds up to: the cluster with its changes, its rights, and its
+ * ledgers, which are only ever added.
  */
 export class RegistryState {
   /** The list of ledgers in here may be out of date; it is rebuilt when somebody asks. */
@@ -31,6 +33,16 @@ export class RegistryState {
   #ledgers = new Map<number, LedgerDefinition>();
   /** Removed servers stay in this map, because they vote until their groups have let them go. */
   readonly #zones = new Map<ServerId, string>();
+  #access = UNTOUCHED;
+
+  get access(): AccessState {
+    return this.#access;
+  }
+
+  /** Tells what `apply` would make of the request, or has made of it. Nothing changes. */
+  tryAccess(request: AccessRequest): AccessStep {
+    return applyAccess(this.#access, request, (ledger) => this.#ledgers.has(ledger));
+  }
 
   /** This is null before the first entry. */
   get topology(): Topology | null {
@@ -94,9 +106,10 @@ export class RegistryState {
 
   /** A second topology, proposed by a leader that did not know of the first, changes nothing. */
   apply(entry: RegistryEntry): number {
-    if (entry.entry === 'topology') {
+    if ('topology' in entry) {
       if (this.#topology !== null) return LedgerOutcome.exists;
       this.#topology = entry.topology;
+      if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
       this.#noteZones(entry.topology);
       this.#slotOwners = slotOwners(entry.topology.units);
       for (const ledger of entry.topology.ledgers) this.#ledgers.set(ledger.ledger, ledger);
@@ -104,6 +117,10 @@ export class RegistryState {
     }
     if (this.#topology === null) throw new Error('the registry has an entry before its topology');
     if (entry.entry === 'cluster') return this.#change(this.#topology, entry.change);
+    if (entry.entry === 'access') {
+      this.#access = this.tryAccess(entry.request).state;
+      return LedgerOutcome.created;
+    }
     const outcome = this.outcomeOf(entry.ledger);
     if (outcome === LedgerOutcome.created) this.#ledgers.set(entry.ledger.ledger, entry.ledger);
     return outcome;

@@ -9,6 +9,8 @@ import { type MembersView, nextMembers, nextVoters } from '../replication/next-m
 import { ReadRounds } from '../replication/read-rounds.ts';
 import { type LedgerDefinition, REGISTRY_UNIT, type Topology } from '../topology.ts';
 import { asWords } from '../words.ts';
+import type { AccessRequest } from './access-change.ts';
+import type { AccessState } from './access-state.ts';
 import { type ClusterHealth, refusalByHealth, refusalByState } from './change-refusal.ts';
 import type { ClusterChange } from './cluster-change.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
@@ -31,6 +33,7 @@ export interface RegistryOptions {
    * holds.
    */
   readonly configured: Topology;
+  readonly beginsWithRights: boolean;
   readonly log: LogLine;
   /** How the members of the registry's group are chosen if the cluster has these servers. */
   membersView(topology: Pick<Topology, 'zones' | 'servers'>): MembersView;
@@ -47,8 +50,11 @@ interface RegistryRequest {
 interface Proposed extends RegistryRequest {
   readonly index: number;
   readonly term: number;
-  readonly entry: Exclude<RegistryEntry, { entry: 'topology' }>;
+  readonly entry: Exclude<RegistryEntry, { topology: Topology }>;
 }
+
+/** Hears whether this replica holds all that was committed when it was asked. */
+type Confirmed = (isCurrent: boolean) => void;
 
 const NO_WORDS = new Uint32Array(0);
 
@@ -59,6 +65,8 @@ const NO_WORDS = new Uint32Array(0);
  */
 export class RegistryUnit {
   readonly group: Group;
+  /** Rights were in force when this server ran last, though `access` may not say so yet. */
+  readonly hadRights: boolean;
   readonly #options: RegistryOptions;
   readonly #router: Router;
   readonly #state: RegistryState;
@@ -71,7 +79,7 @@ export class RegistryUnit {
   #topologyProposed = false;
   /** This leader has proposed these for others, in log order. */
   #proposed: Proposed[] = [];
-  readonly #reads = new ReadRounds<RegistryRequest>((asked) => this.#notLeader(asked));
+  readonly #reads = new ReadRounds<Confirmed>((confirmed) => confirmed(false));
 
   /**
    * Throws `topology_differs`, before anything is changed, if the log holds another cluster than
@@ -84,6 +92,7 @@ export class RegistryUnit {
     const kept = replayCommitted(log);
     if (kept.topology !== null) this.#compare(kept);
     this.#compared = kept.topology !== null;
+    this.hadRights = kept.access.isInForce;
     const machine = new RegistryStateMachine((entry) => this.#apply(entry));
     this.#machine = machine;
     this.group = new Group(options.group, log, machine, {
@@ -99,6 +108,16 @@ export class RegistryUnit {
   /** This is null until this replica has applied the first command. */
   get topology(): Topology | null {
     return this.#state.topology;
+  }
+
+  /** Rights are as this replica has applied them; another replica may know of more. */
+  get access(): AccessState {
+    return this.#state.access;
+  }
+
+  /** Any replica may ask. The answer is false if it reaches no leader. */
+  confirmCurrent(confirmed: Confirmed): void {
+    this.#reads.add(confirmed);
   }
 
   get slotOwners(): Uint16Array | null {
@@ -136,18 +155,19 @@ export class RegistryUnit {
     }
     const asked = { from, request };
     if (!this.group.serving || this.topology === null) this.#notLeader(asked);
-    else if (request.kind === RequestKind.listLedgers) this.#reads.add(asked);
+    else if (request.kind === RequestKind.listLedgers) this.#listLedgers(asked);
+    else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked);
     else if (request.kind === RequestKind.changeCluster) this.#change(asked, this.topology);
     else this.#create(asked);
   }
 
   /** Call this before the group's output is taken. */
   prepare(): void {
-    if (!this.group.serving) return;
     this.#reads.ask(this.group);
-    if (this.topology !== null || this.#topologyProposed) return;
-    const { configured: topology } = this.#options;
-    this.#topologyProposed = this.#propose({ entry: 'topology', topology }) !== null;
+    if (!this.group.serving || this.topology !== null || this.#topologyProposed) return;
+    const { configured: topology, beginsWithRights } = this.#options;
+    const entry = beginsWithRights ? 'topologyWithRights' : 'topology';
+    this.#topologyProposed = this.#propose({ entry, topology }) !== null;
   }
 
   #propose(entry: RegistryEntry): { index: number; term: number } | null {
@@ -196,6 +216,14 @@ export class RegistryUnit {
     else this.#proposeFor(asked, { entry: 'cluster', change });
   }
 
+  /** A request that changes nothing goes into the log too, for a deposed leader can't know that. */
+  #changeAccess(asked: RegistryRequest): void {
+    const request = decodeJson(asWords(asked.request.body)) as AccessRequest;
+    const { outcome } = this.#state.tryAccess(request);
+    if (outcome.outcome === 'refused') this.#reply(asked, ReplyOutcome.done, encodeJson(outcome));
+    else this.#proposeFor(asked, { entry: 'access', request });
+  }
+
   #healthOf(topology: Topology): ClusterHealth {
     const { membership } = this.group.raft;
     const { voters, outgoing } = membership;
@@ -239,7 +267,11 @@ export class RegistryUnit {
     const { term, entry: made, ...asked } = this.#proposed.shift()!;
     if (term !== entry.term) this.#reply(asked, ReplyOutcome.unknown, NO_WORDS);
     else if (made.entry === 'ledger') this.#answer(asked, outcome, made.ledger);
-    else this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
+    else {
+      const answer =
+        made.entry === 'access' ? this.#state.tryAccess(made.request).outcome : refusal;
+      this.#reply(asked, ReplyOutcome.done, encodeJson(answer));
+    }
   }
 
   #compare(state: RegistryState): void {
@@ -268,9 +300,14 @@ export class RegistryUnit {
   }
 
   #onRead(context: number): void {
-    const words = encodeLedgers(this.topology?.ledgers ?? []);
-    for (const asked of this.#reads.confirmed(context))
-      this.#reply(asked, ReplyOutcome.done, words);
+    for (const confirmed of this.#reads.confirmed(context)) confirmed(this.topology !== null);
+  }
+
+  #listLedgers(asked: RegistryRequest): void {
+    this.confirmCurrent((isCurrent) => {
+      if (isCurrent) this.#reply(asked, ReplyOutcome.done, encodeLedgers(this.topology!.ledgers));
+      else this.#notLeader(asked);
+    });
   }
 
   #notLeader(asked: RegistryRequest): void {

@@ -9,6 +9,8 @@ export interface ServerOptions {
   readonly clusterId: string;
   /** The topology as configured. The registry's first leader writes it into the registry. */
   readonly topology: Topology;
+  /** A cluster that this server founds has rights in force from its first moment. */
+  readonly beginsWithRights?: boolean;
   /**
    * The servers that this one began with, which never change. A server that was added later has
    * none, and waits to be added.

@@ -1,5 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import { slotOf } from '../../../ledger/slot.ts';
+import type { IsInside } from '../access/scope.ts';
 import { Copies } from '../catch-up/copies.ts';
 import { UnitGateway } from '../gateway/gateway.ts';
 import type { RegistryLedgers } from '../gateway/ledgers.ts';
@@ -101,6 +103,17 @@ export interface SharedParts {
   readonly router: Router;
   readonly copies: Copies;
   readonly rounds: Rounds;
+  readonly isInside: IsInside;
+}
+
+/** `units` is filled later with all units of this server. */
+export function lookIntoUnits({ topology }: ServerOptions, units: readonly LedgerUnit[]): IsInside {
+  const owners = slotOwners(topology.units);
+  return (scope, ids, at) => {
+    const { machine } = units[owners[slotOf(ids, at)]! - 1]!;
+    const handle = machine.findAccount(ids, at);
+    return handle < 0 ? null : scope.has(machine.ledgerOf(handle), machine.codeOf(handle));
+  };
 }
 
 /** `groups` is filled later with all groups of this server. */
@@ -115,6 +128,7 @@ export function openRegistry(
       group: groupOptions(shared, REGISTRY_UNIT),
       state,
       configured: options.topology,
+      beginsWithRights: options.beginsWithRights === true,
       log: env.log,
       membersView: (servers) => members.viewOf(REGISTRY_UNIT, servers),
       memberships: () => groups.map(({ raft }) => raft.membership),
@@ -144,6 +158,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       ruleVersion: release.ruleVersion,
       ruleVersionOf: (server) => health.ruleVersionOf(server),
       isRegistered: () => registry.topology !== null,
+      isInside: shared.isInside,
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),
     },

@@ -1,4 +1,5 @@
 import type { Heartbeat, Message, ServerId } from '../../../consensus/types.ts';
+import type { IsInside } from '../access/scope.ts';
 import type { Copies } from '../catch-up/copies.ts';
 import { logForgot } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
@@ -37,6 +38,7 @@ import type { Environment } from './environment.ts';
 import { Flushes } from './flushes.ts';
 import type { ServerOptions } from './options.ts';
 import {
+  lookIntoUnits,
   openCopies,
   openGateway,
   openLog,
@@ -61,6 +63,7 @@ export class Server implements PeerHandlers {
   readonly changes: ClusterChanges;
   readonly registry: RegistryUnit;
   readonly units: readonly LedgerUnit[];
+  readonly isInside: IsInside;
   readonly #options: ServerOptions;
   readonly #env: Environment;
   readonly #cluster: Cluster;
@@ -99,6 +102,7 @@ export class Server implements PeerHandlers {
     this.#options = options;
     this.#env = env;
     this.units = units;
+    this.isInside = lookIntoUnits(options, units);
     this.#groups = groups;
     this.#cluster = cluster;
     this.#health = health;
@@ -126,6 +130,7 @@ export class Server implements PeerHandlers {
     const shared = {
       ...{ options, env, cluster, health, log: this.#log, members: this.#members },
       ...{ peers: this.#peers, router: this.#router, copies: this.#copies, rounds: this.#rounds },
+      isInside: this.isInside,
     };
     this.registry = openRegistry(shared, registryState, groups);
     groups.push(this.registry.group);

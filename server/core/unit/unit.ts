@@ -1,5 +1,6 @@
 import type { Entry, Message, ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { Machine, MachineOptions, Results } from '../../../ledger/machine/machine.ts';
+import type { IsInside } from '../access/scope.ts';
 import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
 import { ID_FILTER_BYTES_MAX } from '../limits.ts';
@@ -28,6 +29,7 @@ export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   readonly residentTransfersMax: number;
   readonly idFilterWindow: number;
   readonly compaction: Pick<CompactionOptions, 'keepBytes' | 'neededBytesMax' | 'pinnedAt'>;
+  readonly isInside: IsInside;
   sendRaft(message: Message): void;
 }
 
@@ -106,6 +108,10 @@ export class LedgerUnit implements ProposalBlockers {
 
   get books(): Books {
     return this.#state.books;
+  }
+
+  get isInside(): IsInside {
+    return this.#options.isInside;
   }
 
   /** The machine is replaced when copied books are installed. */

@@ -1,0 +1,103 @@
+import { CODE_RANGES_MAX, NAME_CHARS_MAX } from '../limits.ts';
+
+export const ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+export type Role = (typeof ROLES)[number];
+
+/** Whoever speaks plaintext from a server's own machine has this name. */
+export const LOCAL = 'local';
+export const ALL_LEDGERS = 0;
+export const CODE_MAX = 0xffff;
+const U32_MAX = 0xffff_ffff;
+
+/** The range includes both codes. */
+export interface CodeRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** A name has at most one grant for each role and ledger, and may do what any of them allows. */
+export interface Grant {
+  readonly name: string;
+  readonly role: Role;
+  /** The number of a ledger, or ALL_LEDGERS. */
+  readonly ledger: number;
+  /** An empty list stands for all codes of accounts. */
+  readonly codes: readonly CodeRange[];
+  /** Each server begins this many of the name's transfers in a second; 0 is no limit. */
+  readonly transfersPerSecond: number;
+  /** Each server takes this many of the name's connections; 0 is no limit. */
+  readonly connections: number;
+}
+
+/** Grants that differ only in their ledger are asked for together. No ledger stands for all. */
+export interface Grants extends Omit<Grant, 'ledger'> {
+  readonly ledgers: readonly number[];
+}
+
+export function unlimitedGrant(name: string, role: Role): Grant {
+  return { name, role, ledger: ALL_LEDGERS, codes: [], transfersPerSecond: 0, connections: 0 };
+}
+
+/** Says why nobody can have this name, or null. Names are compared exactly. */
+export function nameProblem(name: string): string | null {
+  if (name === LOCAL) return null;
+  const own = /^(?:cert|token):(.+)$/su.exec(name)?.[1];
+  if (own === undefined) {
+    return `${JSON.stringify(name)} names nobody: write cert:COMMON-NAME, token:SUBJECT or ${LOCAL}`;
+  }
+  if (name.length > NAME_CHARS_MAX) return `a name has at most ${NAME_CHARS_MAX} characters`;
+  // Whoever approves a grant must be able to see whom it is for.
+  return own === own.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(own)
+    ? null
+    : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
+}
+
+/** Says what is wrong with whom a grant is for, or null. The text begins with the field. */
+export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>): string | null {
+  const { name, role, ledgers } = holder;
+  const problem = nameProblem(name);
+  if (problem !== null) return `name: ${problem}`;
+  if (!ROLES.includes(role)) return `role: must be one of ${ROLES.join(', ')}`;
+  if (!ledgers.every((ledger) => isWithin(ledger, 1, U32_MAX))) {
+    return `ledgers: each is 1 to ${U32_MAX}; name none for all`;
+  }
+  return ledgers.length > 0 && !hasScope(role) ? notScoped('ledgers', role) : null;
+}
+
+/** Says why these grants can't be made in any cluster, or null. The text begins with the field. */
+export function grantsProblem(grants: Grants): string | null {
+  const { role, transfersPerSecond, connections } = grants;
+  if (!isWithin(connections, 0, U32_MAX)) return `connections: must be 0 to ${U32_MAX}`;
+  if (!isWithin(transfersPerSecond, 0, U32_MAX)) {
+    return `transfers_per_second: must be 0 to ${U32_MAX}`;
+  }
+  if (transfersPerSecond > 0 && role !== 'writer') {
+    return 'transfers_per_second: only a writer books transfers; leave it out';
+  }
+  return holderProblem(grants) ?? codesProblem(grants);
+}
+
+function codesProblem({ role, codes }: Grants): string | null {
+  if (codes.length > 0 && !hasScope(role)) return notScoped('codes', role);
+  if (codes.length > CODE_RANGES_MAX) return `codes: at most ${CODE_RANGES_MAX} ranges`;
+  for (const { first, last } of codes) {
+    if (!isWithin(first, 1, CODE_MAX) || !isWithin(last, 1, CODE_MAX)) {
+      return `codes: ${first}-${last}, but a code is 1 to ${CODE_MAX}`;
+    }
+    if (first > last)
+      return `codes: ${first}-${last} is the wrong way round; write ${last}-${first}`;
+  }
+  return null;
+}
+
+function hasScope(role: Role): boolean {
+  return role === 'reader' || role === 'writer';
+}
+
+function notScoped(field: string, role: Role): string {
+  return `${field}: only readers and writers can be limited, an ${role} can't; leave it out`;
+}
+
+function isWithin(value: number, min: number, max: number): boolean {
+  return Number.isInteger(value) && value >= min && value <= max;
+}

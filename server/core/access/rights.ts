@@ -1,0 +1,33 @@
+import { type Grant, ROLES, type Role, unlimitedGrant } from './grant.ts';
+import { Scope } from './scope.ts';
+
+/** What all grants of one name add up to. */
+export interface Rights {
+  readonly grants: readonly Grant[];
+  readonly roles: ReadonlySet<Role>;
+  readonly reads: Scope;
+  readonly writes: Scope;
+  /** The lowest limit of all grants counts; 0 is no limit. */
+  readonly transfersPerSecond: number;
+  readonly connections: number;
+}
+
+export function rightsOf(grants: readonly Grant[]): Rights {
+  return {
+    grants,
+    roles: new Set(grants.map(({ role }) => role)),
+    reads: Scope.of(grants.filter(({ role }) => role === 'reader')),
+    writes: Scope.of(grants.filter(({ role }) => role === 'writer')),
+    transfersPerSecond: lowest(grants.map(({ transfersPerSecond }) => transfersPerSecond)),
+    connections: lowest(grants.map(({ connections }) => connections)),
+  };
+}
+
+/** Every caller has these until rights are in force. */
+export const ALL_RIGHTS = rightsOf(ROLES.map((role) => unlimitedGrant('', role)));
+export const NO_RIGHTS = rightsOf([]);
+
+function lowest(limits: readonly number[]): number {
+  const given = limits.filter((limit) => limit > 0);
+  return given.length === 0 ? 0 : Math.min(...given);
+}

@@ -1,0 +1,19 @@
+import type { Scope } from '../access/scope.ts';
+import type { FeedEvent } from './event.ts';
+
+/**
+ * Keeps the events that have an account of this unit inside the scope, without record and balances
+ * of a side that lies outside. A side in another unit has an event of its own there.
+ */
+export function scopedEvents(events: readonly FeedEvent[], scope: Scope): readonly FeedEvent[] {
+  if (scope.isAll) return events;
+  const isInside = (account: Uint32Array | null) =>
+    account !== null && scope.hasAccount(account, 0);
+  return events
+    .filter((event) => [event.account, event.debitAccount, event.creditAccount].some(isInside))
+    .map((event) => ({
+      ...event,
+      ...(!isInside(event.debitAccount) && { debitAccount: null, debitBalances: null }),
+      ...(!isInside(event.creditAccount) && { creditAccount: null, creditBalances: null }),
+    }));
+}

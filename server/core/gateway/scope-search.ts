@@ -1,0 +1,76 @@
+import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { isZero } from '../../../ledger/u128.ts';
+import { NO_RIGHTS } from '../access/rights.ts';
+import type { IsInside } from '../access/scope.ts';
+import type { EvenkeelError } from '../error.ts';
+import { READ_ROWS_MAX } from '../limits.ts';
+import { concat } from '../words.ts';
+import type { LedgerGateway, RequestHandle } from './api.ts';
+
+/**
+ * Finds out for one request whether its accounts lie inside a scope. This server's replicas know
+ * nearly all of them. Leaders are asked for the others, which may have been created a moment ago.
+ */
+export class ScopeSearch implements RequestHandle {
+  readonly #gateway: Pick<LedgerGateway, 'lookupAccounts'>;
+  readonly #isInsideHere: IsInside;
+  readonly #fail: (error: EvenkeelError) => void;
+  readonly #found = new Map<string, Uint32Array>();
+  readonly #handles: RequestHandle[] = [];
+
+  constructor(
+    gateway: Pick<LedgerGateway, 'lookupAccounts'>,
+    isInsideHere: IsInside,
+    fail: (error: EvenkeelError) => void,
+  ) {
+    this.#gateway = gateway;
+    this.#isInsideHere = isInsideHere;
+    this.#fail = fail;
+  }
+
+  /** After `find`, null means that there is no such account. */
+  readonly isInside: IsInside = (scope, ids, at) => {
+    const here = this.#isInsideHere(scope, ids, at);
+    const found = here === null ? this.#found.get(keyOf(ids, at)) : undefined;
+    return found === undefined ? here : scope.hasAccount(found, 0);
+  };
+
+  /** Calls `then` once the accounts with ids at these places are known, which may be at once. */
+  find(words: Uint32Array, places: readonly number[], then: () => void): void {
+    const unknown = places.filter(
+      (at) => !isZero(words, at) && this.#isInsideHere(NO_RIGHTS.reads, words, at) === null,
+    );
+    this.#lookUp(concat(unknown.map((at) => words.subarray(at, at + 4))), then);
+  }
+
+  /** The other request is cancelled together with this one. */
+  add(handle: RequestHandle): this {
+    this.#handles.push(handle);
+    return this;
+  }
+
+  cancel(): void {
+    for (const handle of this.#handles) handle.cancel();
+  }
+
+  #lookUp(ids: Uint32Array, then: () => void): void {
+    if (ids.length === 0) {
+      then();
+      return;
+    }
+    const part = ids.subarray(0, READ_ROWS_MAX * 4);
+    this.add(
+      this.#gateway.lookupAccounts(part, part.length / 4, (error, records) => {
+        for (let at = 0; at < records.length; at += RECORD_WORDS) {
+          this.#found.set(keyOf(records, at + AccountWord.id), records.subarray(at));
+        }
+        if (error === null) this.#lookUp(ids.subarray(part.length), then);
+        else this.#fail(error);
+      }),
+    );
+  }
+}
+
+function keyOf(words: Uint32Array, at: number): string {
+  return words.subarray(at, at + 4).join();
+}

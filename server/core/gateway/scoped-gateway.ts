@@ -1,0 +1,206 @@
+import {
+  AccountWord,
+  RECORD_WORDS,
+  TRANSFER_ROW_WORDS,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { isZero } from '../../../ledger/u128.ts';
+import type { Rights } from '../access/rights.ts';
+import type { IsInside, Scope } from '../access/scope.ts';
+import { EvenkeelError } from '../error.ts';
+import type { AccountQuery, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import { concat } from '../words.ts';
+import type { GatewayDone, LedgerGateway, PageDone, RequestHandle } from './api.ts';
+import { ScopeSearch } from './scope-search.ts';
+
+const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as const;
+const NO_WORDS = new Uint32Array(0);
+const NO_TOKEN = new Uint8Array(0);
+
+/**
+ * The books as one caller may see and change them. The stored accounts decide, and never what a
+ * request says of them. A write that reaches outside is refused whole, and a read leaves out what
+ * lies outside. Neither tells an account outside from one that doesn't exist.
+ *
+ * A request that needs no unit for its refusal has its `done` called at once.
+ */
+export class ScopedGateway implements LedgerGateway {
+  readonly #gateway: LedgerGateway;
+  readonly #isInside: IsInside;
+  readonly #name: string;
+  readonly #rights: Rights;
+
+  constructor(gateway: LedgerGateway, isInside: IsInside, name: string, rights: Rights) {
+    this.#gateway = gateway;
+    this.#isInside = isInside;
+    this.#name = name;
+    this.#rights = rights;
+  }
+
+  createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+    const { writes } = this.#rights;
+    for (let event = 0; event < count && !writes.isAll; event += 1) {
+      const at = event * RECORD_WORDS;
+      // The statuses of an id that is taken would tell the other account field by field.
+      const isOthers = this.#isInside(writes, records, at + AccountWord.id) === false;
+      if (writes.hasAccount(records, at) && !isOthers) continue;
+      return refused(done, this.#denied(`accounts[${event}]`, 'may not create this account'));
+    }
+    return this.#gateway.createAccounts(records, count, done);
+  }
+
+  createTransfers(
+    records: Uint32Array,
+    count: number,
+    balances: boolean,
+    done: GatewayDone,
+  ): RequestHandle {
+    if (balances && !this.#rights.roles.has('reader')) {
+      return refused(done, this.#denied('balances', 'is no reader'));
+    }
+    if (this.#firstOutside(records, count, balances, this.#isInside) < 0) {
+      return this.#gateway.createTransfers(records, count, balances, done);
+    }
+    const search = this.#search(done);
+    search.find(records, sidesOf(count, RECORD_WORDS), () => {
+      const at = this.#firstOutside(records, count, balances, search.isInside);
+      if (at < 0) search.add(this.#gateway.createTransfers(records, count, balances, done));
+      else done(this.#sideDenied(records, at, search.isInside), NO_WORDS);
+    });
+    return search;
+  }
+
+  lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+    const { reads } = this.#rights;
+    return this.#gateway.lookupAccounts(ids, count, (error, records) =>
+      done(
+        error,
+        rowsWhere(records, RECORD_WORDS, (at) => reads.hasAccount(records, at)),
+      ),
+    );
+  }
+
+  lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+    const search = this.#search(done);
+    const found: GatewayDone = (error, rows) =>
+      this.#shown(search, rows, (shown) => done(error, shown));
+    return search.add(this.#gateway.lookupTransfers(ids, count, found));
+  }
+
+  accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
+    const { reads } = this.#rights;
+    return this.#gateway.accountTransfers(query, (error, words, token) => {
+      if (words.length > 0 && reads.hasAccount(words, 0)) done(error, words, token);
+      else done(error, NO_WORDS, NO_TOKEN);
+    });
+  }
+
+  accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle {
+    const search = this.#search(done);
+    search.find(accountId, [0], () => {
+      if (search.isInside(this.#rights.reads, accountId, 0) !== true) done(null, NO_WORDS);
+      else search.add(this.#gateway.accountBalance(accountId, timestamp, done));
+    });
+    return search;
+  }
+
+  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
+    return this.#gateway.queryAccounts(this.#scoped(query), done);
+  }
+
+  queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
+    const search = this.#search((error) => done(error, NO_WORDS, NO_TOKEN));
+    // A unit lets a transfer pass if its server doesn't know the other account yet.
+    const found: PageDone = (error, rows, token) =>
+      this.#shown(search, rows, (shown) => done(error, shown, token));
+    return search.add(this.#gateway.queryTransfers(this.#scoped(query), found));
+  }
+
+  /** Units leave rows out themselves, or short pages and their tokens would tell of those rows. */
+  #scoped<Query extends AccountQuery>(query: Query): Query {
+    const { reads } = this.#rights;
+    return reads.isAll ? query : { ...query, scope: reads };
+  }
+
+  #search(done: GatewayDone): ScopeSearch {
+    return new ScopeSearch(this.#gateway, this.#isInside, (error) => done(error, NO_WORDS));
+  }
+
+  /** A transfer shows if one of its sides lies inside. */
+  #shown(search: ScopeSearch, rows: Uint32Array, done: (shown: Uint32Array) => void): void {
+    const { reads } = this.#rights;
+    if (reads.isAll) {
+      done(rows);
+      return;
+    }
+    const shows = (at: number) => SIDES.some((side) => search.isInside(reads, rows, at + side));
+    const sides = sidesOf(rows.length / TRANSFER_ROW_WORDS, TRANSFER_ROW_WORDS);
+    search.find(rows, sides, () => done(rowsWhere(rows, TRANSFER_ROW_WORDS, shows)));
+  }
+
+  /** Gives the place of the first account's id that is not known to lie inside, or -1. */
+  #firstOutside(
+    records: Uint32Array,
+    count: number,
+    balances: boolean,
+    isInside: IsInside,
+  ): number {
+    const { reads, writes } = this.#rights;
+    const at = firstOutside(writes, records, count, isInside);
+    return at < 0 && balances ? firstOutside(reads, records, count, isInside) : at;
+  }
+
+  #sideDenied(records: Uint32Array, at: number, isInside: IsInside): EvenkeelError {
+    const { writes } = this.#rights;
+    const side = at % RECORD_WORDS === TransferWord.debitAccountId ? 'debit' : 'credit';
+    const field = `transfers[${Math.floor(at / RECORD_WORDS)}].${side}_account_id`;
+    if (isZero(records, at)) {
+      return this.#denied(field, 'must name both accounts, also in a post or void');
+    }
+    const verb = writes.isAll || isInside(writes, records, at) ? 'see the balances of' : 'book on';
+    return this.#denied(field, `may not ${verb} this account, or there is none`);
+  }
+
+  #denied(field: string, what: string): EvenkeelError {
+    const text = `permission_denied: ${field}: ${this.#name} ${what}; 'evenkeel access whoami' shows its grants`;
+    return new EvenkeelError('permission_denied', text, { nothingDone: true });
+  }
+}
+
+function firstOutside(
+  scope: Scope,
+  records: Uint32Array,
+  count: number,
+  isInside: IsInside,
+): number {
+  if (scope.isAll) return -1;
+  for (let at = 0; at < count * RECORD_WORDS; at += RECORD_WORDS) {
+    const debit = at + TransferWord.debitAccountId;
+    const credit = at + TransferWord.creditAccountId;
+    if (isInside(scope, records, debit) !== true) return debit;
+    if (isInside(scope, records, credit) !== true) return credit;
+  }
+  return -1;
+}
+
+/** Gives the places of both accounts' ids in each of so many transfers. */
+function sidesOf(count: number, rowWords: number): number[] {
+  return Array.from({ length: 2 * count }, (_, i) => (i >> 1) * rowWords + SIDES[i & 1]!);
+}
+
+function rowsWhere(
+  rows: Uint32Array,
+  rowWords: number,
+  stays: (at: number) => boolean,
+): Uint32Array {
+  const staying: Uint32Array[] = [];
+  for (let at = 0; at < rows.length; at += rowWords) {
+    if (stays(at)) staying.push(rows.subarray(at, at + rowWords));
+  }
+  return staying.length * rowWords === rows.length ? rows : concat(staying);
+}
+
+function refused(done: GatewayDone, error: EvenkeelError): RequestHandle {
+  done(error, NO_WORDS);
+  return { cancel: () => {} };
+}

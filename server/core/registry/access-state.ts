@@ -1,0 +1,210 @@
+import { ALL_LEDGERS, type Grant, LOCAL, ROLES, unlimitedGrant } from '../access/grant.ts';
+import {
+  ACCESS_OUTCOMES_KEPT,
+  APPROVAL_WAIT_MS,
+  APPROVALS_MAX,
+  GRANTS_MAX,
+  GRANTS_PER_NAME_MAX,
+} from '../limits.ts';
+import {
+  type AccessRequest,
+  isOperation,
+  type Operation,
+  type RightsChange,
+  roleFor,
+} from './access-change.ts';
+
+/** Who may do what. Each change makes a new object, so that others can tell by its identity. */
+export interface AccessState {
+  readonly isInForce: boolean;
+  readonly fourEyes: boolean;
+  readonly grants: readonly Grant[];
+  readonly approvals: readonly Approval[];
+  readonly lastNumber: number;
+  /** The newest requests have their outcomes here, for when one of them comes again. */
+  readonly outcomes: readonly { readonly id: string; readonly outcome: AccessOutcome }[];
+}
+
+/** A request that needs a second person. */
+export interface Approval {
+  readonly number: number;
+  readonly asked: RightsChange | Operation;
+  readonly askedBy: string;
+  readonly untilMs: number;
+  readonly isDone: boolean;
+}
+
+export type AccessOutcome =
+  | { readonly outcome: 'done'; readonly changed: boolean }
+  | { readonly outcome: 'waits'; readonly number: number }
+  | { readonly outcome: 'approved'; readonly operation: Operation }
+  | { readonly outcome: 'refused'; readonly code: string; readonly message: string };
+
+export interface AccessStep {
+  readonly state: AccessState;
+  readonly outcome: AccessOutcome;
+}
+
+/** A registry has this very object until its first entry about rights. */
+export const UNTOUCHED: AccessState = {
+  isInForce: false,
+  fourEyes: false,
+  grants: [],
+  approvals: [],
+  lastNumber: 0,
+  outcomes: [],
+};
+
+/** All replicas come to the same result, for it depends on nothing but the log. */
+export function applyAccess(
+  before: AccessState,
+  request: AccessRequest,
+  knowsLedger: (ledger: number) => boolean,
+): AccessStep {
+  const { id, atMs, change } = request;
+  const earlier = before.outcomes.find((known) => known.id === id);
+  if (earlier !== undefined) return { state: before, outcome: earlier.outcome };
+  const current = { ...before, approvals: before.approvals.filter((one) => one.untilMs > atMs) };
+  const unknown = 'ledgers' in change ? change.ledgers.find((one) => !knowsLedger(one)) : undefined;
+  const { state, outcome } =
+    unknown === undefined
+      ? decide(current, request)
+      : refuse(current, 'unknown_ledger', `there is no ledger ${unknown}: add it first`);
+  const outcomes = [...before.outcomes, { id, outcome }].slice(-ACCESS_OUTCOMES_KEPT);
+  return { state: { ...state, outcomes }, outcome };
+}
+
+function decide(state: AccessState, request: AccessRequest): AccessStep {
+  const { change, by } = request;
+  if (change.change === 'ask') return wait(state, change.operation, request);
+  if ('number' in change) return settle(state, change.change, change.number, by);
+  const step = changeRights(state, change);
+  const isChange = step.outcome.outcome === 'done' && step.outcome.changed;
+  return state.fourEyes && isChange && isWeighty(change) ? wait(state, change, request) : step;
+}
+
+function isWeighty(change: RightsChange): boolean {
+  return change.change === 'enable' || ['operator', 'administrator'].includes(change.role);
+}
+
+function changeRights(state: AccessState, change: RightsChange): AccessStep {
+  if (change.change === 'revoke') return revoke(state, change);
+  if (change.change === 'enable') {
+    const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
+    const kept = change.keepLocal ? ROLES.map((role) => unlimitedGrant(LOCAL, role)) : [];
+    return withGrants(state, enabled, kept);
+  }
+  const { name, role, codes, transfersPerSecond, connections } = change;
+  const ledgers = change.ledgers.length === 0 ? [ALL_LEDGERS] : [...new Set(change.ledgers)];
+  const grants = ledgers.map((ledger) => {
+    return { name, role, ledger, codes, transfersPerSecond, connections };
+  });
+  return withGrants(state, state, grants);
+}
+
+/** The new grants are of one name. Each replaces the one with its role and ledger. */
+function withGrants(before: AccessState, state: AccessState, added: readonly Grant[]): AccessStep {
+  const others = state.grants.filter((old) => added.every((one) => compare(old, one) !== 0));
+  const grants = [...others, ...added].sort(compare);
+  const ofName = grants.filter(({ name }) => name === added[0]?.name);
+  if (grants.length > GRANTS_MAX || ofName.length > GRANTS_PER_NAME_MAX) {
+    const text = `a cluster keeps ${GRANTS_MAX} grants, ${GRANTS_PER_NAME_MAX} of one name: revoke some first`;
+    return refuse(before, 'too_many_grants', text);
+  }
+  const isNew = (one: Grant) =>
+    !before.grants.some((old) => compare(old, one) === 0 && isSame(old, one));
+  const isSwitched = before.isInForce !== state.isInForce || before.fourEyes !== state.fourEyes;
+  return done({ ...state, grants }, isSwitched || added.some(isNew));
+}
+
+function revoke(state: AccessState, change: RightsChange & { change: 'revoke' }): AccessStep {
+  const { name, role, ledgers } = change;
+  const isHeld = (grant: Grant) => grant.name === name && grant.role === role;
+  const grants = state.grants.filter(
+    (grant) => !isHeld(grant) || (ledgers.length > 0 && !ledgers.includes(grant.ledger)),
+  );
+  // Whoever revokes one ledger must not be left believing that it is closed.
+  if (grants.some((grant) => isHeld(grant) && grant.ledger === ALL_LEDGERS)) {
+    const text = `${name} is ${role} in all ledgers: revoke that, and grant those that are to stay`;
+    return refuse(state, 'granted_everywhere', text);
+  }
+  if (grants.length === state.grants.length) return done(state, false);
+  if (role === 'administrator' && state.isInForce && !grants.some((one) => one.role === role)) {
+    const text = `${name} is the last administrator with a grant: grant the role to another first`;
+    return refuse(state, 'last_administrator', text);
+  }
+  // A request counts as one pair of eyes only while its asker has the role.
+  const approvals = state.approvals.filter(
+    ({ askedBy, asked, isDone }) => isDone || askedBy !== name || roleFor(asked) !== role,
+  );
+  return done({ ...state, grants, approvals }, true);
+}
+
+/** Whoever asks for the same again, as after a lost answer, gets the same number. */
+function wait(state: AccessState, asked: Approval['asked'], request: AccessRequest): AccessStep {
+  const { by: askedBy, atMs } = request;
+  const open = state.approvals.filter((one) => !one.isDone && one.askedBy === askedBy);
+  const same = open.find((one) => isSame(one.asked, asked));
+  if (same !== undefined) return { state, outcome: { outcome: 'waits', number: same.number } };
+  if (open.length >= APPROVALS_MAX) {
+    const text = `${APPROVALS_MAX} requests of ${askedBy} wait already: have some approved or rejected`;
+    return refuse(state, 'too_many_requests', text);
+  }
+  const number = state.lastNumber + 1;
+  const approval = { number, asked, askedBy, untilMs: atMs + APPROVAL_WAIT_MS, isDone: false };
+  return {
+    state: { ...state, lastNumber: number, approvals: [...state.approvals, approval] },
+    outcome: { outcome: 'waits', number },
+  };
+}
+
+function settle(
+  state: AccessState,
+  how: 'approve' | 'reject' | 'close',
+  number: number,
+  by: string,
+): AccessStep {
+  const approval = state.approvals.find((one) => one.number === number);
+  if (approval === undefined || (how === 'reject' && approval.isDone)) {
+    const text = `no request ${number} waits; one ends after a day. 'evenkeel access list' shows those that do`;
+    return refuse(state, 'request_unknown', text);
+  }
+  const { asked, askedBy } = approval;
+  if (how === 'reject') {
+    // An administrator could otherwise keep the role for ever, by being faster than the approver.
+    if (asked.change === 'revoke' && asked.name === by && askedBy !== by) {
+      const text = `request ${number} takes a role from ${by}: somebody else must decide on it`;
+      return refuse(state, 'own_request', text);
+    }
+    return done({ ...state, approvals: state.approvals.filter((one) => one !== approval) }, true);
+  }
+  if (askedBy === by) {
+    const text = `${by} has asked for request ${number}: somebody else must approve it`;
+    return refuse(state, 'own_request', text);
+  }
+  if (approval.isDone) return done(state, false);
+  const approvals = state.approvals.map((one) =>
+    one === approval ? { ...one, isDone: true } : one,
+  );
+  if (how === 'close') return done({ ...state, approvals }, true);
+  if (isOperation(asked)) return { state, outcome: { outcome: 'approved', operation: asked } };
+  const step = changeRights({ ...state, approvals }, asked);
+  return step.outcome.outcome === 'refused' ? { ...step, state } : step;
+}
+
+function compare(a: Grant, b: Grant): number {
+  if (a.name !== b.name) return a.name < b.name ? -1 : 1;
+  return ROLES.indexOf(a.role) - ROLES.indexOf(b.role) || a.ledger - b.ledger;
+}
+
+function isSame(a: object, b: object): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
+}
+
+function done(state: AccessState, changed: boolean): AccessStep {
+  return { state, outcome: { outcome: 'done', changed } };
+}
+
+function refuse(state: AccessState, code: string, message: string): AccessStep {
+  return { state, outcome: { outcome: 'refused', code, message } };
+}
