@@ -5,28 +5,31 @@ import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { describe, expect, it } from 'vitest';
+import { file_evenkeel_v1_access } from './evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from './evenkeel/v1/audit_pb.ts';
 import { file_evenkeel_v1_cluster } from './evenkeel/v1/cluster_pb.ts';
 import { file_evenkeel_v1_ledger } from './evenkeel/v1/ledger_pb.ts';
 
-describe.each([file_evenkeel_v1_audit, file_evenkeel_v1_cluster, file_evenkeel_v1_ledger])(
-  'what `npm run proto` made of $name',
-  (file) => {
-    it('describes the messages and calls that the file has now', () => {
-      const bytes = toBinary(FileDescriptorProtoSchema, file.proto);
-      const made = fromDescriptor({ file: [descriptor.FileDescriptorProto.decode(bytes)] });
-      const source = new protobuf.Root().loadSync(pathOf(file, '.proto'), { keepCase: true });
-      expect(plain(made)).toEqual(plain(source));
-    });
+describe.each([
+  file_evenkeel_v1_access,
+  file_evenkeel_v1_audit,
+  file_evenkeel_v1_cluster,
+  file_evenkeel_v1_ledger,
+])('what `npm run proto` made of $name', (file) => {
+  it('describes the messages and calls that the file has now', () => {
+    const bytes = toBinary(FileDescriptorProtoSchema, file.proto);
+    const made = fromDescriptor({ file: [descriptor.FileDescriptorProto.decode(bytes)] });
+    const source = new protobuf.Root().loadSync(pathOf(file, '.proto'), { keepCase: true });
+    expect(plain(made)).toEqual(plain(source));
+  });
 
-    it('has its comments', () => {
-      const made = readFileSync(pathOf(file, '_pb.ts'), 'utf8');
-      const comments = readFileSync(pathOf(file, '.proto'), 'utf8').matchAll(/^ *\/\/ (.*)$/gm);
-      const missing = [...comments].map(([, text]) => text!).filter((text) => !made.includes(text));
-      expect(missing).toEqual([]);
-    });
-  },
-);
+  it('has its comments', () => {
+    const made = readFileSync(pathOf(file, '_pb.ts'), 'utf8');
+    const comments = readFileSync(pathOf(file, '.proto'), 'utf8').matchAll(/^ *\/\/ (.*)$/gm);
+    const missing = [...comments].map(([, text]) => text!).filter((text) => !made.includes(text));
+    expect(missing).toEqual([]);
+  });
+});
 
 function pathOf(file: DescFile, ending: string): string {
   return fileURLToPath(new URL(`./${file.name}${ending}`, import.meta.url));

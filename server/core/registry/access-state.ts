@@ -166,8 +166,7 @@ function settle(
 ): AccessStep {
   const approval = state.approvals.find((one) => one.number === number);
   if (approval === undefined || (how === 'reject' && approval.isDone)) {
-    const text = `no request ${number} waits; one ends after a day. 'evenkeel access list' shows those that do`;
-    return refuse(state, 'request_unknown', text);
+    return refuse(state, 'request_unknown', noSuchRequest(number));
   }
   const { asked, askedBy } = approval;
   if (how === 'reject') {
@@ -190,6 +189,10 @@ function settle(
   if (isOperation(asked)) return { state, outcome: { outcome: 'approved', operation: asked } };
   const step = changeRights({ ...state, approvals }, asked);
   return step.outcome.outcome === 'refused' ? { ...step, state } : step;
+}
+
+export function noSuchRequest(number: number): string {
+  return `no request ${number} waits; one ends after a day. 'evenkeel access list' shows those that do`;
 }
 
 function compare(a: Grant, b: Grant): number {

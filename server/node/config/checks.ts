@@ -1,3 +1,4 @@
+import { LOCAL, nameProblem } from '../../core/access/grant.ts';
 import { comparableName, ledgerProblem } from '../../core/registry/ledger-definition.ts';
 import { hostAndPort } from '../net/host-and-port.ts';
 import type { LinkRule } from '../peers/emulation.ts';
@@ -18,6 +19,7 @@ export function problemsOf(config: ConfigFields): string[] {
     ...drillProblems(config),
     ...addressProblems(config),
     ...certNameProblems(config),
+    ...accessProblems(config),
     ...linkProblems(config.links, config).map((problem) => `links.${problem}`),
   ];
 }
@@ -171,6 +173,28 @@ function certNameProblems({ tls, servers, join }: ConfigFields): string[] {
   return repeated('servers', 'certName', names).map(
     (problem) => `${problem}; give each server its own (without one it is the host of peerAddress)`,
   );
+}
+
+function accessProblems({ access, tls }: ConfigFields): string[] {
+  const tokenFields = ['tokenKeysFile', 'tokenIssuer', 'tokenAudience'] as const;
+  const missing = tokenFields.filter((field) => access[field] === undefined);
+  const takesTokens = missing.length < tokenFields.length;
+  const problems = takesTokens
+    ? missing.map((field) => `access.${field}: missing, and tokens need it`)
+    : [];
+  if (takesTokens && tls === undefined) problems.push('access.tokenKeysFile: tokens need tls');
+  // An administrator who could never call this server would lock everybody out.
+  const needOf = (name: string) => {
+    if (name === LOCAL)
+      return tls?.plaintext === 'off' ? 'local needs tls.plaintext loopback' : null;
+    if (name.startsWith('token:') && !takesTokens) return `${name} needs access.tokenKeysFile`;
+    return tls === undefined ? `${name} needs tls` : null;
+  };
+  access.administrators.forEach((name, i) => {
+    const problem = nameProblem(name) ?? needOf(name);
+    if (problem !== null) problems.push(`access.administrators.${i}: ${problem}`);
+  });
+  return problems;
 }
 
 function addressProblems(config: ConfigFields): string[] {

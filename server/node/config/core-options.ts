@@ -19,6 +19,7 @@ export function coreOptions(
       ledgers: config.ledgers,
       units: config.units,
     },
+    beginsWithRights: config.access.administrators.length > 0,
     founders,
     release,
     shrinkAfterMs: consensus.shrinkAfterMs,

@@ -181,6 +181,27 @@ const tlsSchema = z.strictObject({
   }),
 });
 
+const accessSchema = z.strictObject({
+  administrators: z.array(z.string()).max(64).default([]).meta({
+    description:
+      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](access.md) in force from the start.',
+  }),
+  tokenKeysFile: z.string().min(1).exactOptional().meta({
+    description:
+      "JSON file with the identity provider's JWK set, read again when it changes. Without it no token counts.",
+  }),
+  tokenIssuer: z
+    .string()
+    .min(1)
+    .exactOptional()
+    .meta({ description: 'The `iss` that tokens must have.' }),
+  tokenAudience: z
+    .string()
+    .min(1)
+    .exactOptional()
+    .meta({ description: 'The `aud` that tokens must have.' }),
+});
+
 const auditSchema = z.strictObject({
   enabled: z.boolean().default(true).meta({
     description: 'Keeps the audit log, beside the books. Needs `secretFile`.',
@@ -234,6 +255,7 @@ export const configSchema = z.strictObject({
       'Allows other addresses than this machine itself without `tls`: only on a network you trust.',
   }),
   tls: tlsSchema.exactOptional().meta({ description: 'Encrypts all connections.' }),
+  access: accessSchema.prefault({}).meta({ description: 'Who callers are.' }),
   zones: z
     .array(zoneSchema)
     .min(1)

@@ -13,6 +13,8 @@ import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
+import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
+import { TokenKeys } from '../access/token-keys.ts';
 import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { AuditKeys } from '../audit/signing/keys.ts';
@@ -28,6 +30,7 @@ import { NodeDisk } from '../files/disk.ts';
 import { serveMetrics } from '../metrics/endpoint.ts';
 import { type Figures, metricsText } from '../metrics/metrics.ts';
 import { bind, checkFree } from '../net/bind.ts';
+import { ServerCalls } from '../net/server-calls.ts';
 import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
@@ -67,6 +70,7 @@ export class ServerProcess {
   readonly #front: Front;
   readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
+  readonly #access: Access;
   readonly #audit: Audit | null;
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
@@ -97,6 +101,8 @@ export class ServerProcess {
     const { clusterId, server, zone, audit } = config;
     if (audit.enabled && audit.secretFile !== undefined) AuditKeys.read(audit.secretFile);
     const tls = await openTls(config, log);
+    const { tokenKeysFile } = config.access;
+    const tokenKeys = tokenKeysFile === undefined ? null : await TokenKeys.open(tokenKeysFile, log);
     // Opening the log writes, so another server that runs here must be noticed before.
     await checkFree(config.peerListen);
     await checkFree(config.listen);
@@ -107,7 +113,15 @@ export class ServerProcess {
     let starting: ServerProcess;
     try {
       const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
-      starting = new ServerProcess(config, tls, folder, takenIn, log, onFatal, release);
+      starting = new ServerProcess(
+        config,
+        { tls, tokenKeys },
+        folder,
+        takenIn,
+        log,
+        onFatal,
+        release,
+      );
     } catch (error) {
       folder.release();
       throw error;
@@ -129,7 +143,7 @@ export class ServerProcess {
 
   private constructor(
     config: ServerConfig,
-    tls: ServerTls | null,
+    { tls, tokenKeys }: Pick<AccessOptions, 'tls' | 'tokenKeys'>,
     folder: DataFolder,
     takenIn: ReadonlySet<string>,
     log: LogLine,
@@ -143,7 +157,6 @@ export class ServerProcess {
     this.#tls = tls;
     this.#members = membersOf(config, null);
     this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#members });
-    this.#clientServer = createUserServer(this.#front, tls);
     this.#disk = new NodeDisk(join(folder.path, 'log'));
     this.#knownLogs = new KnownLogs(folder.path);
     const epoch = randomInt(1, 2 ** 32);
@@ -178,7 +191,13 @@ export class ServerProcess {
       enabled && secretFile !== undefined
         ? new Audit(config, secretFile, folder.path, this.#core, new AuditCalls(channels), log)
         : null;
+    this.#access = openAccess({
+      ...{ config, tls, tokenKeys, log, core: this.#core, dataFolder: folder.path },
+      calls: new ServerCalls(memberChannels(() => this.#members, tls)),
+    });
+    this.#clientServer = createUserServer(this.#front, this.#access);
     this.#services = registerServices(this.#clientServer, {
+      access: this.#access,
       gateway: this.#core.gateway,
       ledgers: this.#core.ledgers,
       changes: this.#core.changes,
@@ -218,12 +237,16 @@ export class ServerProcess {
 
   /** Tells whether this server knows a leader and the slots of every unit. */
   #isServing(): boolean {
-    return this.#core.registry.topology !== null && this.#core.units.every(isLed);
+    return this.#knowsRegistry() && this.#core.units.every(isLed);
+  }
+
+  #knowsRegistry(): boolean {
+    return this.#core.registry.topology !== null && this.#access.authority.isKnown;
   }
 
   #waitsFor(): string {
-    const { registry, units } = this.#core;
-    if (registry.topology === null) return 'the registry has no leader yet';
+    const { units } = this.#core;
+    if (!this.#knowsRegistry()) return 'the registry has no leader yet';
     const first = units.findIndex((unit) => !isLed(unit)) + 1;
     return `unit ${first} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
   }
@@ -257,6 +280,7 @@ export class ServerProcess {
     // Nothing may still be written when the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
+    await this.#access.close();
     await this.#audit?.close();
     await this.#storage.close();
     await this.#noteLogs();

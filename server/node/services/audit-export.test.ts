@@ -55,7 +55,10 @@ beforeEach(async () => {
   audit = new FakeAudit();
   server = new Server(SERVER_OPTIONS);
   const { open } = new ExportStreams(audit, () => {});
-  server.addService({ Export: definitionOf(Audit).Export! }, { Export: open });
+  server.addService(
+    { Export: definitionOf(Audit).Export! },
+    { Export: (call: Parameters<typeof open>[0]) => open(call, { onRefused: () => {} }) },
+  );
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, port) =>
     error === null ? resolve(port) : reject(error),

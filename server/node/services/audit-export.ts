@@ -3,6 +3,7 @@ import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/req
 import { ExportRequestSchema, ExportResponseSchema } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Audit } from '../audit/audit.ts';
 import type { ExportThread } from '../audit/export/export-thread.ts';
 import { requestOf } from '../audit/export/request.ts';
@@ -30,9 +31,9 @@ export class ExportStreams {
     this.#report = report;
   }
 
-  readonly open = (call: Call): void => {
+  readonly open = (call: Call, caller: Pick<Caller, 'onRefused'>): void => {
     this.#count += 1;
-    this.#serve(call)
+    this.#serve(call, caller)
       .then(() => call.end())
       .catch((error: unknown) => call.emit('error', toReportedStatus(error, this.#report)))
       .finally(() => {
@@ -40,8 +41,13 @@ export class ExportStreams {
       });
   };
 
-  async #serve(call: Call): Promise<void> {
+  async #serve(call: Call, caller: Pick<Caller, 'onRefused'>): Promise<void> {
+    let refusal: Error | null = null;
     const left = new Promise<'left'>((resolve) => {
+      caller.onRefused = (error) => {
+        refusal = error;
+        resolve('left');
+      };
       for (const event of ['cancelled', 'close', 'error']) call.on(event, () => resolve('left'));
     });
     const request = requestOf(decodeRequest(ExportRequestSchema, call.request, NOTE_BYTES_MAX));
@@ -53,11 +59,12 @@ export class ExportStreams {
     }
     let { thread, piece } = await begin(audit, request);
     try {
-      while (piece !== null) {
+      while (piece !== null && refusal === null) {
         const sent = new Promise((resolve) => call.write(encode(piece!), resolve));
-        if ((await Promise.race([sent, left])) === 'left') return;
+        if ((await Promise.race([sent, left])) === 'left') break;
         piece = await thread.next();
       }
+      if (refusal !== null) throw refusal as Error;
     } finally {
       thread.close();
     }

@@ -5,19 +5,28 @@ import { EvenkeelError } from '../../core/error.ts';
 import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
-import { methodHandler } from './method-handler.ts';
+import { asyncHandlers, methodHandler } from './method-handler.ts';
 import { openCrossingsPage } from './open-crossings.ts';
 import type { ServiceDeps } from './register.ts';
 import { trialBalanceMessage } from './trial-balance.ts';
 import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 export function clusterHandlers(deps: ServiceDeps) {
-  const { gateway, ledgers, changes, topology, onDefect } = deps;
+  const { gateway, ledgers, access, topology, onDefect } = deps;
   const { method } = Cluster;
-  const change = <Input extends DescMessage, Output extends DescMessage>(
-    changed: { readonly input: Input; readonly output: Output },
+  const answer = asyncHandlers(onDefect);
+  const change = <Input extends DescMessage>(
+    changed: { readonly input: Input; readonly output: DescMessage },
     changeOf: (request: MessageShape<Input>) => ClusterChange,
-  ) => methodHandler(changed, onDefect, (request, reply) => changes.make(changeOf(request), reply));
+  ) =>
+    answer(changed, async (request, caller, left) => {
+      const asked = changeOf(request);
+      if (asked.change === 'addServer' || asked.change === 'removeServers') {
+        await access.administration.assertMayDoAlone(caller, asked);
+      }
+      await changeCluster(deps, asked, left);
+      return {};
+    });
   return {
     GetTopology: methodHandler(method.getTopology, onDefect, (_, reply) => {
       reply(null, topology);
@@ -74,6 +83,19 @@ export function clusterHandlers(deps: ServiceDeps) {
     DrainZone: change(method.drainZone, ({ zone }) => ({ change: 'drainZone', zone })),
     RestoreZone: change(method.restoreZone, ({ zone }) => ({ change: 'restoreZone', zone })),
   };
+}
+
+/** The registry is asked no longer once `left` is aborted. */
+export function changeCluster(
+  { changes }: ServiceDeps,
+  change: ClusterChange,
+  left: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    left.throwIfAborted();
+    const handle = changes.make(change, (error) => (error === null ? resolve() : reject(error)));
+    left.addEventListener('abort', () => handle.cancel());
+  });
 }
 
 function infoOf({ ledger, currency, scale }: LedgerDefinition) {

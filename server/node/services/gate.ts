@@ -1,60 +1,126 @@
-import { ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
-import { EvenkeelError } from '../../core/error.ts';
-import type { Line } from '../net/line.ts';
-import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
+import {
+  type Metadata,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+  status,
+} from '@grpc/grpc-js';
+import type { AccessParts } from '../access/access.ts';
+import { CallRecord } from '../access/call-record.ts';
+import { Caller } from '../access/caller.ts';
+import { RECHECK_MS } from '../access/limits.ts';
+import { ruleOf } from '../access/rules.ts';
 import type { Front } from './front.ts';
 import { toCallStatus } from './status.ts';
 
-const HEALTH = '/grpc.health.v1.Health/';
-const FOR_SERVERS = ['/evenkeel.v1.Audit/Cosign', '/evenkeel.v1.Audit/KeepCheckpoints'];
-/** The caller of an open stream is judged again this often. */
-const STREAM_LOOK_MS = 500;
+/** An interceptor shares nothing with the handler of its call but the object of its headers. */
+const callers = new WeakMap<Metadata, Caller>();
 
-interface Refusal {
-  readonly code: 'unauthenticated' | 'permission_denied' | 'unavailable';
-  readonly why: string;
+/** Gives a handler the caller whom the gate has let through. */
+export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller {
+  const caller = callers.get(metadata);
+  if (caller === undefined) throw new Error('a call has gone past the gate');
+  return caller;
 }
 
-/** Lets a call reach its handler only if its line proves enough. Health checks need nothing. */
-export function gate(front: Front, tls: ServerTls | null): ServerInterceptor {
-  return ({ path, responseStream }, call) => {
-    if (tls === null || path.startsWith(HEALTH)) return call as ServerInterceptingCall;
-    const line = front.arrivingLine;
-    const admits = (nothingDone: boolean) => {
-      const refusal = refusalOf(line, path, tls);
-      if (refusal === null) return true;
-      const { code, why } = refusal;
-      call.sendStatus(toCallStatus(new EvenkeelError(code, `${code}: ${why}`, { nothingDone })));
-      return false;
-    };
-    let timer: NodeJS.Timeout | undefined;
-    return new ServerInterceptingCall(call, {
-      start: (begin) =>
-        begin({
-          onReceiveMetadata: (metadata, pass) => {
-            if (!admits(true)) return;
-            if (responseStream) timer = setInterval(() => admits(false), STREAM_LOOK_MS).unref();
-            pass(metadata);
-          },
-          // grpc-js tells of every end of a call in this way.
-          onCancel: () => clearInterval(timer),
-        }),
-    });
+/**
+ * Every call passes here before its handler. Its caller is judged when the headers come, again when
+ * the request is whole, for a client may hold that back, and regularly while a stream is open.
+ */
+export function gate(front: Front, access: AccessParts): ServerInterceptor {
+  return (method, call) => {
+    const rule = ruleOf(method.path);
+    if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
+    const caller = new Caller(access, front.arrivingLine, rule);
+    return new GatedCall(method, call, caller, new CallRecord(access, caller)).intercepting;
   };
 }
 
-function refusalOf(line: Line, path: string, tls: ServerTls): Refusal | null {
-  const proof = line.proof();
-  if (proof.kind === 'server') return null;
-  if (proof.kind === 'refused') {
-    if (!proof.hasLapsed) return { code: 'unauthenticated', why: proof.why };
-    return { code: 'unavailable', why: `connect again, because ${proof.why}` };
+interface Streams {
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+}
+
+class GatedCall {
+  readonly intercepting: ServerInterceptingCall;
+  readonly #streams: Streams;
+  readonly #caller: Caller;
+  readonly #record: CallRecord;
+  #request: Buffer | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  #hasEnded = false;
+
+  constructor(
+    streams: Streams,
+    call: ServerInterceptingCallInterface,
+    caller: Caller,
+    record: CallRecord,
+  ) {
+    this.#streams = streams;
+    this.#caller = caller;
+    this.#record = record;
+    caller.onRefused = this.#refuse;
+    const oneRequest = {
+      onReceiveMessage: (request: Buffer, pass: (request: Buffer) => void) => {
+        this.#request = request;
+        pass(request);
+      },
+      onReceiveHalfClose: (pass: () => void) => this.#requestIsWhole(pass),
+    };
+    this.intercepting = new ServerInterceptingCall(call, {
+      start: (begin) =>
+        begin({
+          onReceiveMetadata: (headers, pass) => this.#headersCame(headers, () => pass(headers)),
+          ...(!streams.requestStream && oneRequest),
+          // grpc-js tells of every end of a call in this way, also after its status.
+          onCancel: () => this.#end(status.CANCELLED, 'the caller left; it may have been done'),
+        }),
+      sendStatus: (sent, send) => {
+        this.#end(sent.code, sent.details);
+        send(sent);
+      },
+    });
   }
-  if (proof.kind === 'none' && line.isEncrypted) {
-    const why = 'no certificate was shown: connect with one that the CA for clients has signed';
-    return { code: 'unauthenticated', why };
+
+  #headersCame(headers: Metadata, pass: () => void): void {
+    callers.set(headers, this.#caller);
+    const letIn = () => {
+      if (!this.#admits()) return;
+      if (this.#streams.responseStream)
+        this.#timer = setInterval(this.#recheck, RECHECK_MS).unref();
+      pass();
+    };
+    const [authorization] = headers.get('authorization');
+    if (authorization === undefined) letIn();
+    else void this.#caller.showToken(String(authorization)).then(letIn);
   }
-  if (!FOR_SERVERS.includes(path)) return null;
-  if (!line.isEncrypted && peersMaySpeakPlaintext(tls)) return null;
-  return { code: 'permission_denied', why: `only the servers of this cluster may call ${path}` };
+
+  #requestIsWhole(pass: () => void): void {
+    if (!this.#admits()) return;
+    if (this.#request === null || !this.#record.isAdministrative) pass();
+    else this.#record.begin(this.#request).then(() => this.#admits() && pass(), this.#refuse);
+  }
+
+  #admits(): boolean {
+    const refusal = this.#caller.judge();
+    if (refusal !== null) this.#refuse(refusal);
+    return !this.#hasEnded;
+  }
+
+  readonly #recheck = (): void => {
+    const refusal = this.#caller.judge();
+    if (refusal === null) return;
+    clearInterval(this.#timer);
+    this.#caller.onRefused(refusal);
+  };
+
+  readonly #refuse = (error: unknown): void => {
+    if (!this.#hasEnded) this.intercepting.sendStatus(toCallStatus(error));
+  };
+
+  #end(code: status, details: string): void {
+    this.#hasEnded = true;
+    clearInterval(this.#timer);
+    this.#record.end(code, details);
+  }
 }

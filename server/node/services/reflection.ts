@@ -1,13 +1,19 @@
 import { toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { service as health } from 'grpc-health-check';
+import { file_evenkeel_v1_access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { file_evenkeel_v1_cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { file_evenkeel_v1_ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 
 /** The reflection service shows clients these descriptions of all that they can call. */
 export function fileDescriptors(): Uint8Array[] {
-  const ours = [file_evenkeel_v1_ledger, file_evenkeel_v1_cluster, file_evenkeel_v1_audit];
+  const ours = [
+    file_evenkeel_v1_ledger,
+    file_evenkeel_v1_cluster,
+    file_evenkeel_v1_audit,
+    file_evenkeel_v1_access,
+  ];
   // The types of grpc-health-check leave out what proto-loader has put there.
   const { requestType } = health.Check as unknown as {
     readonly requestType: { readonly fileDescriptorProtos: readonly Buffer[] };

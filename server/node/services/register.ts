@@ -1,6 +1,8 @@
 import { Server, type ServerDuplexStream, type ServerOptions } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
+import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
@@ -8,9 +10,11 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
+import type { AccessParts } from '../access/access.ts';
 import type { Audit } from '../audit/audit.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
+import { accessHandlers } from './access.ts';
+import { accessLogHandlers } from './access-log.ts';
 import { auditHandlers } from './audit.ts';
 import { clusterHandlers } from './cluster.ts';
 import { definitionOf } from './definitions.ts';
@@ -41,15 +45,16 @@ export const SERVER_OPTIONS: ServerOptions = {
 /** Makes the server of the users' port. It must be bound with `front.guard`. */
 export function createUserServer(
   front: Front,
-  tls: ServerTls | null,
+  access: AccessParts,
   options = SERVER_OPTIONS,
 ): Server {
-  const interceptors = [...(options.interceptors ?? []), gate(front, tls)];
+  const interceptors = [...(options.interceptors ?? []), gate(front, access)];
   return new Server(front.options({ ...options, interceptors }));
 }
 
 export interface ServiceDeps {
   readonly gateway: Gateway;
+  readonly access: AccessParts;
   readonly ledgers: Ledgers;
   readonly changes: Pick<ClusterChanges, 'make'>;
   readonly topology: () => GetTopologyResponse;
@@ -72,14 +77,20 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const watches = new WatchStreams(feeds, onDefect);
 
   server.addService(definitionOf(Ledger), {
-    ...unaryHandlers(gateway, doors, slab, onDefect),
+    ...unaryHandlers(doors, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
-      new SubmitStream(call, { gateway, slab, door: doors.writes, report: onDefect });
+      new SubmitStream(call, { slab, door: doors.writes, report: onDefect });
     },
     WatchEvents: watches.open,
   });
   server.addService(definitionOf(Cluster), clusterHandlers(deps));
-  server.addService(definitionOf(AuditService), auditHandlers(deps.audit, onDefect));
+  server.addService(definitionOf(AuditService), auditHandlers(deps));
+  server.addService(definitionOf(Access), accessHandlers(deps));
+  const { accessLog, readiness } = deps.access;
+  server.addService(
+    definitionOf(AccessLog),
+    accessLogHandlers(accessLog, readiness.serverId, onDefect),
+  );
   new ReflectionService({
     evenkeel: { fileDescriptorProtos: fileDescriptors() },
   } as never).addToServer(server);

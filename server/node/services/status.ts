@@ -61,6 +61,13 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'other_secret':
     case 'bad_secret':
     case 'no_secret':
+    case 'servers_not_ready':
+    case 'approval_needed':
+    case 'last_administrator':
+    case 'configured_administrator':
+    case 'granted_everywhere':
+    case 'too_many_grants':
+    case 'too_many_requests':
       return { code: status.FAILED_PRECONDITION, details };
     case 'account_not_found':
     case 'member_unknown':
@@ -69,16 +76,22 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'no_seal':
     case 'transfer_not_found':
     case 'ledger_not_found':
+    case 'request_unknown':
       return { code: status.NOT_FOUND, details };
     case 'unauthenticated':
+    case 'token_expired':
       return { code: status.UNAUTHENTICATED, details };
     case 'permission_denied':
+    case 'own_request':
       return { code: status.PERMISSION_DENIED, details };
     case 'overloaded':
       return { code: status.RESOURCE_EXHAUSTED, details, metadata: RETRY_LATER };
     case 'disk_full':
       return { code: status.RESOURCE_EXHAUSTED, details };
     case 'unavailable':
+    case 'rights_unknown':
+    case 'certificate_lapsed':
+    case 'access_log_failed':
       return { code: status.UNAVAILABLE, details };
     // DEADLINE_EXCEEDED would mean that the client's own time is up, and that it should give in.
     case 'outcome_unknown':

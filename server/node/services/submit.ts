@@ -3,14 +3,17 @@ import { RECORD_BYTES } from '../../../ledger/layout.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
-import type { EvenkeelError } from '../../core/error.ts';
+import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
-import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
+import type { RequestHandle } from '../../core/gateway/api.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import type { Caller } from '../access/caller.ts';
+import { isRefusal } from '../access/refusals.ts';
 import type { Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
+import { callerOf } from './gate.ts';
 import { STREAM_RECORD_BYTES_MAX, STREAM_REQUESTS_MAX, STREAM_WAITING_MAX } from './limits.ts';
-import { withTrailer } from './status.ts';
+import { toCallStatus, withTrailer } from './status.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -26,7 +29,6 @@ interface Pending {
 }
 
 export interface SubmitDeps {
-  readonly gateway: Gateway;
   readonly slab: Slab;
   readonly door: Door;
   readonly report: Report;
@@ -36,11 +38,15 @@ export interface SubmitDeps {
  * Serves one SubmitTransfers stream. Messages go to the gateway as they come. Answers go back in
  * the order of the messages, but for those that may come in any, and the first error ends the
  * stream in its turn. All answers that are ready when a write has left share the next.
+ *
+ * A refusal for the caller's rights waits until all that was begun is answered, and nothing more
+ * begins. Such a caller can't ask again, so no outcome may be left unknown.
  */
 export class SubmitStream {
   readonly #call: Call;
   readonly #deps: SubmitDeps;
   readonly #peer: string;
+  readonly #caller: Caller;
   /** Messages wait here in order of arrival, until their answers are written. */
   readonly #waiting = new Set<Pending>();
   /** Messages that are done, and whose answers may overtake others. */
@@ -53,11 +59,14 @@ export class SubmitStream {
   /** The stream takes no further message: the client has finished, or sent a malformed one. */
   #inputEnded = false;
   #closed = false;
+  #refusal: EvenkeelError | null = null;
 
   constructor(call: Call, deps: SubmitDeps) {
     this.#call = call;
     this.#deps = deps;
     this.#peer = call.getPeer();
+    this.#caller = callerOf(call);
+    this.#caller.onRefused = (error) => this.#refuse(error);
     call.on('data', (bytes: Buffer) => this.#receive(bytes));
     call.on('end', () => this.#finishInput());
     call.on('cancelled', () => this.#abandon());
@@ -86,7 +95,7 @@ export class SubmitStream {
   }
 
   #submit(number: number, bytes: Buffer): void {
-    const { gateway, slab, door } = this.#deps;
+    const { slab, door } = this.#deps;
     const { records, count, balances, anyOrder } = decodeCreateTransfers(bytes, slab);
     const recordBytes = count * RECORD_BYTES;
     const unanswered = { handle: null, place: null, response: null, error: null };
@@ -96,6 +105,11 @@ export class SubmitStream {
     const answered = (error: EvenkeelError | null, words: Uint32Array) => {
       if (this.#closed) return;
       pending.handle = null;
+      if (isRefusal(error)) {
+        pending.error = error;
+        this.#refuse(error);
+        return;
+      }
       pending.place?.leave(true);
       const message = anyOrder ? number >>> 0 : 0;
       try {
@@ -109,10 +123,22 @@ export class SubmitStream {
     };
     const begin = (place: AdmissionTicket) => {
       pending.place = place;
-      pending.handle = gateway.createTransfers(records, count, balances, answered);
+      if (this.#refusal !== null) return;
+      try {
+        pending.handle = this.#caller.gateway().createTransfers(records, count, balances, answered);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        this.#refuse(error);
+      }
       if (this.#call.isPaused()) this.#regulate();
     };
     pending.place = door.enter(this.#peer, bytes.length, begin, null);
+  }
+
+  #refuse(error: EvenkeelError): void {
+    this.#refusal ??= error;
+    this.#finishInput();
+    for (const pending of this.#waiting) if (isUnbegun(pending)) pending.place?.leave(false);
   }
 
   #finishInput(): void {
@@ -147,7 +173,8 @@ export class SubmitStream {
       return;
     }
     const [head] = this.#waiting;
-    if (refused !== undefined) this.#end(refused);
+    if (this.#refusal !== null) this.#endRefused(this.#refusal);
+    else if (refused !== undefined) this.#end(refused);
     else if (head === undefined) {
       if (this.#inputEnded) this.#end(null);
     } else if (head.error !== null) {
@@ -161,6 +188,20 @@ export class SubmitStream {
     this.#sending = [];
     this.#flush();
     this.#regulate();
+  }
+
+  #endRefused(first: EvenkeelError): void {
+    const unanswered = [...this.#waiting];
+    if (unanswered.some(({ handle, error }) => handle !== null && error === null)) return;
+    const refused = unanswered.find(({ error }) => isRefusal(error));
+    const { code, message } = isRefusal(refused?.error) ? refused.error : first;
+    // Answers that must keep their order can't pass a refused message, though they are ready.
+    const error = new EvenkeelError(code, message, { nothingDone: unanswered.every(isUnbegun) });
+    if (refused !== undefined) this.#end({ ...refused, error });
+    else {
+      this.#abandon();
+      this.#call.emit('error', toCallStatus(error));
+    }
   }
 
   /** `failed` is the message that ends the stream, or null if all are answered. */
@@ -204,4 +245,9 @@ export class SubmitStream {
       this.#call.resume();
     }
   };
+}
+
+/** True if the message has not reached the books, and never will once the stream is refused. */
+function isUnbegun({ handle, response, error }: Pending): boolean {
+  return isRefusal(error) || (handle === null && response === null && error === null);
 }

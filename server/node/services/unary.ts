@@ -21,9 +21,11 @@ import {
 import { encodeAccountResults, encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
-import type { Gateway, GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Door, Doors } from './doors.ts';
+import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
@@ -31,53 +33,55 @@ import { type CallStatus, toCallStatus } from './status.ts';
  * `encode` makes the response of a call that went well. If it fails, only this caller is harmed.
  */
 type Reply = (error: EvenkeelError | null, encode?: () => Buffer) => void;
-/** Decodes a request and starts it. Throws EvenkeelError if it is malformed. */
-type Start = (request: Buffer, reply: Reply) => RequestHandle;
+/** Decodes a request and starts it. Throws EvenkeelError if it is malformed or refused. */
+type Start = (request: Buffer, reply: Reply, caller: Caller) => RequestHandle;
 
-export function unaryHandlers(gateway: Gateway, doors: Doors, slab: Slab, report: Report) {
+export function unaryHandlers(doors: Doors, slab: Slab, report: Report) {
   return {
-    CreateAccounts: handler(doors.writes, report, (request, reply) => {
+    CreateAccounts: handler(doors.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
-      return gateway.createAccounts(records, count, answerWith(reply, encodeAccountResults));
+      return caller
+        .gateway()
+        .createAccounts(records, count, answerWith(reply, encodeAccountResults));
     }),
-    CreateTransfers: handler(doors.writes, report, (request, reply) => {
+    CreateTransfers: handler(doors.writes, report, (request, reply, caller) => {
       const { records, count, balances } = decodeCreateTransfers(request, slab);
       const encode = (words: Uint32Array) => encodeTransferResults(words, balances);
-      return gateway.createTransfers(records, count, balances, answerWith(reply, encode));
+      return caller.gateway().createTransfers(records, count, balances, answerWith(reply, encode));
     }),
-    LookupAccounts: handler(doors.reads, report, (request, reply) => {
+    LookupAccounts: handler(doors.reads, report, (request, reply, caller) => {
       const { ids, count } = decodeLookup(request);
-      return gateway.lookupAccounts(ids, count, answerWith(reply, encodeAccounts));
+      return caller.gateway().lookupAccounts(ids, count, answerWith(reply, encodeAccounts));
     }),
-    LookupTransfers: handler(doors.reads, report, (request, reply) => {
+    LookupTransfers: handler(doors.reads, report, (request, reply, caller) => {
       const { ids, count } = decodeLookup(request);
-      return gateway.lookupTransfers(ids, count, answerWith(reply, encodeTransfers));
+      return caller.gateway().lookupTransfers(ids, count, answerWith(reply, encodeTransfers));
     }),
-    GetAccountTransfers: handler(doors.reads, report, (request, reply) => {
+    GetAccountTransfers: handler(doors.reads, report, (request, reply, caller) => {
       const query = decodeAccountTransfers(request);
-      return gateway.accountTransfers(query, (error, words, token) => {
+      return caller.gateway().accountTransfers(query, (error, words, token) => {
         if (error !== null) reply(error);
         else if (words.length === 0)
           reply(new EvenkeelError('account_not_found', 'no such account'));
         else reply(null, () => encodeAccountTransfers(words, query.balances === true, token));
       });
     }),
-    GetAccountBalance: handler(doors.reads, report, (request, reply) => {
+    GetAccountBalance: handler(doors.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);
-      return gateway.accountBalance(accountId, timestamp, (error, words) => {
+      return caller.gateway().accountBalance(accountId, timestamp, (error, words) => {
         if (error !== null) reply(error);
         else if (words.length > 0) reply(null, () => encodeAccountBalance(words));
         else reply(new EvenkeelError('account_not_found', `no such account${then(timestamp)}`));
       });
     }),
-    QueryAccounts: handler(doors.reads, report, (request, reply) =>
-      gateway.queryAccounts(decodeQueryAccounts(request), (error, words, token) => {
+    QueryAccounts: handler(doors.reads, report, (request, reply, caller) =>
+      caller.gateway().queryAccounts(decodeQueryAccounts(request), (error, words, token) => {
         if (error !== null) reply(error);
         else reply(null, () => encodeQueriedAccounts(words, token));
       }),
     ),
-    QueryTransfers: handler(doors.reads, report, (request, reply) =>
-      gateway.queryTransfers(decodeQueryTransfers(request), (error, words, token) => {
+    QueryTransfers: handler(doors.reads, report, (request, reply, caller) =>
+      caller.gateway().queryTransfers(decodeQueryTransfers(request), (error, words, token) => {
         if (error !== null) reply(error);
         else reply(null, () => encodeQueriedTransfers(words, token));
       }),
@@ -145,7 +149,7 @@ export function handler(
     const begin = (begun: AdmissionTicket | null) => {
       place = begun;
       try {
-        handle = start(call.request, finish);
+        handle = start(call.request, finish, callerOf(call));
       } catch (error) {
         finish(error);
       }

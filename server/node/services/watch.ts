@@ -4,6 +4,8 @@ import { decodeWatch } from '../../core/codec/read-requests.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor, type FeedPosition } from '../../core/feed/cursor.ts';
 import type { FeedEvent } from '../../core/feed/event.ts';
+import { scopedEvents } from '../../core/feed/scoped-events.ts';
+import { callerOf } from './gate.ts';
 import { WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
@@ -136,6 +138,7 @@ class WatchStream {
     this.#call = call;
     this.#feed = feed;
     this.#deps = deps;
+    callerOf(call).onRefused = (error) => this.#fail(error);
     call.on('cancelled', () => this.#end());
     call.on('error', () => this.#end());
     call.on('close', () => this.#end());
@@ -151,7 +154,8 @@ class WatchStream {
   #send(): void {
     if (this.#state !== 'scheduled') return;
     try {
-      const events = this.#feed.next();
+      const { reads } = callerOf(this.#call).rights();
+      const events = scopedEvents(this.#feed.next(), reads);
       if (events.length === 0) {
         this.#sent();
         return;
@@ -171,6 +175,7 @@ class WatchStream {
   }
 
   #fail(error: unknown): void {
+    if (this.#state === 'ended') return;
     this.#end();
     this.#call.emit('error', toReportedStatus(error, this.#deps.report));
   }

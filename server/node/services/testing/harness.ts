@@ -25,6 +25,7 @@ import { FakeChanges } from './fake-changes.ts';
 import { FakeFeeds } from './fake-feeds.ts';
 import { FakeGateway } from './fake-gateway.ts';
 import { FakeLedgers } from './fake-ledgers.ts';
+import { withoutRights } from './without-rights.ts';
 
 type Plain = Record<string, unknown>;
 
@@ -95,9 +96,11 @@ export class Harness {
     rules: LineRules | null = null,
   ) {
     this.front = new Front(limits, rules);
-    this.#server = createUserServer(this.front, rules?.tls ?? null, options);
+    const access = withoutRights(this.gateway, rules?.tls ?? null);
+    this.#server = createUserServer(this.front, access, options);
     this.services = registerServices(this.#server, {
       gateway: this.gateway,
+      access,
       ledgers: this.ledgers,
       changes: this.changes,
       topology: () => TOPOLOGY,

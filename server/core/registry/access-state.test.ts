@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import type { Role } from '../access/grant.ts';
+import { APPROVAL_WAIT_MS, APPROVALS_MAX, GRANTS_PER_NAME_MAX } from '../limits.ts';
+import type { AccessChange } from './access-change.ts';
+import { applyAccess, UNTOUCHED } from './access-state.ts';
+
+const NO_LIMITS = { codes: [], transfersPerSecond: 0, connections: 0 };
+const grant = (name: string, role: Role, ...ledgers: number[]) =>
+  ({ change: 'grant', name, role, ledgers, ...NO_LIMITS }) as const;
+const revoke = (name: string, role: Role, ...ledgers: number[]) =>
+  ({ change: 'revoke', name, role, ledgers }) as const;
+const approve = (number: number) => ({ change: 'approve', number }) as const;
+
+function registry(...changes: AccessChange[]) {
+  let state = UNTOUCHED;
+  let count = 0;
+  /** Gives the code of a refusal, the number of a request that waits, or whether anything changed. */
+  const ask = (change: AccessChange, { by = 'ann', atMs = 0, id = `${++count}` } = {}) => {
+    const { outcome, ...step } = applyAccess(state, { id, by, atMs, change }, () => true);
+    state = step.state;
+    if (outcome.outcome === 'refused') return outcome.code;
+    return outcome.outcome === 'waits' ? outcome.number : 'changed' in outcome && outcome.changed;
+  };
+  for (const change of changes) ask(change);
+  const held = (name: string) =>
+    state.grants.filter((one) => one.name === name).map(({ role, ledger }) => `${role} ${ledger}`);
+  return { ask, held };
+}
+
+it('adds grants of other ledgers, and replaces that of the same one', () => {
+  const { ask, held } = registry(grant('a', 'reader', 2, 1, 2), grant('a', 'writer', 1));
+  expect(ask(grant('a', 'reader', 1))).toBe(false);
+  expect(ask({ ...grant('a', 'reader', 1), codes: [{ first: 1, last: 2 }] })).toBe(true);
+  expect(held('a')).toEqual(['reader 1', 'reader 2', 'writer 1']);
+  expect([ask(revoke('a', 'reader', 1)), ask(revoke('a', 'reader', 1))]).toEqual([true, false]);
+  ask(revoke('a', 'writer'));
+  expect(held('a')).toEqual(['reader 2']);
+});
+
+it('does not pretend to close one ledger to a name that has all', () => {
+  const { ask } = registry(grant('a', 'reader'), grant('a', 'reader', 1));
+  expect(ask(revoke('a', 'reader', 1))).toBe('granted_everywhere');
+});
+
+it('lets no late copy of a grant undo its revoke', () => {
+  const { ask, held } = registry();
+  ask(grant('a', 'writer'), { id: 'twice' });
+  ask(revoke('a', 'writer'));
+  expect(ask(grant('a', 'writer'), { id: 'twice' })).toBe(true);
+  expect(held('a')).toEqual([]);
+});
+
+it('makes none of too many grants', () => {
+  const { ask, held } = registry();
+  const ledgers = Array.from({ length: GRANTS_PER_NAME_MAX + 1 }, (_, i) => i + 1);
+  expect([ask(grant('a', 'reader', ...ledgers)), held('a')]).toEqual(['too_many_grants', []]);
+});
+
+describe('four eyes', () => {
+  const start = () =>
+    registry(grant('ann', 'administrator'), grant('bob', 'administrator'), {
+      change: 'enable',
+      keepLocal: false,
+      fourEyes: true,
+    });
+
+  it('are for operators and administrators, and no way of enabling gets round them', () => {
+    const { ask, held } = start();
+    expect(ask(grant('a', 'auditor'))).toBe(true);
+    expect(ask({ change: 'enable', keepLocal: false, fourEyes: false })).toBe(false);
+    expect(ask({ change: 'enable', keepLocal: true, fourEyes: false })).toBe(1);
+    expect([ask(grant('a', 'operator')), ask(grant('a', 'operator'))]).toEqual([2, 2]);
+    expect(ask(revoke('bob', 'administrator'))).toBe(3);
+    expect([held('local'), held('a'), held('bob')]).toEqual([
+      [],
+      ['auditor 0'],
+      ['administrator 0'],
+    ]);
+  });
+
+  it('wait for a day at most', () => {
+    const { ask } = start();
+    ask(grant('a', 'operator'));
+    ask(grant('b', 'operator'));
+    expect(ask(approve(1), { by: 'bob', atMs: APPROVAL_WAIT_MS - 1 })).toBe(true);
+    expect(ask(approve(2), { by: 'bob', atMs: APPROVAL_WAIT_MS })).toBe('request_unknown');
+  });
+
+  it('count an approval once', () => {
+    const { ask, held } = start();
+    ask(grant('a', 'operator'));
+    ask(approve(1), { by: 'bob' });
+    ask(revoke('a', 'operator'));
+    ask(approve(2), { by: 'bob' });
+    expect([ask(approve(1), { by: 'bob' }), held('a')]).toEqual([false, []]);
+  });
+
+  it("drop the requests of whoever loses the role, who can't reject that", () => {
+    const { ask } = start();
+    ask(grant('accomplice', 'administrator'), { by: 'bob' });
+    ask(revoke('bob', 'administrator'));
+    expect(ask({ change: 'reject', number: 2 }, { by: 'bob' })).toBe('own_request');
+    expect(ask(approve(2), { by: 'root' })).toBe(true);
+    expect(ask(approve(1))).toBe('request_unknown');
+  });
+
+  it('keep the last administrator when two revokes have waited side by side', () => {
+    const { ask } = start();
+    ask(revoke('bob', 'administrator'));
+    ask(revoke('ann', 'administrator'));
+    expect([1, 2].map((one) => ask(approve(one), { by: 'root' }))).toEqual([
+      true,
+      'last_administrator',
+    ]);
+  });
+
+  it('let nobody fill the list for others', () => {
+    const { ask } = start();
+    for (let i = 0; i < APPROVALS_MAX; i += 1) ask(grant(`${i}`, 'operator'));
+    expect(ask(grant('a', 'operator'))).toBe('too_many_requests');
+    expect(ask(revoke('ann', 'administrator'), { by: 'bob' })).toBe(APPROVALS_MAX + 1);
+  });
+});

@@ -1,0 +1,91 @@
+import { Access as AccessService } from '../../../proto/evenkeel/v1/access_pb.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import type { Server } from '../../core/server/server.ts';
+import { AccessLog } from '../access-log/access-log.ts';
+import type { ServerConfig } from '../config/config.ts';
+import { serversOf } from '../config/servers.ts';
+import type { ServerCalls } from '../net/server-calls.ts';
+import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
+import { Administration } from './administration.ts';
+import { Authority } from './authority.ts';
+import type { CallRecordDeps } from './call-record.ts';
+import type { CallerDeps } from './caller.ts';
+import { TOKEN_KEYS_LOOK_MS } from './limits.ts';
+import { heardFrom, type Readiness, readinessOf } from './readiness.ts';
+import type { TokenKeys } from './token-keys.ts';
+import { Tokens } from './tokens.ts';
+
+export interface AccessOptions {
+  readonly config: ServerConfig;
+  readonly dataFolder: string;
+  readonly core: Server;
+  readonly tls: ServerTls | null;
+  readonly tokenKeys: TokenKeys | null;
+  readonly log: LogLine;
+  /** These calls reach the other servers in this one's name. `close` ends them. */
+  readonly calls: ServerCalls;
+}
+
+/** The services need this much to judge, record and change who may do what. */
+export interface AccessParts extends CallerDeps, CallRecordDeps {
+  readonly accessLog: AccessLog;
+  readonly administration: Administration;
+  readonly readiness: Readiness;
+}
+
+/** Names, rights and the access log of a running server. */
+export interface Access extends AccessParts {
+  /** Each line tells operators of something that they must mend. */
+  troubles(): string[];
+  close(): Promise<void>;
+}
+
+export function openAccess(options: AccessOptions): Access {
+  const { config, core, tls, tokenKeys, calls, log } = options;
+  const { administrators, tokenIssuer, tokenAudience } = config.access;
+  const authority = new Authority(core.registry, administrators, tls !== null);
+  const accessLog = new AccessLog(options.dataFolder, log);
+  const readiness = readinessOf(config);
+  const askServers = async () => {
+    const others = serversOf(config, core.registry.topology).filter(
+      ({ id }) => id !== config.server,
+    );
+    const asked = others.map(({ id, address }) =>
+      heardFrom(id, calls.call(address, AccessService.method.getReadiness, {})),
+    );
+    return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
+  };
+  // The next look is timed from the end of the last, so that reads of a disk that hangs don't pile up.
+  const look = () => void tokenKeys?.look().then(() => keysTimer.refresh());
+  const keysTimer = setTimeout(look, TOKEN_KEYS_LOOK_MS).unref();
+  return {
+    authority,
+    accessLog,
+    readiness,
+    administration: new Administration({ authority, changes: core.changes, askServers }),
+    tokens: tokenKeys === null ? null : new Tokens(tokenKeys, tokenIssuer!, tokenAudience!),
+    hasTls: tls !== null,
+    peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
+    gateway: core.gateway,
+    isInside: core.isInside,
+    troubles: () =>
+      [tokenKeys?.problem ?? '', accessLog.problem, gapOf(authority, readiness)].filter(Boolean),
+    close: () => {
+      clearTimeout(keysTimer);
+      calls.close();
+      return accessLog.close();
+    },
+  };
+}
+
+/** Says where this server protects less than its operators may believe. */
+function gapOf({ state, isKnown }: Authority, readiness: Readiness): string {
+  if (state.isInForce) {
+    return readiness.speaksPlaintextBeyondLoopback
+      ? 'it takes plaintext from whoever says that it is a server: set tls, with plaintext off or loopback'
+      : '';
+  }
+  return isKnown && readiness.administrators.length > 0
+    ? "it names administrators, but rights are not in force until 'evenkeel access enable'"
+    : '';
+}

@@ -1,0 +1,141 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Access, AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
+import { GuardedCluster, type Limits, ROOT, u128 } from './testing/cluster.ts';
+import type { TestUser } from './testing/user.ts';
+
+const { method } = Access;
+const read = (user: TestUser) => user.call(Ledger.method.queryAccounts, {});
+
+// Each step builds on those before it.
+describe('a cluster that began without rights', () => {
+  let cluster: GuardedCluster;
+  const enable = async (request = {}) =>
+    (await cluster.as(ROOT)).call(method.enableRights, request);
+  const approve = async (name: string, number: number) =>
+    (await cluster.as(name)).call(method.approve, { number });
+
+  beforeAll(async () => {
+    cluster = await GuardedCluster.start(1, { administrators: [], plaintext: 'all' });
+  });
+  afterAll(() => cluster.remove());
+
+  it('lets every certificate do all, and no mere token', async () => {
+    await read(await cluster.as('cert:any'));
+    await expect(read(await cluster.as('token:any'))).rejects.toThrow(
+      'only once rights are in force',
+    );
+  });
+
+  it('puts them in force only when nobody can get round them, or be locked out', async () => {
+    await expect(enable()).rejects.toThrow(
+      /server 1 speaks plaintext.*server 1 names no administrator/,
+    );
+    await cluster.stop(1);
+    await cluster.start(1);
+    await cluster.ready();
+    await expect(enable({ fourEyes: true })).rejects.toThrow('nobody could approve');
+    await read(await cluster.as('cert:any'));
+    expect((await enable({ keepLocal: true })).changed).toBe(true);
+    await expect(read(await cluster.as('cert:any'))).rejects.toThrow('PERMISSION_DENIED');
+    await read(await cluster.as('local'));
+  });
+
+  it.each<[string, Limits, string]>([
+    ['', {}, 'names nobody'],
+    ['cert:', {}, 'names nobody'],
+    ['cards', {}, 'write cert:COMMON-NAME'],
+    ['server:1', {}, 'names nobody'],
+    ['cert:a\u202eb', {}, 'invisible characters'],
+    ['cert:a', { ledgers: [978, 5] }, 'there is no ledger 5'],
+    ['cert:a', { ledgers: [0] }, 'name none for all'],
+    ['cert:a', { codes: [{ first: 1999, last: 1000 }] }, 'write 1000-1999'],
+    ['cert:a', { codes: [{ first: 1, last: 65_536 }] }, 'a code is 1 to 65535'],
+    ['cert:a', { transfersPerSecond: 5 }, 'only a writer'],
+  ])('refuses a grant to %j with %j', async (name, limits, text) => {
+    await expect(cluster.grant(name, 'reader', limits)).rejects.toThrow(
+      new RegExp(`^INVALID_ARGUMENT .*${text}`),
+    );
+  });
+
+  it('keeps its last administrator', async () => {
+    await expect(cluster.revoke('local', 'administrator')).rejects.toThrow('last_administrator');
+    await expect(cluster.revoke(ROOT, 'administrator')).rejects.toThrow('configured_administrator');
+  });
+
+  it('with four eyes, makes an operator only once somebody else has approved', async () => {
+    await enable({ fourEyes: true });
+    await expect(cluster.grant('cert:ops', 'operator')).rejects.toThrow(
+      "'evenkeel access approve 1'",
+    );
+    const ops = await cluster.as('cert:ops');
+    expect((await ops.call(method.whoAmI, {})).grants).toEqual([]);
+    await expect(approve(ROOT, 1)).rejects.toThrow('PERMISSION_DENIED own_request');
+    expect((await approve('local', 1)).text).toBe('grant operator to cert:ops');
+    expect((await ops.call(method.whoAmI, {})).grants).toMatchObject([
+      { role: AccessRole.OPERATOR },
+    ]);
+  });
+
+  it('changes audit keys once, when a second administrator has approved', async () => {
+    const local = await cluster.as('local');
+    // A signature begins with the hash of its key.
+    const signer = async () => {
+      await local.call(Audit.method.seal, {});
+      const { note } = await local.call(Audit.method.getCheckpoint, { log: 1 });
+      return /^— \S+ (.{5})/m.exec(note)![1];
+    };
+    const before = await signer();
+    await expect(local.call(Audit.method.rotateKeys, {})).rejects.toThrow('request 2 waits');
+    await expect(approve('cert:ops', 2)).rejects.toThrow('may not decide on request 2');
+    expect(await signer()).toBe(before);
+    await approve(ROOT, 2);
+    expect(await signer()).not.toBe(before);
+    // The file has no third secret, so another change would fail.
+    await approve(ROOT, 2);
+  });
+
+  it('holds changes of servers back, and lets one that fails wait on', async () => {
+    const ops = await cluster.as('cert:ops');
+    const server = {
+      id: 2,
+      zone: 'z1',
+      address: cluster.addresses[0]!,
+      peerAddress: cluster.addresses[0]!,
+    };
+    const count = async () => (await ops.call(Cluster.method.getTopology, {})).servers.length;
+    await expect(ops.call(Cluster.method.removeServers, { serverIds: [1] })).rejects.toThrow(
+      'request 3',
+    );
+    await expect(ops.call(Cluster.method.addServer, { server })).rejects.toThrow('request 4');
+    await expect(approve('local', 3)).rejects.toThrow('last_voter');
+    expect(await count()).toBe(1);
+    await approve('local', 4);
+    expect(await count()).toBe(2);
+    const { waiting } = await ops.call(method.listGrants, {});
+    expect(waiting).toMatchObject([{ number: 3, text: 'remove servers 1', askedBy: 'cert:ops' }]);
+    await ops.call(method.reject, { number: 3 });
+    await expect(approve('local', 3)).rejects.toThrow('NOT_FOUND');
+  });
+
+  it("books, but takes no administrative call, while its access log can't be written", async () => {
+    await cluster.stop(1);
+    const folder = cluster.path(`data-1/${ACCESS_LOG_FOLDER}`);
+    rmSync(folder, { recursive: true });
+    writeFileSync(folder, '');
+    await cluster.start(1);
+    await cluster.ready();
+    const local = await cluster.as('local');
+    const add = () => local.call(Cluster.method.createLedger, { number: 7, currency: 'Points' });
+    await expect(add()).rejects.toThrow('access_log_failed');
+    await local.call(Ledger.method.createAccounts, {
+      accounts: [{ id: u128(1), ledger: 978, code: 1 }],
+    });
+    rmSync(folder);
+    expect((await add()).existed).toBe(false);
+  });
+});

@@ -1,0 +1,125 @@
+import { randomUUID } from 'node:crypto';
+import { EvenkeelError } from '../../core/error.ts';
+import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
+import {
+  type AccessChange,
+  describe,
+  type Operation,
+  type RightsChange,
+  roleFor,
+} from '../../core/registry/access-change.ts';
+import { type AccessOutcome, noSuchRequest, UNTOUCHED } from '../../core/registry/access-state.ts';
+import type { Authority } from './authority.ts';
+import type { Caller } from './caller.ts';
+import { assertReady, type Readiness } from './readiness.ts';
+import { refusal } from './refusals.ts';
+
+export interface AdministrationDeps {
+  readonly authority: Authority;
+  readonly changes: Pick<ClusterChanges, 'changeAccess'>;
+  /** Asks all servers, and rejects unless each can read entries about rights. */
+  askServers(): Promise<readonly Readiness[]>;
+}
+
+/** Changes rights, and holds back what needs a second person. */
+export class Administration {
+  readonly #deps: AdministrationDeps;
+
+  constructor(deps: AdministrationDeps) {
+    this.#deps = deps;
+  }
+
+  /** Tells whether anything has changed. */
+  async changeRights(caller: Caller, change: RightsChange): Promise<boolean> {
+    const { authority } = this.#deps;
+    await this.#judgeAnew(caller);
+    if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
+    else if (authority.state === UNTOUCHED) await this.#deps.askServers();
+    if (change.change === 'revoke' && change.role === 'administrator') {
+      this.#assertNotConfigured(change.name);
+    }
+    const outcome = await this.#send(caller, change);
+    return outcome.outcome === 'done' && outcome.changed;
+  }
+
+  /** Resolves if the caller may do it alone. Else it is noted, and `approval_needed` tells so. */
+  async assertMayDoAlone(caller: Caller, operation: Operation): Promise<void> {
+    const { authority } = this.#deps;
+    if (!authority.state.isInForce) return;
+    await this.#judgeAnew(caller);
+    if (authority.state.fourEyes) await this.#send(caller, { change: 'ask', operation });
+  }
+
+  /** Gives the text of the request. `carryOut` does what is no change of rights. */
+  async approve(
+    caller: Caller,
+    number: number,
+    carryOut: (operation: Operation) => Promise<unknown>,
+  ): Promise<string> {
+    const text = await this.#toDecide(caller, number);
+    const outcome = await this.#send(caller, { change: 'approve', number });
+    if (outcome.outcome === 'approved') {
+      await carryOut(outcome.operation);
+      await this.#send(caller, { change: 'close', number });
+    }
+    return text;
+  }
+
+  /** Gives the text of the request. */
+  async reject(caller: Caller, number: number): Promise<string> {
+    const text = await this.#toDecide(caller, number);
+    await this.#send(caller, { change: 'reject', number });
+    return text;
+  }
+
+  /** Somebody who has lost a role must not win it back through a server that lags. */
+  async #judgeAnew(caller: Caller): Promise<void> {
+    await this.#deps.authority.catchUp();
+    caller.rights();
+  }
+
+  /** Whoever decides on a request must be an administrator, or could have asked for it too. */
+  async #toDecide(caller: Caller, number: number): Promise<string> {
+    await this.#judgeAnew(caller);
+    const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
+    if (approval === undefined) {
+      throw new EvenkeelError('request_unknown', `request_unknown: ${noSuchRequest(number)}`);
+    }
+    const { roles } = caller.rights();
+    if (roles.has('administrator') || roles.has(roleFor(approval.asked))) {
+      return describe(approval.asked);
+    }
+    const text = `${caller.name} may not decide on request ${number}: ask an administrator`;
+    throw refusal('permission_denied', text);
+  }
+
+  async #assertMayEnable(fourEyes: boolean): Promise<void> {
+    const servers = await this.#deps.askServers();
+    assertReady(servers);
+    const configured = servers.flatMap(({ administrators }) => administrators);
+    const all = new Set([...configured, ...this.#deps.authority.grantedAdministrators]);
+    if (!fourEyes || all.size >= 2) return;
+    const text = `nobody could approve what ${configured[0]} asks for: grant administrator to another first`;
+    throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
+  }
+
+  #assertNotConfigured(name: string): void {
+    if (!this.#deps.authority.administrators.includes(name)) return;
+    const text = `${name} would stay administrator: take it out of access.administrators on each server first`;
+    throw new EvenkeelError('configured_administrator', `configured_administrator: ${text}`);
+  }
+
+  async #send({ name: by }: Caller, change: AccessChange): Promise<AccessOutcome> {
+    const request = { id: randomUUID(), by, atMs: Date.now(), change };
+    const outcome = await new Promise<AccessOutcome>((resolve, reject) => {
+      this.#deps.changes.changeAccess(request, (error, answer) =>
+        error === null ? resolve(answer!) : reject(error),
+      );
+    });
+    // The caller's next call should meet the change. It is made even if this server can't tell yet.
+    await this.#deps.authority.catchUp().catch(() => {});
+    if (outcome.outcome !== 'waits') return outcome;
+    const text = `request ${outcome.number} waits a day at most for 'evenkeel access approve ${outcome.number}' by somebody else`;
+    throw new EvenkeelError('approval_needed', `approval_needed: ${text}`);
+  }
+}

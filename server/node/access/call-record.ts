@@ -1,0 +1,83 @@
+import { type DescMessage, fromBinary, toJsonString } from '@bufbuild/protobuf';
+import { status } from '@grpc/grpc-js';
+import type { AccessLog, AccessRecord } from '../access-log/access-log.ts';
+import { hostAndPort } from '../net/host-and-port.ts';
+import type { Authority } from './authority.ts';
+import type { Caller } from './caller.ts';
+import { ADMINISTRATIVE_ROLES } from './rules.ts';
+
+export interface CallRecordDeps {
+  readonly accessLog: Pick<AccessLog, 'note' | 'write'>;
+  readonly authority: Authority;
+  readonly hasTls: boolean;
+}
+
+/** Decides what the access log hears of one call. Requests of the books never go there. */
+export class CallRecord {
+  readonly #deps: CallRecordDeps;
+  readonly #caller: Caller;
+  #request: string | null = null;
+  #hasEnded = false;
+
+  constructor(deps: CallRecordDeps, caller: Caller) {
+    this.#deps = deps;
+    this.#caller = caller;
+  }
+
+  /** True if `begin` must come before the call is carried out. */
+  get isAdministrative(): boolean {
+    return this.#caller.rule.logged !== undefined && this.#isKept && !this.#caller.isServer;
+  }
+
+  /** Rejects with `access_log_failed` if rights are in force and the line can't be written. */
+  async begin(request: Buffer): Promise<void> {
+    this.#request = textOf(this.#caller.rule.logged!, request);
+    const written = this.#deps.accessLog.write(this.#record('begun', this.#request));
+    if (this.#deps.authority.state.isInForce) await written;
+    else written.catch(() => {});
+  }
+
+  /** Only the first end counts. */
+  end(code: status, details: string): void {
+    if (this.#hasEnded || !this.#isKept) return;
+    this.#hasEnded = true;
+    const { accessLog } = this.#deps;
+    const outcome = status[code].toLowerCase();
+    if (this.#request === null && REFUSALS.includes(code)) {
+      // Equal refusals are counted together, wherever they stood in a stream or in a request.
+      accessLog.note(this.#record(outcome, details.replace(/^message \d+: |\[\d+\]/g, '')));
+    } else if (this.#request !== null || this.#isQuestionOfStaff) {
+      const detail = [code === status.OK ? '' : details, this.#request ?? ''].join(' ').trim();
+      // What was done can't be refused any more, and the log tells of its own failure.
+      accessLog.write(this.#record(outcome, detail)).catch(() => {});
+    }
+  }
+
+  /** A server that knows nobody's name keeps no log. */
+  get #isKept(): boolean {
+    return this.#deps.hasTls || this.#deps.authority.state.isInForce;
+  }
+
+  /** An operator, auditor or administrator has asked what everybody may. */
+  get #isQuestionOfStaff(): boolean {
+    if (!this.#caller.rule.who.includes('named')) return false;
+    const { roles } = this.#deps.authority.rightsOf(this.#caller.name);
+    return ADMINISTRATIVE_ROLES.some((role) => roles.has(role));
+  }
+
+  #record(outcome: string, detail: string): AccessRecord {
+    const { name, line, rule } = this.#caller;
+    const from = hostAndPort(line.address).host;
+    return { who: name || 'nobody', from, call: rule.call, detail, outcome };
+  }
+}
+
+const REFUSALS = [status.UNAUTHENTICATED, status.PERMISSION_DENIED];
+
+function textOf(schema: DescMessage, request: Buffer): string {
+  try {
+    return toJsonString(schema, fromBinary(schema, request, { readUnknownFields: false }));
+  } catch {
+    return `${request.length} malformed bytes`;
+  }
+}

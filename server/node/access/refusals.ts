@@ -1,0 +1,19 @@
+import { EvenkeelError } from '../../core/error.ts';
+
+const CODES = [
+  'unauthenticated',
+  'token_expired',
+  'permission_denied',
+  'rights_unknown',
+  'certificate_lapsed',
+] as const;
+
+/** A caller is always refused before anything of its request is begun. */
+export function refusal(code: (typeof CODES)[number], text: string): EvenkeelError {
+  return new EvenkeelError(code, `${code}: ${text}`, { nothingDone: true });
+}
+
+/** Tells whether the error is about who has asked. */
+export function isRefusal(error: unknown): error is EvenkeelError {
+  return error instanceof EvenkeelError && CODES.some((code) => code === error.code);
+}

@@ -1,0 +1,97 @@
+import type { DescMessage, DescService } from '@bufbuild/protobuf';
+import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import type { Role } from '../../core/access/grant.ts';
+
+/** `anybody` needs nothing, `named` a name, and `server` must be a member of the cluster. */
+export type Who = Role | 'anybody' | 'named' | 'server';
+
+export interface Rule {
+  /** People know the method by this name, such as Cluster/AddServer. */
+  readonly call: string;
+  /** Any one of these may call it. */
+  readonly who: readonly Who[];
+  /** Only an administrative call has this: its request goes into the access log. */
+  readonly logged?: DescMessage;
+}
+
+export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'administrator'];
+
+const RULES: ReadonlyMap<string, Rule> = new Map([
+  ...rows(Ledger, {
+    createAccounts: ['writer'],
+    createTransfers: ['writer'],
+    submitTransfers: ['writer'],
+    lookupAccounts: ['reader'],
+    lookupTransfers: ['reader'],
+    getAccountTransfers: ['reader'],
+    getAccountBalance: ['reader'],
+    queryAccounts: ['reader'],
+    queryTransfers: ['reader'],
+    watchEvents: ['reader'],
+  }),
+  ...rows(Cluster, {
+    getTopology: ['named'],
+    listLedgers: ['named'],
+    createLedger: ['operator'],
+    addServer: ['operator'],
+    removeServers: ['operator'],
+    drainZone: ['operator'],
+    restoreZone: ['operator'],
+    listOpenCrossings: ['operator'],
+    getTrialBalance: ['operator', 'auditor'],
+  }),
+  ...rows(Audit, {
+    getCheckpoint: ['auditor', 'server'],
+    getAuditKeys: ['auditor', 'administrator', 'server'],
+    seal: ['auditor'],
+    export: ['auditor'],
+    rotateKeys: ['administrator'],
+    cosign: ['server'],
+    keepCheckpoints: ['server'],
+  }),
+  ...rows(Access, {
+    whoAmI: ['named'],
+    listGrants: ['operator', 'auditor', 'administrator'],
+    grantRole: ['administrator'],
+    revokeRole: ['administrator'],
+    enableRights: ['administrator'],
+    approve: ['operator', 'administrator'],
+    reject: ['operator', 'administrator'],
+    getReadiness: ['server'],
+  }),
+  ...rows(AccessLog, {
+    readAccessLog: ['auditor'],
+    listNotedHeads: ['auditor'],
+    getAccessLogHead: ['server'],
+  }),
+  standard('grpc.health.v1.Health/Check', 'anybody'),
+  standard('grpc.health.v1.Health/List', 'anybody'),
+  standard('grpc.health.v1.Health/Watch', 'anybody'),
+  standard('grpc.reflection.v1.ServerReflection/ServerReflectionInfo', 'named'),
+  standard('grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', 'named'),
+]);
+
+/** Nobody may call a method without a row. */
+export function ruleOf(path: string): Rule {
+  return RULES.get(path) ?? { call: path, who: [] };
+}
+
+function rows<Service extends DescService>(
+  service: Service,
+  table: Readonly<Record<keyof Service['method'], readonly Who[]>>,
+): [string, Rule][] {
+  return Object.entries(table).map(([method, who]) => {
+    const { name, input } = service.method[method]!;
+    const isLogged = ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
+    const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };
+    return [`/${service.typeName}/${name}`, rule];
+  });
+}
+
+function standard(call: string, who: Who): [string, Rule] {
+  return [`/${call}`, { call, who: [who] }];
+}

@@ -1,0 +1,86 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
+import { afterAll, beforeEach, expect, it } from 'vitest';
+import { TOKEN_CHECKS_WAITING_MAX } from './limits.ts';
+import { AUDIENCE, ISSUER, TestProvider, writeKeys } from './testing/provider.ts';
+import { TokenKeys } from './token-keys.ts';
+import { Tokens } from './tokens.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'evenkeel-tokens-'));
+const file = join(folder, 'keys.json');
+const [provider, other] = [new TestProvider(), new TestProvider()];
+const inSeconds = (seconds: number) => Date.now() / 1_000 + seconds;
+const claims = decodeJwt(await provider.sign('alice'));
+const publicPem = Buffer.from(provider.keys.publicKey.export({ type: 'spki', format: 'pem' }));
+let keys: TokenKeys;
+let tokens: Tokens;
+
+beforeEach(async () => {
+  keys = await TokenKeys.open(writeKeys(file, provider), () => {});
+  tokens = new Tokens(keys, ISSUER, AUDIENCE);
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+it.each<[string, () => string | Promise<string>, string]>([
+  ['without signature', () => new UnsecuredJWT(claims).encode(), 'is not signed by one of RS256'],
+  [
+    'signed by HMAC with the public key',
+    () => new SignJWT(claims).setProtectedHeader({ alg: 'HS256' }).sign(publicPem),
+    'is not signed by one of RS256',
+  ],
+  ['of another key', () => other.sign('alice'), 'is not signed by a key of'],
+  ['forged and expired', () => other.sign('alice', { exp: 1 }), 'is not signed by a key of'],
+  ['for another audience', () => provider.sign('alice', { aud: 'mail' }), 'audience ledger'],
+  ['of another issuer', () => provider.sign('alice', { iss: 'x' }), 'not of the issuer'],
+  ['that has expired', () => provider.sign('alice', { exp: inSeconds(-62) }), 'token_expired'],
+  ['without expiry', () => provider.sign('alice', { exp: undefined }), 'has no expiry'],
+  ['not valid yet', () => provider.sign('alice', { nbf: inSeconds(600) }), 'not valid yet'],
+  ['without subject', () => provider.sign(undefined), 'has no subject'],
+  ['with a list as subject', () => provider.sign(['alice']), 'subject'],
+  ['with a line break in its subject', () => provider.sign('a\nb'), 'invisible characters'],
+  ['that is none', () => 'hunter2', 'is no JWT'],
+])('refuses a token %s', async (_, make, text) => {
+  await expect(tokens.check(await make())).rejects.toThrow(text);
+});
+
+it('allows for clocks that differ', async () => {
+  const token = await provider.sign('alice', { exp: inSeconds(-5), nbf: inSeconds(55) });
+  expect((await tokens.check(token)).name).toBe('token:alice');
+});
+
+it('follows a change of keys, and forgets tokens of a key that has left', async () => {
+  const [before, after] = [await provider.sign('alice'), await other.sign('bob')];
+  writeKeys(file, provider, other);
+  await keys.look();
+  const known = await tokens.check(before);
+  expect((await tokens.check(after)).name).toBe('token:bob');
+  writeKeys(file, other);
+  writeFileSync(file, `\ufeff${readFileSync(file, 'utf8')}\r\n`);
+  await keys.look();
+  expect(tokens.isCurrent(known)).toBe(false);
+  await expect(tokens.check(before)).rejects.toThrow('is not signed by a key of');
+});
+
+it.each([
+  '{"keys": [',
+  '{}',
+  '{"keys": [{"kty": "EC", "crv": "P-256"}]}',
+  '{"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}',
+])('keeps its keys, and starts with none, if the file holds %s', async (text) => {
+  writeFileSync(file, text);
+  await keys.look();
+  expect(keys.problem).toContain(file);
+  expect((await tokens.check(await provider.sign('alice'))).name).toBe('token:alice');
+  await expect(TokenKeys.open(file, () => {})).rejects.toMatchObject({ code: 'bad_config' });
+});
+
+it('pushes a flood of new tokens back, and lets known ones pass it', async () => {
+  const known = await tokens.check(await provider.sign('alice'));
+  const flood = Array.from({ length: TOKEN_CHECKS_WAITING_MAX + 1 }, (_, i) =>
+    tokens.check(`${i}`),
+  );
+  const ends = await Promise.allSettled([...flood, tokens.check(known.text)]);
+  expect(ends.slice(-2)).toMatchObject([{ reason: { code: 'overloaded' } }, { value: known }]);
+});

@@ -1,0 +1,104 @@
+import {
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js';
+import { encodeMessage } from '../../core/codec/messages.ts';
+
+/** An answer that takes longer counts as none, unless the caller says otherwise. */
+const CALL_MS_MAX = 2_000;
+
+const OPTIONS = {
+  // Pings go while calls wait, so that a server that hangs is noticed. An export may take long.
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
+  // By default a server that comes back would be asked again only after up to two minutes, and
+  // would cosign nothing until then.
+  'grpc.initial_reconnect_backoff_ms': 100,
+  'grpc.max_reconnect_backoff_ms': 1_000,
+};
+
+export interface Method<Input extends DescMessage, Output extends DescMessage>
+  extends Pick<DescMethod, 'name' | 'parent'> {
+  readonly input: Input;
+  readonly output: Output;
+}
+
+const pass = (bytes: Buffer): Buffer => bytes;
+
+/**
+ * Calls one particular server, at the address that its users know. Calls fail with the ServiceError
+ * of grpc-js, and are never repeated.
+ */
+export class ServerCalls {
+  readonly #clients = new Map<string, Client>();
+  readonly #credentialsFor: (address: string) => ChannelCredentials;
+
+  constructor(
+    credentialsFor: (address: string) => ChannelCredentials = () => credentials.createInsecure(),
+  ) {
+    this.#credentialsFor = credentialsFor;
+  }
+
+  async call<Input extends DescMessage, Output extends DescMessage>(
+    address: string,
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    withinMs = CALL_MS_MAX,
+  ): Promise<MessageShape<Output>> {
+    const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
+    this.#client(address).makeUnaryRequest(
+      pathOf(method),
+      pass,
+      pass,
+      encodeMessage(method.input, request),
+      { deadline: Date.now() + withinMs },
+      (error, response) => (error === null ? resolve(response!) : reject(error)),
+    );
+    return fromBinary(method.output, await promise);
+  }
+
+  /** Yields the answers of a stream. Fails with the reason of `signal` once that is aborted. */
+  async *stream<Input extends DescMessage, Output extends DescMessage>(
+    address: string,
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    signal: AbortSignal,
+  ): AsyncGenerator<MessageShape<Output>> {
+    const bytes = encodeMessage(method.input, request);
+    const call = this.#client(address).makeServerStreamRequest(pathOf(method), pass, pass, bytes);
+    const cancel = () => call.cancel();
+    signal.addEventListener('abort', cancel);
+    try {
+      for await (const message of call as AsyncIterable<Buffer>) {
+        yield fromBinary(method.output, message);
+      }
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', cancel);
+      call.cancel();
+    }
+  }
+
+  close(): void {
+    for (const client of this.#clients.values()) client.close();
+    this.#clients.clear();
+  }
+
+  #client(address: string): Client {
+    const known = this.#clients.get(address);
+    if (known !== undefined) return known;
+    const client = new Client(address, this.#credentialsFor(address), OPTIONS);
+    this.#clients.set(address, client);
+    return client;
+  }
+}
+
+export function pathOf({ parent, name }: Pick<DescMethod, 'name' | 'parent'>): string {
+  return `/${parent.typeName}/${name}`;
+}

@@ -1,0 +1,91 @@
+import { Access, type AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { type Grant, ROLES, type Role } from '../../core/access/grant.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { NAME_CHARS_MAX } from '../../core/limits.ts';
+import { describe, type Operation } from '../../core/registry/access-change.ts';
+import { auditOf } from './audit.ts';
+import { changeCluster } from './cluster.ts';
+import { asyncHandlers } from './method-handler.ts';
+import type { ServiceDeps } from './register.ts';
+
+/** A UTF-16 unit takes at most three bytes of UTF-8. */
+const NAME_BYTES_MAX = 3 * NAME_CHARS_MAX;
+
+export function accessHandlers(deps: ServiceDeps) {
+  const { authority, administration, readiness } = deps.access;
+  const { method } = Access;
+  const answer = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
+  return {
+    WhoAmI: answer(method.whoAmI, async (_, { name }) => {
+      if (!authority.isKnown) await authority.catchUp();
+      const grants = authority.rightsOf(name).grants.map(grantMessage);
+      return { name, inForce: authority.state.isInForce, grants };
+    }),
+    ListGrants: answer(method.listGrants, async () => {
+      await authority.catchUp();
+      const { isInForce, fourEyes, grants, approvals } = authority.state;
+      const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > Date.now());
+      return {
+        inForce: isInForce,
+        fourEyes,
+        grants: grants.map(grantMessage),
+        configuredAdministrators: [...authority.administrators],
+        waiting: waiting.map(({ number, asked, askedBy, untilMs }) => ({
+          number,
+          text: describe(asked),
+          askedBy,
+          expiresTimestamp: BigInt(untilMs) * 1_000_000n,
+        })),
+      };
+    }),
+    GrantRole: answer(method.grantRole, async (request, caller) => {
+      const { name, ledgers, transfersPerSecond, connections } = request;
+      const codes = request.codes.map(({ first, last }) => ({ first, last }));
+      const grants = {
+        name,
+        role: roleOf(request),
+        ledgers,
+        codes,
+        transfersPerSecond,
+        connections,
+      };
+      return { changed: await administration.changeRights(caller, { change: 'grant', ...grants }) };
+    }),
+    RevokeRole: answer(method.revokeRole, async (request, caller) => {
+      const held = { name: request.name, role: roleOf(request), ledgers: request.ledgers };
+      return { changed: await administration.changeRights(caller, { change: 'revoke', ...held }) };
+    }),
+    EnableRights: answer(method.enableRights, async ({ keepLocal, fourEyes }, caller) => ({
+      changed: await administration.changeRights(caller, { change: 'enable', keepLocal, fourEyes }),
+    })),
+    Approve: answer(method.approve, async ({ number }, caller, left) => ({
+      text: await administration.approve(caller, number, (operation) =>
+        carryOut(deps, operation, left),
+      ),
+    })),
+    Reject: answer(method.reject, async ({ number }, caller) => ({
+      text: await administration.reject(caller, number),
+    })),
+    GetReadiness: answer(method.getReadiness, async () => readiness),
+  };
+}
+
+function carryOut(deps: ServiceDeps, operation: Operation, left: AbortSignal): Promise<unknown> {
+  return operation.change === 'rotateKeys'
+    ? auditOf(deps).rotateKeys()
+    : changeCluster(deps, operation, left);
+}
+
+function roleOf({ role }: { readonly role: AccessRole }): Role {
+  const known = ROLES[role - 1];
+  if (known === undefined) throw invalid(`role: must be one of ${ROLES.join(', ')}`);
+  return known;
+}
+
+export function roleMessage(role: Role): AccessRole {
+  return (ROLES.indexOf(role) + 1) as AccessRole;
+}
+
+function grantMessage({ role, codes, ...grant }: Grant) {
+  return { ...grant, role: roleMessage(role), codes: [...codes] };
+}
