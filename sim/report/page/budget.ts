@@ -1,7 +1,7 @@
+import { percent, timeText } from '../../../page/figure-text.ts';
+import { type Cell, section, table } from '../../../page/html.ts';
 import { TARGETS, type YearCost } from '../budget.ts';
-import { percent, timeText } from '../figure-text.ts';
 import type { Report } from '../report.ts';
-import { type Cell, section, table } from './html.ts';
 
 /** The section shows what the run and a year of such faults cost of what is promised. */
 export function budgetSection({ budget, record }: Report): string {

@@ -1,6 +1,7 @@
 import { documentOf } from '../../../page/document.ts';
 import { escaped } from '../../../page/escape.ts';
-import { timeText } from '../figure-text.ts';
+import { timeText } from '../../../page/figure-text.ts';
+import { section } from '../../../page/html.ts';
 import type { Incident } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
 import type { Marks } from '../marks.ts';
@@ -8,7 +9,6 @@ import type { Report } from '../report.ts';
 import { budgetSection } from './budget.ts';
 import { headOf } from './head.ts';
 import { HOVER, hoverData } from './hover.ts';
-import { section } from './html.ts';
 import {
   coverageSection,
   findingsSection,

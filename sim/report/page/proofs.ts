@@ -1,8 +1,8 @@
 import { escaped } from '../../../page/escape.ts';
+import { count, timeText } from '../../../page/figure-text.ts';
+import { type Cell, passed, section, table } from '../../../page/html.ts';
 import type { MoneyProof } from '../../check/checker.ts';
-import { count, timeText } from '../figure-text.ts';
 import type { Report } from '../report.ts';
-import { type Cell, passed, section, table } from './html.ts';
 
 /** The section proves by ids that nothing acknowledged is lost. */
 export function lossSection({ record, metrics }: Report): string {

@@ -1,9 +1,9 @@
 import { escaped } from '../../../page/escape.ts';
+import { count, timeText } from '../../../page/figure-text.ts';
+import { type Cell, passed, section, table } from '../../../page/html.ts';
 import type { FaultSeen } from '../../plan/plan.ts';
-import { count, timeText } from '../figure-text.ts';
 import { MARK_NAMES, type Mark, type MarkId, type RunMarks } from '../marks.ts';
 import type { Report } from '../report.ts';
-import { type Cell, passed, section, table } from './html.ts';
 
 const IDS = Object.keys(MARK_NAMES) as MarkId[];
 

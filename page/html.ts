@@ -1,4 +1,4 @@
-import { escaped } from '../../../page/escape.ts';
+import { escaped } from './escape.ts';
 
 /** A cell has text, or HTML that its maker has escaped. */
 export type Cell = string | number | { readonly html: string };

@@ -1,6 +1,6 @@
 /**
- * People read figures in these forms. `numberOf` in testing/ reads them back, since the page must
- * hold what the JSON line holds.
+ * People read figures in these forms. `numberOf` in sim/report/testing/ reads them back, since a
+ * drill's page must hold what its JSON line holds.
  */
 
 /** Thousands are told apart, as in 1,234.5. */
