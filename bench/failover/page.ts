@@ -1,89 +1,130 @@
 import { documentOf } from '../../page/document.ts';
 import { escaped } from '../../page/escape.ts';
-import { histogramSvg, stripSvg } from './page-charts.ts';
+import { count, msText, timeText } from '../../page/figure-text.ts';
+import { passed, section, table } from '../../page/html.ts';
+import { CHART_STYLE, gapChart } from './gap-chart.ts';
+import { quantile } from './gaps.ts';
 import { FAULTS } from './plan.ts';
 import {
   type FailoverReport,
   gapsOf,
   isOk,
-  type KindSummary,
   type RoundReport,
   type Spread,
   summarize,
 } from './report.ts';
 
-const STYLE = '\nbody { max-width: 60rem }';
-
 /** A report as one page without anything from elsewhere. `again` is the command that repeats it. */
 export function pageOf(report: FailoverReport, again: string): string {
-  const { rounds, units, seed, perSecond } = report;
-  const kinds = summarize(rounds);
-  const body = `<h1>What clients see when servers fail</h1>
-<p>${rounds.length} rounds on three zones of real processes, ${units} units, ${perSecond} transfers a second through each
-zone, seed ${seed}. Again: <code>${escaped(again)}</code></p>
+  const { rounds, seed } = report;
+  const bitten = rounds.filter((round) => round.bitten);
+  const body = [
+    headOf(report),
+    figures(report, bitten),
+    gapsSection(bitten),
+    faultsSection(rounds),
+    roundsSection(rounds),
+    section(
+      'Again',
+      '<p>This command repeats the faults and the load. Times differ from run to run.</p>',
+      `<pre><code>${escaped(again)}</code></pre>`,
+    ),
+  ];
+  return documentOf({
+    title: `Evenkeel failover, seed ${seed}: ${isOk(report) ? 'pass' : 'fail'}`,
+    style: CHART_STYLE,
+    body: body.join('\n'),
+  });
+}
+
+function headOf(report: FailoverReport): string {
+  const { rounds, units, seed, perSecond, seconds } = report;
+  return `<header><p class="brand">Evenkeel · failover, three zones of real processes</p>
+<h1>What clients see when servers fail</h1>
 ${verdict(report)}
-<h2>The longest time without an answer, a dot for each round</h2>
-<p class="quiet">Blue: the worst client whose own zone stood. Orange: a client of the zone that was hit. Only units whose
-leader was hit count. The line is the median.</p>
-${stripSvg(
-  kinds.map(({ kind }) => {
-    const mine = bitten(rounds, kind);
-    return { label: kind, others: gapsOf(mine, false), own: gapsOf(mine, true) };
-  }),
-)}
-${kindTable(kinds)}
-${kinds.map((kind) => kindSection(kind, rounds)).join('\n')}
-<h2>Every round</h2>
-${roundTable(rounds)}`;
-  return documentOf({ title: 'Evenkeel: what clients see when servers fail', style: STYLE, body });
+<blockquote>No acknowledged transfer may be lost or doubled, and no refused one booked. Debits must
+equal credits, and the books of all zones must be equal and true to their rows.</blockquote>
+<dl class="facts">
+<div><dt>rounds</dt><dd>${count(rounds.length)} in ${timeText(seconds * 1_000)}</dd></div>
+<div><dt>units</dt><dd>${units}</dd></div>
+<div><dt>seed</dt><dd>${seed}</dd></div>
+<div><dt>offered</dt><dd>${count(perSecond)} /s in each zone</dd></div>
+</dl></header>`;
 }
 
 function verdict(report: FailoverReport): string {
-  const { rounds, acknowledged, refused, unknownResolved, seconds } = report;
-  const wrong = [...rounds.flatMap((round) => round.wrong), ...report.wrong];
-  const bit = rounds.filter((round) => round.bitten).length;
-  const counts = `${thousands(acknowledged)} transfers acknowledged, ${thousands(refused)} refused by the rules,
-${thousands(unknownResolved)} unknown to their client and settled by asking again, in ${seconds} s.
-The fault bit in ${bit} of ${rounds.length} rounds.`;
-  const judged = isOk(report)
-    ? '<p class="ok">None lost, none doubled, no refused one booked, debits = credits, books of all zones equal and true to their rows.</p>'
-    : `<p class="wrong">This does not hold.</p><ul>${wrong.map((what) => `<li>${escaped(what)}</li>`).join('')}</ul>`;
-  return `${judged}<p>${counts}</p>`;
+  if (isOk(report)) return '<p class="verdict ok">✓ <b>pass</b>: all checks hold</p>';
+  const fail = (why: string) => `<p class="verdict wrong">✗ <b>fail</b>: ${why}</p>`;
+  const findings = report.rounds
+    .flatMap(({ number, wrong }) => wrong.map((what) => `round ${number}: ${what}`))
+    .concat(report.wrong)
+    .map((what) => `<li>${escaped(what)}</li>`);
+  if (findings.length === 0) return fail('too few faults hit a leader to show anything');
+  return `${fail('not all checks hold')}<ul>${findings.join('')}</ul>`;
 }
 
-function kindTable(kinds: readonly KindSummary[]): string {
-  const cells = (spread: Spread | null) =>
-    spread === null
-      ? '<td>-</td><td>-</td><td>-</td>'
-      : `<td>${spread.p50}</td><td>${spread.p99}</td><td>${spread.max}</td>`;
-  const rows = kinds.map(
-    ({ kind, rounds, bitten: bit, others, own, failed }) =>
-      `<tr><td>${FAULTS[kind]}</td><td>${bit} of ${rounds}</td>${cells(others)}${cells(own)}<td>${failed}</td></tr>`,
+function figures(report: FailoverReport, bitten: readonly RoundReport[]): string {
+  const { rounds, acknowledged, refused, unknownResolved } = report;
+  const gapTile = (name: string, lost: boolean) => {
+    const [p50, max] = [0.5, 1].map((share) => gapText(quantile(gapsOf(bitten, lost), share)));
+    return [name, p50, `median of the rounds; longest ${max}`];
+  };
+  const tiles = [
+    gapTile('gap, zone stood', false),
+    gapTile('gap, zone hit', true),
+    ['hit a leader', `${bitten.length} of ${rounds.length}`, 'rounds; only their gaps count'],
+    ['acknowledged', count(acknowledged), 'transfers'],
+    ['refused', count(refused), 'transfers, by the rules of the ledger'],
+    ['outcome unknown', count(unknownResolved), 'transfers, settled by asking again'],
+  ].map(
+    ([name, value, about]) =>
+      `<div><dt>${name}</dt><dd>${value}</dd><dd class="about">${about}</dd></div>`,
   );
-  return `<table><tr><th rowspan="2">fault</th><th rowspan="2">bit</th><th colspan="3">other zones, ms</th>
-<th colspan="3">the zone hit, ms</th><th rowspan="2">given up</th></tr>
-<tr><th>p50</th><th>p99</th><th>max</th><th>p50</th><th>p99</th><th>max</th></tr>${rows.join('')}</table>`;
+  return `<dl class="figures">${tiles.join('')}</dl>`;
 }
 
-function kindSection({ kind }: KindSummary, rounds: readonly RoundReport[]): string {
-  const mine = bitten(rounds, kind);
-  if (mine.length === 0) return '';
-  return `<h2>${FAULTS[kind]}</h2>${histogramSvg(gapsOf(mine, false), gapsOf(mine, true))}`;
+function gapsSection(bitten: readonly RoundReport[]): string {
+  if (bitten.length === 0) return '';
+  return section(
+    'Gaps',
+    `<figure><div class="scroll">${gapChart(bitten)}</div>
+<figcaption>A gap is the longest time in which a client had no answer from a unit whose leader was
+hit. Each mark is a round. The axis is logarithmic.</figcaption></figure>`,
+  );
 }
 
-function roundTable(rounds: readonly RoundReport[]): string {
-  const rows = rounds.map((round) => {
-    const gaps = round.zones.map(({ zone, gapMs, lost }) => `${zone}${lost ? '*' : ''} ${gapMs}`);
-    const bite = round.bitten ? `${round.elections} of ${round.affected}` : 'did not bite';
-    return `<tr><td>${round.number}</td><td class="text">${escaped(round.text)}</td><td>${bite}</td><td>${gaps.join(', ')}</td></tr>`;
-  });
-  return `<table><tr><th>round</th><th>fault</th><th>units elected</th><th>gaps, ms (* hit)</th></tr>${rows.join('')}</table>`;
+function faultsSection(rounds: readonly RoundReport[]): string {
+  const cells = (spread: Spread | null) => [spread?.p50, spread?.p99, spread?.max].map(gapText);
+  const heads = ['zone stood', 'zone hit'].flatMap((whose) => [`${whose}, p50`, 'p99', 'max']);
+  const rows = summarize(rounds).map(({ kind, rounds: all, bitten, others, own, failed }) => [
+    { html: `<b>${kind}</b><br><span class="quiet">${escaped(FAULTS[kind])}</span>` },
+    `${bitten} of ${all}`,
+    ...cells(others),
+    ...cells(own),
+    count(failed),
+  ]);
+  const caption = 'The gaps of the worst client of each round, by whether its own zone was hit.';
+  const head = ['fault', 'hit a leader', ...heads, 'transfers given up'];
+  return section('Faults', table(caption, head, rows));
 }
 
-function bitten(rounds: readonly RoundReport[], kind: string): RoundReport[] {
-  return rounds.filter((round) => round.kind === kind && round.bitten);
+function roundsSection(rounds: readonly RoundReport[]): string {
+  const zones = [...new Set(rounds.flatMap((round) => round.zones.map(({ zone }) => zone)))];
+  const rows = rounds.map((round) => [
+    round.number,
+    round.text,
+    round.bitten ? `${round.elections} of ${round.affected}` : 'none hit',
+    ...zones.map((name) => {
+      const view = round.bitten ? round.zones.find(({ zone }) => zone === name) : undefined;
+      return `${view?.lost ? '◆ ' : ''}${gapText(view?.gapMs)}`;
+    }),
+    passed(round.wrong.length === 0),
+  ]);
+  const caption = "The gap of each zone's client. ◆ marks a zone that was hit.";
+  const head = ['round', 'fault', 'units that elected', ...zones, 'checks'];
+  return section('Rounds', table(caption, head, rows, [1]));
 }
 
-function thousands(value: number): string {
-  return value.toLocaleString('en-US');
+function gapText(ms: number | null | undefined): string {
+  return ms == null ? '–' : msText(ms);
 }

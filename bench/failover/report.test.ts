@@ -71,7 +71,30 @@ describe('a report', () => {
       expect(text).toContain('104');
     }
     expect(page).toContain('(led 1 &amp; 2)');
-    expect(page.match(/<circle/g)).toHaveLength(8);
+    expect(page.match(/<title>round /g)).toHaveLength(8);
     expect(page).not.toMatch(/https?:/);
+  });
+});
+
+describe('the page', () => {
+  it('has one picture with a legend, and a unit at each time', () => {
+    const slow = round(5, { zones: [zone('hz1', true, 45_000), zone('hz2', false, 1_250)] });
+    const page = pageOf(report([...FOUR, slow]), 'again');
+    expect(page.match(/<svg/g)).toHaveLength(1);
+    expect(page).toMatch(/<text[^>]*>worst client of a zone that was hit</);
+    expect(page).toContain('<td>1,250 ms</td>');
+    expect(page).toContain('>100 s</text>');
+    expect(page).toContain('<b>pass</b>');
+  });
+
+  it.each([[[]], [[round(1, { bitten: false })]]])('says why it fails if no fault bit', (idle) => {
+    const page = pageOf(report(idle), 'again');
+    expect(page).toContain('<b>fail</b>: too few faults hit a leader');
+    expect(page).not.toMatch(/NaN|Infinity|undefined|null/);
+  });
+
+  it('names the round in which something was wrong, as text', () => {
+    const page = pageOf(report([round(3, { wrong: ['<7> is lost'] })]), 'again');
+    expect(page).toContain('<li>round 3: &lt;7&gt; is lost</li>');
   });
 });
