@@ -48,8 +48,22 @@ export function errorPanel(series: Series, time: TimeAxis): Panel {
   const legend: Entry[] = [['errors', 'area', 'sent again, or given up by the client']];
   return chart('errors', 'a second', legend, (top) => {
     const axis = linearAxis(most(series.errors), top, CHART_HEIGHT);
-    return grid(axis, count) + area(series, series.errors, time, axis, 'errors');
+    return grid(axis, count) + errorArea(series, time, axis);
   });
+}
+
+/**
+ * A step rises only at the first error of its bucket. The bucket itself may begin before the fault,
+ * and errors must not seem to come before their cause.
+ */
+function errorArea(series: Series, time: TimeAxis, { y }: ValueAxis): string {
+  const { fromMs, bucketMs, errors, firstErrorMs } = series;
+  const edges = [...errors, 0].map((rate, i) => {
+    const before = errors[i - 1] ?? 0;
+    if (rate === before) return '';
+    return `H${time.x(rate > before ? firstErrorMs[i]! : fromMs + i * bucketMs)}V${y(rate)}`;
+  });
+  return `<path class="area errors" d="M${LEFT} ${y(0)}${edges.join('')}H${WIDTH - RIGHT}"/>`;
 }
 
 export function openPanel(series: Series, time: TimeAxis): Panel {

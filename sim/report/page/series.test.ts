@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { logOf, steady } from '../testing/records.ts';
+import { TimeAxis } from './axis.ts';
+import { errorPanel } from './panels.ts';
 import { seriesOf } from './series.ts';
 
 describe('a series', () => {
@@ -25,6 +27,13 @@ describe('a series', () => {
     const { errors, p50Ms, p99Ms } = seriesOf(logOf(rows), 0, 1_000);
     expect([errors[10], errors[20]]).toEqual([0, 50]);
     expect([p99Ms[10], p50Ms[22], p99Ms[22]]).toEqual([5, 5, 250]);
+  });
+
+  it('is drawn with no error before the first one, though its bucket begins earlier', () => {
+    const time = new TimeAxis(0, 1_000);
+    const svg = errorPanel(seriesOf(logOf(rows), 0, 1_000), time).draw(0);
+    const edges = [...svg.matchAll(/H([\d.]+)V/g)].map(([, x]) => Number(x));
+    expect(edges).toEqual([time.x(405), time.x(420)]);
   });
 
   it('knows what was waiting when it begins', () => {

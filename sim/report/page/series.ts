@@ -11,6 +11,8 @@ export interface Series {
   readonly served: Float64Array;
   /** Clients saw so many errors a second: they sent a request again, or gave it up. */
   readonly errors: Float64Array;
+  /** The time of the first error in the bucket is infinite if there is none. */
+  readonly firstErrorMs: Float64Array;
   /** These requests were waiting at the end of the bucket. */
   readonly open: Float64Array;
   /** The latency is that of the answers that came in the bucket. NaN means that none did. */
@@ -44,6 +46,7 @@ export function seriesOf(log: RequestLog, fromMs: number, toMs: number): Series 
   const offered = column();
   const served = column();
   const errors = column();
+  const firstErrorMs = column().fill(Number.POSITIVE_INFINITY);
   const open = column();
   const p50Ms = column().fill(Number.NaN);
   const p99Ms = column().fill(Number.NaN);
@@ -56,7 +59,10 @@ export function seriesOf(log: RequestLog, fromMs: number, toMs: number): Series 
     const due = bucketAt(log.dueMs[row]!);
     const ended = bucketAt(log.answeredMs[row]!);
     countIn(offered, due);
-    countIn(errors, bucketAt(erredMs(log, row)));
+    const errorMs = erredMs(log, row);
+    const erred = bucketAt(errorMs);
+    countIn(errors, erred);
+    if (erred >= 0 && erred < count) firstErrorMs[erred] = Math.min(firstErrorMs[erred]!, errorMs);
     countIn(served, bucketAt(servedMs(log, row)));
     if (due < 0 && !(ended < 0)) openBefore += 1;
     countIn(open, due);
@@ -72,7 +78,7 @@ export function seriesOf(log: RequestLog, fromMs: number, toMs: number): Series 
     p50Ms[bucket] = quantile(latencies, 0.5);
     p99Ms[bucket] = quantile(latencies, 0.99);
   });
-  return { fromMs, bucketMs, offered, served, errors, open, p50Ms, p99Ms };
+  return { fromMs, bucketMs, offered, served, errors, firstErrorMs, open, p50Ms, p99Ms };
 }
 
 /** Each bucket has the latencies of the answers that came in it, which ascend. */
