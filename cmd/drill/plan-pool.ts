@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { PLAN_CHILD } from '../../package/files.ts';
+import { InterruptedError } from '../terminal/exit.ts';
 import type { PlanResult, PlanTask } from './plan-child.ts';
 
 /** A run that takes longer will never end. */
@@ -50,6 +51,8 @@ async function runTask(
     return result;
   } catch {
     signal.throwIfAborted();
+    // Ctrl-C may end the child before this process hears of it. The plan has not failed.
+    if (child.signalCode === 'SIGINT') throw new InterruptedError('SIGINT');
     child.kill('SIGKILL');
     return null;
   } finally {

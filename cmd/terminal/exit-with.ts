@@ -1,6 +1,13 @@
 import { CommanderError } from 'commander';
 import { PlanError } from '../../sim/plan/error.ts';
-import { type ErrorFacts, EXIT_FAILED, EXIT_MISUSE, FailedError, MisuseError } from './exit.ts';
+import {
+  type ErrorFacts,
+  EXIT_FAILED,
+  EXIT_MISUSE,
+  FailedError,
+  InterruptedError,
+  MisuseError,
+} from './exit.ts';
 import { formatId } from './parse.ts';
 import { toJson } from './show.ts';
 
@@ -14,7 +21,7 @@ export function exitWith(error: unknown, json = false): void {
     process.exitCode = 0;
     return;
   }
-  process.exitCode = isMisuse(error) ? EXIT_MISUSE : EXIT_FAILED;
+  process.exitCode = exitCodeOf(error);
   if (json) {
     console.error(errorJson(error));
   } else if (!(error instanceof CommanderError)) {
@@ -37,6 +44,11 @@ export function errorJson(error: unknown): string {
       pendingId,
     },
   });
+}
+
+function exitCodeOf(error: unknown): number {
+  if (error instanceof InterruptedError) return error.exitCode;
+  return isMisuse(error) ? EXIT_MISUSE : EXIT_FAILED;
 }
 
 function isMisuse(error: unknown): boolean {

@@ -1,3 +1,5 @@
+import { constants } from 'node:os';
+
 /** The request was understood, but its result is negative or it failed. */
 export const EXIT_FAILED = 1;
 /** A flag, a file or a number is wrong, and nothing was done. */
@@ -28,5 +30,18 @@ export class FailedError extends Error {
   constructor(message: string, { cause, ...facts }: ErrorFacts & { cause?: unknown } = {}) {
     super(message, { cause });
     this.facts = facts;
+  }
+}
+
+/** A signal has ended the command before it had a result. */
+export class InterruptedError extends Error {
+  override readonly name = 'InterruptedError';
+  readonly code = 'interrupted';
+  /** Shells tell of a signal by this code, which no verdict has. */
+  readonly exitCode: number;
+
+  constructor(signal: NodeJS.Signals) {
+    super('interrupted');
+    this.exitCode = 128 + constants.signals[signal];
   }
 }

@@ -60,7 +60,7 @@ describe('evenkeel demo', () => {
     ['while a zone is down', /killed zone/],
     ['while the zone comes back', /started zone/],
   ])(
-    'leaves no process and no folder after Ctrl-C %s, exit code not 0',
+    'leaves no process and no folder after Ctrl-C %s, exit code 130',
     async (_when, pattern) => {
       const temp = tempFolder(onTestFinished);
       const command = demo(temp);
@@ -69,7 +69,7 @@ describe('evenkeel demo', () => {
       const startMs = performance.now();
       const end = await command.ended;
       expect(performance.now() - startMs).toBeLessThan(STOP_MS_MAX);
-      expect(end).toEqual({ code: 1, signal: null });
+      expect(end).toEqual({ code: 130, signal: null });
       expect(command.stderr).toContain('interrupted');
       expect(command.stdout).toBe('');
       expect(command.members()).toEqual([]);
