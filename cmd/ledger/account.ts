@@ -12,35 +12,37 @@ import { formatId, parseId, parseLedger, parseWhole } from '../terminal/parse.ts
 import { amountText, balanceLines, toJson } from '../terminal/show.ts';
 import { parseTimestamp } from '../terminal/time.ts';
 import { noAccount } from './refusal.ts';
+import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 
 export function register(program: Command): void {
   const account = program.command('account').description('create accounts, show their balances');
-  withConnection(
-    account
-      .command('create <id>')
-      .description('create an account; an id is decimal, or hex with 0x')
-      .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
-      .requiredOption('--code <code>', 'kind of account by your chart of accounts, 1 to 65535')
-      .option('--debits-must-not-exceed-credits', 'refuse transfers that would overdraw it')
-      .option('--credits-must-not-exceed-debits', 'the mirror image')
-      .option('--history', 'keep the balances after each transfer for fast reading')
-      .option('--closed', 'closed from the start, for good')
-      .option('--spread', "the bank's own, with a part in every unit: no transfer crosses for it")
-      .option(
-        '--imported-at <time>',
-        'an account of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
-      ),
-  ).action((id: string, flags: CreateFlags) => {
-    const account = accountOf(id, flags);
-    return withClient(flags, (client) => create(client, account, id, flags));
-  });
+  const creating = account
+    .command('create <id>')
+    .description('create an account; an id is decimal, or hex with 0x')
+    .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
+    .requiredOption('--code <code>', 'kind of account by your chart of accounts, 1 to 65535')
+    .option('--debits-must-not-exceed-credits', 'refuse transfers that would overdraw it')
+    .option('--credits-must-not-exceed-debits', 'the mirror image')
+    .option('--history', 'keep the balances after each transfer for fast reading')
+    .option('--closed', 'closed from the start, for good')
+    .option('--spread', "the bank's own, with a part in every unit: no transfer crosses for it")
+    .option(
+      '--imported-at <time>',
+      'an account of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
+    );
+  withConnection(withUserData(creating, 'a number of your own')).action(
+    (id: string, flags: CreateFlags) => {
+      const account = accountOf(id, flags);
+      return withClient(flags, (client) => create(client, account, id, flags));
+    },
+  );
   withConnection(account.command('show <id...>').description('show accounts as of now')).action(
     (ids: string[], flags: ConnectionFlags) =>
       withClient(flags, (client) => show(client, ids, flags)),
   );
 }
 
-interface CreateFlags extends ConnectionFlags {
+interface CreateFlags extends ConnectionFlags, UserDataFlags {
   readonly ledger: string;
   readonly code: string;
   readonly debitsMustNotExceedCredits?: true;
@@ -66,6 +68,7 @@ function accountOf(id: string, flags: CreateFlags) {
   }
   return {
     id: accountId,
+    ...userDataOf(flags),
     code: parseWhole('--code', flags.code, 65_535, 1),
     flags:
       (flags.debitsMustNotExceedCredits ? AccountFlag.debitsMustNotExceedCredits : 0) |
@@ -120,6 +123,7 @@ function accountText(ledgers: readonly Ledger[], account: Account): string {
     `account ${formatId(account.id)}`,
     `  ledger   ${account.ledger}, code ${account.code}, flags ${flagsText(account.flags)}`,
     ...balanceLines(account, amount),
+    ...userDataLines(account),
   ].join('\n');
 }
 

@@ -1,20 +1,15 @@
 import type { Command } from 'commander';
 import type { AccountQuery, Ledger } from '../../client/index.ts';
-import { parseId, parseLedger, parseWhole } from '../terminal/parse.ts';
+import { parseLedger, parseWhole } from '../terminal/parse.ts';
 import { parseTimestamp } from '../terminal/time.ts';
-
-const U32_MAX = 0xffff_ffff;
-const U64_MAX = 2n ** 64n - 1n;
+import { type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
 
 export interface TimeFlags {
   readonly from?: string;
   readonly to?: string;
 }
 
-export interface FilterFlags extends TimeFlags {
-  readonly userData128?: string;
-  readonly userData64?: string;
-  readonly userData32?: string;
+export interface FilterFlags extends TimeFlags, UserDataFlags {
   readonly ledger?: string;
   readonly code?: string;
   readonly reversed?: true;
@@ -33,10 +28,7 @@ export function withTimes(command: Command): Command {
 
 /** Adds the options that queries of transfers and of accounts share. */
 export function withFilter(command: Command): Command {
-  return withTimes(command)
-    .option('--user-data-128 <n>', 'with this user data, decimal or 0x...')
-    .option('--user-data-64 <n>', 'with this user data, decimal or 0x...')
-    .option('--user-data-32 <n>', 'with this user data')
+  return withUserData(withTimes(command), 'with this user data')
     .option('--ledger <ledger>', 'of this ledger, by number or currency')
     .option('--code <code>', 'of this code')
     .option('--reversed', 'newest first')
@@ -54,16 +46,10 @@ export function filterOf(
   flags: FilterFlags,
   ledgers: readonly Ledger[],
 ): AccountQuery & { readonly limit: number } {
-  const { userData128, userData64, userData32, ledger, code } = flags;
+  const { ledger, code } = flags;
   return {
     ...timesOf(flags),
-    ...(userData128 === undefined ? {} : { userData128: parseId('--user-data-128', userData128) }),
-    ...(userData64 === undefined
-      ? {}
-      : { userData64: parseId('--user-data-64', userData64, U64_MAX) }),
-    ...(userData32 === undefined
-      ? {}
-      : { userData32: parseWhole('--user-data-32', userData32, U32_MAX) }),
+    ...userDataOf(flags),
     ...(ledger === undefined ? {} : { ledger: parseLedger(ledgers, ledger).number }),
     ...(code === undefined ? {} : { code: parseWhole('--code', code, 65_535, 1) }),
     ...(flags.reversed === true ? { reversed: true } : {}),

@@ -59,7 +59,7 @@ describe('a filter on the command line', () => {
     [{ limit: '0' }, '--limit takes a whole number from 1'],
     [{ code: '0' }, '--code takes a whole number from 1'],
     [{ userData64: '18446744073709551616' }, '--user-data-64: '],
-    [{ userData32: '4294967296' }, '--user-data-32 takes a whole number'],
+    [{ userData32: '4294967296' }, 'is no whole number below 2^32'],
     [{ from: 'yesterday' }, "--from: 'yesterday' is no time"],
     [{ ledger: 'XXX' }, 'there is no ledger XXX'],
   ])('is a misuse with %o', (flags, message) => {

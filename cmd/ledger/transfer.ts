@@ -18,8 +18,9 @@ import { formatId, parseAmount, parseId, parseLedger, parseWhole } from '../term
 import { amountText, pendingTexts, toJson } from '../terminal/show.ts';
 import { refusalOf } from './refusal.ts';
 import { type KindFlags, kindOf, type TransferKind } from './transfer-kind.ts';
+import { type UserData, type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
 
-interface Flags extends ConnectionFlags, KindFlags {
+interface Flags extends ConnectionFlags, KindFlags, UserDataFlags {
   readonly id?: string;
   readonly amount?: string;
 }
@@ -34,35 +35,37 @@ const LEDGER_DECIDES =
 type Args = readonly [debit?: string, credit?: string, amount?: string];
 
 export function register(program: Command): void {
-  withConnection(
-    program
-      .command('transfer [debit] [credit] [amount]')
-      .description(
-        "book a transfer; the amount is in the currency's form, such as 12.34. Or post or void a pending one",
-      )
-      .option('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
-      .option('--code <code>', 'kind of transfer, 1 to 65535 (default: 1)')
-      .option('--id <id>', 'to repeat a transfer whose outcome is unknown (default: a new one)')
-      .option('--pending', 'only reserve the amount, to be posted or voided later')
-      .option('--timeout <seconds>', 'with --pending: release it by itself after so long')
-      .option('--post <id>', 'post the pending transfer with this id')
-      .option('--amount <amount>', 'with --post: how much of it (default: all)')
-      .option('--void <id>', 'release the pending transfer with this id')
-      .option('--balancing-debit', 'book at most what the debit account has')
-      .option('--balancing-credit', 'book at most what the credit account owes')
-      .option('--closing-debit', 'with --pending: close the debit account')
-      .option('--closing-credit', 'with --pending: close the credit account')
-      .option(
-        '--imported-at <time>',
-        'a transfer of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
-      ),
-  ).action((debit, credit, amount, flags: Flags) => run([debit, credit, amount], flags));
+  const command = program
+    .command('transfer [debit] [credit] [amount]')
+    .description(
+      "book a transfer; the amount is in the currency's form, such as 12.34. Or post or void a pending one",
+    )
+    .option('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
+    .option('--code <code>', 'kind of transfer, 1 to 65535 (default: 1)')
+    .option('--id <id>', 'to repeat a transfer whose outcome is unknown (default: a new one)')
+    .option('--pending', 'only reserve the amount, to be posted or voided later')
+    .option('--timeout <seconds>', 'with --pending: release it by itself after so long')
+    .option('--post <id>', 'post the pending transfer with this id')
+    .option('--amount <amount>', 'with --post: how much of it (default: all)')
+    .option('--void <id>', 'release the pending transfer with this id')
+    .option('--balancing-debit', 'book at most what the debit account has')
+    .option('--balancing-credit', 'book at most what the credit account owes')
+    .option('--closing-debit', 'with --pending: close the debit account')
+    .option('--closing-credit', 'with --pending: close the credit account')
+    .option(
+      '--imported-at <time>',
+      'a transfer of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
+    );
+  withConnection(withUserData(command, 'a number of your own')).action(
+    (debit, credit, amount, flags: Flags) => run([debit, credit, amount], flags),
+  );
 }
 
 /** Mistakes in the command line alone are reported before any server is asked. */
 async function run(args: Args, flags: Flags): Promise<void> {
   const kind = kindOf(flags);
   const transferId = flags.id === undefined ? id() : parseId('--id', flags.id);
+  const userData = userDataOf(flags);
   if (kind.kind === 'resolution') {
     if (args[0] !== undefined) {
       throw new MisuseError('--post and --void take no accounts: they are those of the transfer');
@@ -70,7 +73,9 @@ async function run(args: Args, flags: Flags): Promise<void> {
     if (flags.amount !== undefined && flags.void !== undefined) {
       throw new MisuseError('--amount needs --post');
     }
-    await withClient(flags, (client) => resolve(client, transferId, kind.pendingId, flags));
+    await withClient(flags, (client) =>
+      resolve(client, transferId, kind.pendingId, userData, flags),
+    );
     return;
   }
   if (flags.amount !== undefined) throw new MisuseError('--amount needs --post');
@@ -82,6 +87,7 @@ async function run(args: Args, flags: Flags): Promise<void> {
   if (ledger === undefined) throw new MisuseError("--ledger is missing: such as '--ledger EUR'");
   const accounts = {
     id: transferId,
+    ...userData,
     debitAccountId: parseId('debit', debit),
     creditAccountId: parseId('credit', credit),
     code: parseWhole('--code', flags.code ?? '1', 65_535, 1),
@@ -91,7 +97,10 @@ async function run(args: Args, flags: Flags): Promise<void> {
 
 async function book(
   client: EvenkeelClient,
-  accounts: Pick<NewTransfer, 'id' | 'debitAccountId' | 'creditAccountId' | 'code'>,
+  accounts: Pick<
+    NewTransfer,
+    'id' | 'debitAccountId' | 'creditAccountId' | 'code' | keyof UserData
+  >,
   { flags, timeout, timestamp }: TransferKind & { kind: 'new' },
   amount: string,
   ledgerText: string,
@@ -114,6 +123,7 @@ async function resolve(
   client: EvenkeelClient,
   transferId: bigint,
   pendingId: bigint,
+  userData: Partial<UserData>,
   options: Flags,
 ): Promise<void> {
   const [pending] = await client.lookupTransfers([pendingId]);
@@ -131,7 +141,7 @@ async function resolve(
     options.post === undefined
       ? voidOf(pending, { id: transferId })
       : post(pending, { id: transferId, amount });
-  await report(client, transfer, ledger, options);
+  await report(client, { ...transfer, ...userData }, ledger, options);
 }
 
 async function submit(client: EvenkeelClient, transfer: NewTransfer): Promise<TransferResult> {
