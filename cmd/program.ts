@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
 import { register as audit } from './audit/audit.ts';
 import { register as generateBank } from './bank/generate-bank.ts';
@@ -9,6 +9,7 @@ import { register as member } from './cluster/member.ts';
 import { register as status } from './cluster/status.ts';
 import { register as unit } from './cluster/unit.ts';
 import { register as zone } from './cluster/zone.ts';
+import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
 import { register as drill } from './drill/drill.ts';
 import { register as account } from './ledger/account.ts';
@@ -28,6 +29,15 @@ import { exitWith } from './terminal/exit-with.ts';
 export async function main(): Promise<void> {
   // Errors in the command line come before its options are known.
   const json = process.argv.includes('--json');
+  try {
+    await createProgram(json).parseAsync();
+  } catch (error) {
+    exitWith(error, json);
+  }
+}
+
+/** With `json` commander prints no errors, so that they can be written as JSON. */
+export function createProgram(json: boolean): Command {
   const program = new Command('evenkeel')
     .description('A distributed core-banking ledger that stays level when a data centre goes down.')
     .version(VERSION)
@@ -35,6 +45,7 @@ export async function main(): Promise<void> {
     // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
     .enablePositionalOptions()
     .configureOutput(json ? { outputError: () => {} } : {})
+    .configureHelp({ optionDescription })
     .exitOverride();
 
   for (const register of [
@@ -60,13 +71,14 @@ export async function main(): Promise<void> {
     audit,
     bench,
     drill,
+    completion,
   ]) {
     register(program);
   }
+  return program;
+}
 
-  try {
-    await program.parseAsync();
-  } catch (error) {
-    exitWith(error, json);
-  }
+function optionDescription(this: Help, option: Option): string {
+  const text = Help.prototype.optionDescription.call(this, option);
+  return option.mandatory ? `(required) ${text}` : text;
 }

@@ -40,7 +40,10 @@ export function register(program: Command): void {
     .description(
       "book a transfer; the amount is in the currency's form, such as 12.34. Or post or void a pending one",
     )
-    .option('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
+    .option(
+      '--ledger <ledger>',
+      '(required, except with --post and --void) its number or currency, such as 978 or EUR',
+    )
     .option('--code <code>', 'kind of transfer, 1 to 65535 (default: 1)')
     .option('--id <id>', 'to repeat a transfer whose outcome is unknown (default: a new one)')
     .option('--pending', 'only reserve the amount, to be posted or voided later')

@@ -1,0 +1,19 @@
+import { Argument, type Command } from 'commander';
+import { SCRIPTS } from './scripts.ts';
+import { placesOf } from './words.ts';
+
+const HOW = `
+Add to the file that your shell reads when it starts:
+  bash  eval "$(evenkeel completion bash)"
+  zsh   eval "$(evenkeel completion zsh)"       (after compinit)
+  fish  evenkeel completion fish | source`;
+
+/** Adds `completion`. Scripts hold all words, so that no Tab waits for this program to start. */
+export function register(program: Command): void {
+  program
+    .command('completion')
+    .description('print a script by which your shell completes commands and options')
+    .addArgument(new Argument('<shell>', 'which one').choices(Object.keys(SCRIPTS)))
+    .addHelpText('after', HOW)
+    .action((shell: keyof typeof SCRIPTS) => console.log(SCRIPTS[shell](placesOf(program))));
+}

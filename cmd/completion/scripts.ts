@@ -1,0 +1,55 @@
+import type { Place, Word } from './words.ts';
+
+/** Each script follows the typed words to their place, and offers what that has. */
+export const SCRIPTS = { bash, zsh, fish };
+
+function bash(places: readonly Place[]): string {
+  const list = (words: readonly Word[]) => `'${words.map(({ text }) => text).join(' ')}'`;
+  const cases = places.map(({ path, words, options }) => {
+    const valued = list(options.filter(({ takesValue }) => takesValue));
+    return `    '${path}') names=${list(words)} flags=${list(options)} valued=${valued} ;;`;
+  });
+  return `_evenkeel_place() {
+  case "$1" in
+${cases.join('\n')}
+    *) return 1 ;;
+  esac
+}
+_evenkeel() {
+  local place=evenkeel typed="\${COMP_WORDS[COMP_CWORD]}" names flags valued i
+  _evenkeel_place "$place"
+  for ((i = 1; i < COMP_CWORD; i++)); do
+    _evenkeel_place "$place \${COMP_WORDS[i]}" && place="$place \${COMP_WORDS[i]}"
+  done
+  COMPREPLY=()
+  [[ " $valued " == *" \${COMP_WORDS[COMP_CWORD-1]} "* ]] && return
+  [[ $typed == -* ]] && names=$flags
+  COMPREPLY=($(compgen -W "$names" -- "$typed"))
+}
+complete -o default -F _evenkeel evenkeel`;
+}
+
+function zsh(places: readonly Place[]): string {
+  return `autoload -U +X bashcompinit && bashcompinit\n${bash(places)}`;
+}
+
+function fish(places: readonly Place[]): string {
+  const quoted = (text: string) => `'${text.replace(/['\\]/g, '\\$&')}'`;
+  const lines = places.flatMap(({ path, words, options }) => {
+    const offer = (what: string, { description }: Word) =>
+      `complete -c evenkeel -n '__evenkeel_at ${path}' ${what} -d ${quoted(description)}`;
+    return [
+      ...words.map((word) => offer(`-f -a ${word.text}`, word)),
+      ...options.map((one) => offer(`-l ${one.text.slice(2)}${one.takesValue ? ' -r' : ''}`, one)),
+    ];
+  });
+  return `function __evenkeel_at
+  set -l place evenkeel
+  for word in (commandline -opc)
+    contains -- "$place $word" ${places.map(({ path }) => quoted(path)).join(' ')}
+    and set place "$place $word"
+  end
+  test "$place" = "$argv"
+end
+${lines.join('\n')}`;
+}
