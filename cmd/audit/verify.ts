@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { main } from '../../ledger/audit/bundle/verify.mjs';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { addValue } from '../terminal/parse.ts';
 
 interface Flags {
@@ -24,12 +25,15 @@ export function register(audit: Command): void {
     .option('--explain', 'tell more of what failed')
     .option('--json', 'JSON on stdout')
     .action(async (folder: string, { policy, since, explain, json }: Flags) => {
-      process.exitCode = await main([
+      const args = [
         folder,
         ...(policy === undefined ? [] : ['--policy', policy]),
         ...since.flatMap((file) => ['--since', file]),
         ...(explain === true ? ['--explain'] : []),
         ...(json === true ? ['--json'] : []),
-      ]);
+      ];
+      process.exitCode = await main(args, (line: string) =>
+        console.log(json ? line : colouredVerdicts(line)),
+      );
     });
 }

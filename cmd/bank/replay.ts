@@ -3,6 +3,7 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { readBook } from './book/csv.ts';
@@ -73,7 +74,7 @@ async function replay(file: string, flags: Flags): Promise<void> {
       });
       return reaching(addresses, flags.wait, () => runBook({ clients, rows, rate, signal }));
     });
-    console.log(flags.json ? reportJson(run) : reportText(run));
+    console.log(flags.json ? reportJson(run) : colouredVerdicts(reportText(run)));
     if (!run.ok) process.exitCode = EXIT_FAILED;
     if (run.failure !== null) throw run.failure;
   } finally {

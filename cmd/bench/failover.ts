@@ -8,6 +8,7 @@ import { reportText, roundLine } from '../../bench/failover/text.ts';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
 import { COMMAND } from '../../package/command.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { parseWhole } from '../terminal/parse.ts';
@@ -83,7 +84,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     const kinds = summarize(report.rounds);
     if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report, whole));
     if (flags.json) console.log(JSON.stringify({ ok, again: whole, kinds, ...report }));
-    else console.log(reportText(report, whole));
+    else console.log(colouredVerdicts(reportText(report, whole)));
     if (!ok) process.exitCode = EXIT_FAILED;
   } finally {
     progress.stop();

@@ -5,6 +5,7 @@ import type {
   TopologyRecovery,
   TopologyUnit,
 } from '../../client/index.ts';
+import { coloured } from '../terminal/colour.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { ageText, table, toJson } from '../terminal/show.ts';
 import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
@@ -123,12 +124,11 @@ export function describe(answers: readonly Answer[]): string {
     aheadText(topologies),
     ...certificateNotes(topologies),
   ].filter((text) => text !== null);
+  const faults = [...standstillTexts(topologies), ...expiredTexts(topologies), ...problems];
   return [
     table(rows),
-    ...notes,
-    ...standstillTexts(topologies),
-    ...expiredTexts(topologies),
-    ...problems,
+    ...notes.map((text) => coloured('yellow', text)),
+    ...faults.map((text) => coloured('red', text)),
   ].join('\n');
 }
 

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
 import { parseRateFlag } from '../bank/booking/pacer.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -46,7 +47,7 @@ async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
     });
     progress.done();
     if (flags.json) console.log(JSON.stringify(report));
-    else console.log(reportText(report, expected, debitsEqualCredits));
+    else console.log(colouredVerdicts(reportText(report, expected, debitsEqualCredits)));
     if (flags.keep !== undefined) console.error(`the data of all zones is in ${flags.keep}`);
     if (!report.ok) process.exitCode = EXIT_FAILED;
   } finally {

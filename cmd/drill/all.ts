@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { boundsFor } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { parseWhole } from '../terminal/parse.ts';
@@ -34,7 +35,7 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const take = (result: PlanResult) => {
     done += 1;
     if (result.failed.length > 0) failed += 1;
-    for (const line of linesOf(result)) progress.note(line);
+    for (const line of linesOf(result)) progress.note(colouredVerdicts(line, process.stderr));
     progress.update(`${done} of ${tasks.length} drills, ${failed} failed`);
   };
   try {

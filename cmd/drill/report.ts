@@ -5,6 +5,7 @@ import { pageOf } from '../../sim/report/page/page.ts';
 import { type Report, reportOf } from '../../sim/report/report.ts';
 import { loadRun, SavedRunError } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { checkWritable, readText } from './files.ts';
 
@@ -34,7 +35,7 @@ function report(files: readonly string[], { json, output }: Flags): void {
       throw new MisuseError(`${page} is a record itself: name another page`);
     const judged = reportFrom(file);
     writeFileSync(page, pageOf(judged));
-    console.log(json ? jsonLine(judged) : `${reportText(judged)}\npage: ${page}`);
+    console.log(json ? jsonLine(judged) : `${colouredVerdicts(reportText(judged))}\npage: ${page}`);
     if (judged.verdict !== 'pass') process.exitCode = EXIT_FAILED;
   });
 }

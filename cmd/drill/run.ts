@@ -8,6 +8,7 @@ import { type Judged, reportOf } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -75,7 +76,7 @@ export async function tell(
     if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, judged));
     const report = reportOf(record, judged);
     if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report));
-    console.log(flags.json ? jsonLine(report) : reportText(report));
+    console.log(flags.json ? jsonLine(report) : colouredVerdicts(reportText(report)));
     if (report.verdict !== 'pass') process.exitCode = EXIT_FAILED;
   } finally {
     progress.stop();

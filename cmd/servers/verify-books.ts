@@ -6,6 +6,7 @@ import {
   type Verified,
   verifyBooks,
 } from '../../server/node/books/verify/verify.ts';
+import { coloured } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { Progress } from '../terminal/progress.ts';
 import { toJson } from '../terminal/show.ts';
@@ -79,12 +80,12 @@ function linesOf(verified: Verified): string[] {
   const { unit, index, accounts, rows, difference } = verified;
   if (difference !== null) return differenceLines(verified.file, difference);
   const held = `${accounts} accounts, ${rows} transfer rows`;
-  return [`The books of unit ${unit} hold at entry ${index}: ${held}.`];
+  return [`The books of unit ${unit} ${coloured('green', 'hold')} at entry ${index}: ${held}.`];
 }
 
 function differenceLines(file: string, { table, row, expected, found }: Difference): string[] {
   return [
-    `The books do not hold: ${file}`,
+    `The books ${coloured('red', 'do not hold')}: ${file}`,
     `  table     ${table}`,
     ...(row === '' ? [] : [`  row       ${row}`]),
     `  expected  ${expected}`,

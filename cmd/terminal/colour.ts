@@ -1,0 +1,32 @@
+import type { WriteStream } from 'node:tty';
+import { styleText } from 'node:util';
+
+type Output = Pick<WriteStream, 'isTTY' | 'hasColors'>;
+type Colour = 'green' | 'yellow' | 'red';
+
+const VERDICTS: Readonly<Record<string, Colour>> = {
+  ok: 'green',
+  pass: 'green',
+  PASS: 'green',
+  VERIFIED: 'green',
+  'SELF-CONSISTENT': 'yellow',
+  FAIL: 'red',
+  FAILED: 'red',
+  WRONG: 'red',
+};
+
+/** A verdict is the first word of its line, or follows a name, as in `zone-loss: PASS`. */
+const VERDICT = new RegExp(
+  `(?<=^ *|^\\S+: )(?:${Object.keys(VERDICTS).join('|')})(?=[ :]|$)`,
+  'gm',
+);
+
+/** Pipes and files never get colours, nor does a terminal with NO_COLOR or TERM=dumb. */
+export function coloured(colour: Colour, text: string, to: Output = process.stdout): string {
+  return to.isTTY && to.hasColors() ? styleText(colour, text, { validateStream: false }) : text;
+}
+
+/** Colours the verdicts of a report, whose writer knows nothing of terminals. */
+export function colouredVerdicts(report: string, to: Output = process.stdout): string {
+  return report.replace(VERDICT, (word) => coloured(VERDICTS[word]!, word, to));
+}
