@@ -28,7 +28,7 @@ import { exitWith } from './terminal/exit-with.ts';
 /** Runs the `evenkeel` command. Each subcommand has a file of its own. */
 export async function main(): Promise<void> {
   // Errors in the command line come before its options are known.
-  const json = process.argv.includes('--json');
+  const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
   try {
     await createProgram(json).parseAsync();
   } catch (error) {

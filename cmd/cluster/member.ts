@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { FailedError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { table, toJson } from '../terminal/show.ts';
 import { type Answer, ask, topologiesOf } from './ask-servers.ts';
@@ -52,9 +53,9 @@ export function register(program: Command): void {
   ).action((ids: string[], flags: RemoveFlags) =>
     withClient(flags, (client) => remove(client, ids, flags)),
   );
-  withConnection(member.command('list').description('servers, and where each votes')).action(
-    (flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)),
-  );
+  withConnection(
+    asList(member.command('list')).description('servers, and where each votes'),
+  ).action((flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)));
 }
 
 async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Promise<void> {
@@ -78,7 +79,7 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
       : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
   report(
     flags,
-    { added: id, zone, voting: flags.background !== true, standsByIn },
+    { added: id, zone, voting: flags.background !== true, standsByIn, serverId: id },
     `server ${id} is a member${followsText}`,
   );
 }
@@ -122,7 +123,7 @@ async function remove(
   }
   report(
     flags,
-    { removed: ids },
+    { removed: ids, serverIds: ids },
     `server ${ids.join(', ')} is a member no more: stop it, and keep its id unused`,
   );
 }

@@ -40,7 +40,7 @@ export function register(program: Command): void {
       throw error;
     });
     const healthy = isHealthy(answers);
-    if (flags.json) console.log(toJson({ healthy, servers: answers }));
+    if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy }));
     else console.log(describe(answers));
     if (!healthy) process.exitCode = EXIT_FAILED;
   });

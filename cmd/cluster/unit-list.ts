@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
 import { FailedError } from '../terminal/exit.ts';
+import type { ListFlags } from '../terminal/list.ts';
 import { ageText, table, toJson } from '../terminal/show.ts';
 import { ask, askAll, topologiesOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
@@ -28,7 +29,7 @@ export interface UnitRow {
 }
 
 /** Fails only if no server answers: people look at this list when a zone is down. */
-export async function printUnits(flags: ServersFlags): Promise<void> {
+export async function printUnits(flags: ServersFlags & ListFlags): Promise<void> {
   const all = await askAll(addressesOf(flags));
   // The first round has waited for silent servers. They are left out of the count, which would
   // otherwise take as long.
@@ -44,7 +45,12 @@ export async function printUnits(flags: ServersFlags): Promise<void> {
   if (silent.length === answers.length)
     throw new FailedError(silentText.join('\n'), { code: 'unavailable' });
   const units = unitRows(topologiesOf(before), topologiesOf(answers), elapsedMs);
-  if (flags.json) console.log(toJson({ units, silent }));
+  // Drills and benchmarks have this name for the rate.
+  const items = units.map((unit) => ({ ...unit, transfers_per_second: unit.transfersPerSecond }));
+  if (flags.jsonl) {
+    for (const item of items) console.log(toJson(item));
+    for (const text of silentText) console.error(text);
+  } else if (flags.json) console.log(toJson({ units: items, silent }));
   else console.log([unitTable(units), ...silentText].join('\n'));
 }
 

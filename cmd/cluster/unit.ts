@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { asList } from '../terminal/list.ts';
 import { withConnection, withServers } from './connect.ts';
 import { CROSSINGS_MAX, printCrossings } from './unit-crossings.ts';
 import { printUnits } from './unit-list.ts';
@@ -8,15 +9,12 @@ export function register(program: Command): void {
     .command('unit')
     .description('the shards of the books, and the money between them');
   withServers(
-    unit
-      .command('list')
-      .description(
-        'each unit: its leader, how far its replicas are behind, its load and crossings',
-      ),
+    asList(unit.command('list')).description(
+      'each unit: its leader, how far its replicas are behind, its load and crossings',
+    ),
   ).action(printUnits);
   withConnection(
-    unit
-      .command('crossings')
+    asList(unit.command('crossings'))
       .description('transfers on their way from one unit to another, oldest first')
       .option('--unit <n>', 'out of this unit only (default: of all)')
       .option('--older-than <time>', 'open for longer than that, such as 500ms or 5s')

@@ -79,6 +79,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
       transfers_per_second: knee?.offeredPerSecond ?? 0,
       latency_ms: easy && { p50: easy.p50Ms, p99: easy.p99Ms },
       tried: probes.map((probe) => probe.offeredPerSecond),
+      ok: knee !== null,
     };
     console.log(flags.json ? JSON.stringify(report) : describe(report));
     if (knee === null) process.exitCode = EXIT_FAILED;

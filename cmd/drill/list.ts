@@ -1,16 +1,19 @@
 import type { Command } from 'commander';
 import { DRILLS } from '../../sim/drills/index.ts';
+import { asList, type ListFlags } from '../terminal/list.ts';
 import { toJson } from '../terminal/show.ts';
 import { boundsText } from './bounds-text.ts';
 
 export function register(drill: Command): void {
-  drill
-    .command('list')
+  asList(drill.command('list'))
     .description(
       'what can be rehearsed, what each drill expects to hold, and whether it can run live',
     )
     .option('--json', 'machine-readable output', false)
-    .action(({ json }: { json: boolean }) => console.log(json ? asJson() : asText()));
+    .action(({ json, jsonl }: ListFlags & { json: boolean }) => {
+      if (jsonl) for (const item of items()) console.log(toJson(item));
+      else console.log(json ? toJson(items()) : asText());
+    });
 }
 
 function asText(): string {
@@ -24,22 +27,20 @@ function asText(): string {
   ).join('\n');
 }
 
-function asJson(): string {
-  return toJson(
-    DRILLS.map((drill) => ({
-      drill: drill.name,
-      hypothesis: drill.hypothesis,
-      topology: drill.topology,
-      weights: drill.weights,
-      units: drill.units,
-      duration_ms: drill.durationMs,
-      rate: drill.load.perSecond,
-      cores: drill.cores,
-      surge: drill.load.surge,
-      faults: drill.faults(drill.durationMs),
-      bounds: drill.bounds,
-      live: drill.notLive === null,
-      not_live: drill.notLive,
-    })),
-  );
+function items(): object[] {
+  return DRILLS.map((drill) => ({
+    drill: drill.name,
+    hypothesis: drill.hypothesis,
+    topology: drill.topology,
+    weights: drill.weights,
+    units: drill.units,
+    duration_ms: drill.durationMs,
+    rate: drill.load.perSecond,
+    cores: drill.cores,
+    surge: drill.load.surge,
+    faults: drill.faults(drill.durationMs),
+    bounds: drill.bounds,
+    live: drill.notLive === null,
+    not_live: drill.notLive,
+  }));
 }

@@ -60,10 +60,11 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
     progress.stop();
   }
   const summary = summaryOf(results, from, Math.round((performance.now() - startMs) / 1_000));
-  console.log(flags.json ? JSON.stringify(summary) : summaryText(summary));
   // A few plans may have no effect. If most have none, the swarm has shown nothing.
   const hasShown = summary.without_effect.length * 2 <= seeds;
-  if (failed > 0 || !hasShown) process.exitCode = EXIT_FAILED;
+  const ok = failed === 0 && hasShown;
+  console.log(flags.json ? JSON.stringify({ ...summary, ok }) : summaryText(summary));
+  if (!ok) process.exitCode = EXIT_FAILED;
 }
 
 function* tasksOf(from: number, seeds: number): Generator<PlanTask> {

@@ -8,6 +8,7 @@ import {
 } from '../../client/index.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { FailedError, MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../terminal/show.ts';
 import { parseTimestamp } from '../terminal/time.ts';
@@ -36,9 +37,10 @@ export function register(program: Command): void {
       return withClient(flags, (client) => create(client, account, id, flags));
     },
   );
-  withConnection(account.command('show <id...>').description('show accounts as of now')).action(
-    (ids: string[], flags: ConnectionFlags) =>
-      withClient(flags, (client) => show(client, ids, flags)),
+  withConnection(
+    asList(account.command('show <id...>')).description('show accounts as of now'),
+  ).action((ids: string[], flags: ConnectionFlags) =>
+    withClient(flags, (client) => show(client, ids, flags)),
   );
 }
 
@@ -91,7 +93,7 @@ async function create(
   const ledger = parseLedger(await client.ledgers(), flags.ledger).number;
   const [result] = await client.createAccounts([{ ...account, ledger }]);
   const { status, ok, timestamp } = result!;
-  if (flags.json) console.log(toJson({ id: account.id, status, timestamp }));
+  if (flags.json) console.log(toJson({ id: account.id, status, timestamp, ledger, ok }));
   else if (ok) console.log(`account ${id}: ${status}`);
   if (!ok) {
     throw new FailedError(`account ${id} was refused: ${status}`, {

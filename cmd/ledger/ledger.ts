@@ -4,6 +4,7 @@ import { isoScale } from '../../server/core/registry/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { table, toJson } from '../terminal/show.ts';
 
@@ -24,7 +25,7 @@ export function register(program: Command): void {
     const definition = definitionOf(number, code, flags.scale);
     return withClient(flags, (client) => add(client, definition, flags));
   });
-  withConnection(ledger.command('list').description('list all ledgers')).action(
+  withConnection(asList(ledger.command('list')).description('list all ledgers')).action(
     (flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)),
   );
 }
@@ -47,14 +48,16 @@ export function definitionOf(number: string, code: string, scaleText?: string): 
 
 async function add(client: EvenkeelClient, ledger: Ledger, flags: AddFlags): Promise<void> {
   const { existed } = await client.createLedger(ledger);
-  if (flags.json) console.log(toJson({ ...ledger, existed }));
-  else console.log(`ledger ${ledger.number} ${ledger.currency}: ${existed ? 'exists' : 'created'}`);
+  const status = existed ? 'exists' : 'created';
+  if (flags.json)
+    console.log(toJson({ ...ledger, existed, ledger: ledger.number, status, ok: true }));
+  else console.log(`ledger ${ledger.number} ${ledger.currency}: ${status}`);
 }
 
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const ledgers = await client.ledgers();
   if (flags.json) {
-    for (const ledger of ledgers) console.log(toJson(ledger));
+    for (const ledger of ledgers) console.log(toJson({ ...ledger, ledger: ledger.number }));
     return;
   }
   const rows = ledgers.map(({ number, currency, scale }) => [`${number}`, currency, `${scale}`]);

@@ -8,6 +8,7 @@ import type {
 } from '../../client/index.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { printing, printLine, printTable } from '../terminal/output.ts';
 import { formatId, parseAmount, parseLedger } from '../terminal/parse.ts';
 import { amountText, timeText, toJson } from '../terminal/show.ts';
@@ -29,7 +30,7 @@ export function register(program: Command): void {
     .command('query')
     .description('transfers or accounts that meet every condition, over all units, by time');
   withConnection(
-    withFilter(query.command('transfers').description('transfers in order of booking'))
+    withFilter(asList(query.command('transfers')).description('transfers in order of booking'))
       .option('--amount-min <amount>', "at least so much, in the ledger's form; needs --ledger")
       .option('--amount-max <amount>', 'at most so much')
       .option('--pending-state <state>', `pending transfers that are ${STATES.join(', ')}`),
@@ -37,7 +38,7 @@ export function register(program: Command): void {
     withClient(flags, (client) => printing((signal) => printTransfers(client, flags, signal))),
   );
   withConnection(
-    withFilter(query.command('accounts').description('accounts in order of creation')),
+    withFilter(asList(query.command('accounts')).description('accounts in order of creation')),
   ).action((flags: AccountFlags) =>
     withClient(flags, (client) => printing((signal) => printAccounts(client, flags, signal))),
   );

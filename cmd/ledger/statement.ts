@@ -8,6 +8,7 @@ import {
 } from '../../client/index.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { printing, printLine, printTable } from '../terminal/output.ts';
 import { formatId, parseId, parseWhole } from '../terminal/parse.ts';
 import { amountText, timeText, toJson } from '../terminal/show.ts';
@@ -26,9 +27,9 @@ interface Flags extends ConnectionFlags, TimeFlags {
 export function register(program: Command): void {
   withConnection(
     withTimes(
-      program
-        .command('statement <account>')
-        .description("an account's latest transfers, each with the balance after it, oldest first"),
+      asList(program.command('statement <account>')).description(
+        "an account's latest transfers, each with the balance after it, oldest first",
+      ),
     )
       .option('--limit <n>', 'how many', '20')
       .option('--all', 'all of them, instead of the latest')

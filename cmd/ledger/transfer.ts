@@ -205,7 +205,17 @@ async function report(
   if (options.json) {
     const { debitAccountId, creditAccountId } = transfer;
     const accounts = { debitAccount, creditAccount, debitAccountId, creditAccountId };
-    console.log(toJson({ id: transferId, status, timestamp, amount, ...accounts }));
+    console.log(
+      toJson({
+        id: transferId,
+        status,
+        timestamp,
+        amount,
+        ...accounts,
+        ledger: ledger.number,
+        ok: result.ok,
+      }),
+    );
   } else if (result.ok) {
     const booked =
       amount === undefined ? '' : `, ${amountText({ ledgers: [ledger] }, ledger.number, amount)}`;

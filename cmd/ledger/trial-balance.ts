@@ -36,9 +36,9 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   const only = flags.ledger === undefined ? null : parseLedger(ledgers, flags.ledger);
   const whole = await client.trialBalance(epoch).catch(tellEpoch);
   const wanted = whole.ledgers.filter(({ ledger }) => only === null || ledger === only.number);
-  const balance = { ...whole, ledgers: wanted };
+  const balance = { ...whole, ledgers: wanted, ok: whole.wrong.length === 0 };
   console.log(flags.json ? toJson(balance) : balanceText(balance, ledgers, only));
-  if (whole.wrong.length > 0) {
+  if (!balance.ok) {
     const text = ['the books do not balance:', ...whole.wrong].join('\n  ');
     throw new FailedError(text, { code: 'books_unbalanced' });
   }

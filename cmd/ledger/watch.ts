@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { Balances, EvenkeelClient, Ledger, LedgerEvent } from '../../client/index.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { interruptible } from '../terminal/interrupt.ts';
+import { asList } from '../terminal/list.ts';
 import { printing, printLine } from '../terminal/output.ts';
 import { formatId, parseWhole } from '../terminal/parse.ts';
 import { amountText, pendingTexts, timeText, toJson } from '../terminal/show.ts';
@@ -15,8 +16,7 @@ interface Flags extends ConnectionFlags {
 
 export function register(program: Command): void {
   withConnection(
-    program
-      .command('watch')
+    asList(program.command('watch'))
       .description('what happens, as it happens, until Ctrl-C; each unit in its own order')
       .option('--unit <n>', 'of this unit only (default: of all)')
       .option('--from <time>', 'begin at that day or time, or 0 for all (default: now)')
@@ -93,7 +93,7 @@ class Printer {
 }
 
 function jsonOf(unit: number, { cursor, ...event }: LedgerEvent): string {
-  return toJson({ unit, ...event, cursor: Buffer.from(cursor).toString('base64') });
+  return toJson({ unit, ...event, cursor: Buffer.from(cursor).toString('base64'), unitId: unit });
 }
 
 export function textOf(unit: number, event: LedgerEvent, ledgers: readonly Ledger[]): string {

@@ -8,6 +8,7 @@ import {
 } from '../../server/node/books/verify/verify.ts';
 import { coloured } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
+import { exitWith } from '../terminal/exit-with.ts';
 import { Progress } from '../terminal/progress.ts';
 import { toJson } from '../terminal/show.ts';
 
@@ -45,17 +46,18 @@ function run(file: string, { json }: Flags): void {
     throw new MisuseError(`${file} is no file; the books of unit 1 are DATA/books/unit-1.sqlite`);
   }
   const progress = new Progress();
-  const verified = verifying(file, progress);
+  const verified = verifying(file, progress, json);
   if (verified === null) return;
-  if (verified.difference === null) progress.done();
+  const ok = verified.difference === null;
+  if (ok) progress.done();
   else progress.stop();
-  if (json) console.log(toJson({ ...verified, sound: verified.difference === null }));
+  if (json) console.log(toJson({ ...verified, sound: ok, unitId: verified.unit, ok }));
   else for (const line of linesOf(verified)) console.log(line);
-  if (verified.difference !== null) process.exitCode = EXIT_FAILED;
+  if (!ok) process.exitCode = EXIT_FAILED;
 }
 
 /** Gives null if the file could not be read, after printing the reason. */
-function verifying(file: string, progress: Progress): Verified | null {
+function verifying(file: string, progress: Progress, json: boolean): Verified | null {
   let last = '';
   try {
     return verifyBooks(file, (step, done, total) => {
@@ -70,7 +72,7 @@ function verifying(file: string, progress: Progress): Verified | null {
     if (!(error instanceof EvenkeelError)) throw error;
     if (error.code === 'books_foreign') throw new MisuseError(error.message, { cause: error });
     if (error.code !== 'books_unread') throw error;
-    console.error(`evenkeel: ${error.message}`);
+    exitWith(error, json);
     process.exitCode = EXIT_UNREAD;
     return null;
   }
