@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { main } from '../../ledger/audit/bundle/verify.mjs';
 import { colouredVerdicts } from '../terminal/colour.ts';
+import { EXIT_MISUSE, MisuseError } from '../terminal/exit.ts';
 import { addValue } from '../terminal/parse.ts';
 
 interface Flags {
@@ -35,5 +36,11 @@ export function register(audit: Command): void {
       process.exitCode = await main(args, (line: string) =>
         console.log(json ? line : colouredVerdicts(line)),
       );
+      // The verifier stands alone, and tells of wrong usage in words only.
+      if (json && process.exitCode === EXIT_MISUSE) {
+        throw new MisuseError(
+          "the bundle, the policy or a checkpoint can't be used: the line before says why",
+        );
+      }
     });
 }

@@ -12,13 +12,15 @@ import { runPlans } from './plan-pool.ts';
 
 interface Flags extends PlanFlags {
   readonly jobs: string;
+  readonly json?: true;
 }
 
 export function register(drill: Command): void {
   const command = drill
     .command('all')
     .description('rehearse every drill once; exit 0 only if all that they expect holds')
-    .option('--jobs <n>', 'processes at a time', '2');
+    .option('--jobs <n>', 'processes at a time', '2')
+    .option('--json', 'one JSON line on stdout');
   addPlanFlags(command).action((flags: Flags) => interruptible((signal) => all(flags, signal)));
 }
 
@@ -31,12 +33,13 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const progress = new Progress();
   progress.step(`${tasks.length} drills`);
   let done = 0;
-  let failed = 0;
+  const failed: { drill: string; check: string }[] = [];
   const take = (result: PlanResult) => {
     done += 1;
-    if (result.failed.length > 0) failed += 1;
+    const [first] = result.failed;
+    if (first !== undefined) failed.push({ drill: result.plan.drill, check: first.check });
     for (const line of linesOf(result)) progress.note(colouredVerdicts(line, process.stderr));
-    progress.update(`${done} of ${tasks.length} drills, ${failed} failed`);
+    progress.update(`${done} of ${tasks.length} drills, ${failed.length} failed`);
   };
   try {
     await runPlans(tasks, jobs, take, signal);
@@ -44,8 +47,10 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   } finally {
     progress.stop();
   }
-  console.log(`${done - failed} drills passed, ${failed} failed`);
-  if (failed > 0) process.exitCode = EXIT_FAILED;
+  const ok = failed.length === 0;
+  if (flags.json) console.log(JSON.stringify({ drills: done, failed, ok }));
+  else console.log(`${done - failed.length} drills passed, ${failed.length} failed`);
+  if (!ok) process.exitCode = EXIT_FAILED;
 }
 
 function linesOf({ plan, failed }: PlanResult): string[] {
