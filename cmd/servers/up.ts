@@ -1,12 +1,20 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
+import { FailedError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { Progress } from '../terminal/progress.ts';
 import { table } from '../terminal/show.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
+const DEFAULT_PORT = 7_401;
+/** The ports of peers, control sockets and metrics lie above the first. */
+const FIRST_PORT_MAX = 65_500;
+
 interface Flags {
+  readonly port: string;
   readonly data: string;
   readonly units: string;
   readonly drill?: true;
@@ -19,23 +27,26 @@ export function register(program: Command): void {
     .description('run three zones on this machine until Ctrl-C; gRPC on 7401, 7402 and 7403')
     .option('--data <dir>', 'where the zones keep their data', 'evenkeel-data')
     .option('--units <n>', 'shards of the books, fixed when the folder is first used', '4')
+    .option('--port <n>', 'the first gRPC port; others lie up to 32 above it', `${DEFAULT_PORT}`)
     .option('--drill', 'open control sockets, so that links can be cut and slowed')
     .action(up);
 }
 
 async function up(flags: Flags): Promise<void> {
+  const firstPort = parseWhole('--port', flags.port, FIRST_PORT_MAX, 1_024);
   const progress = new Progress({ plain: true });
   progress.step(`starting three zones in ${flags.data}`);
+  progress.note(`their logs are ${join(flags.data, '*', 'server.log')}`);
   const cluster = await LocalCluster.create({
     dataDir: flags.data,
     units: parseWhole('--units', flags.units, 256, 1),
     zones: 3,
-    ports: 'fixed',
+    firstPort,
     drill: flags.drill === true,
     command: SERVER_COMMAND,
     log,
     onWait: (text) => progress.update(text),
-  });
+  }).catch(tellOfSecondCluster);
   const ended = Promise.withResolvers<void>();
   process.on('SIGINT', () => ended.resolve());
   process.on('SIGTERM', () => ended.resolve());
@@ -46,10 +57,22 @@ async function up(flags: Flags): Promise<void> {
     const rows = cluster.servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
     console.log(table([['server', 'zone', 'gRPC'], ...rows]));
     console.log(`data in ${flags.data}; Ctrl-C stops all three`);
+    if (firstPort !== DEFAULT_PORT) {
+      console.log(`for other commands: export EVENKEEL_SERVERS=${cluster.addresses.join()}`);
+    }
     await ended.promise;
   } finally {
     await cluster.stop();
   }
+}
+
+function tellOfSecondCluster(error: unknown): never {
+  const isTaken =
+    error instanceof EvenkeelError && ['port_in_use', 'data_folder_locked'].includes(error.code);
+  if (!isTaken) throw error;
+  const hint =
+    "each cluster needs its own ports and folder: 'evenkeel up --port 7601 --data second'";
+  throw new FailedError(error.message, { cause: error, hint });
 }
 
 /** Prints the log of the servers in a form for people. */

@@ -1,7 +1,9 @@
 import { join, resolve } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
+import { LOG_FORMAT_VERSION } from '../../server/core/log/format.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
 import { cityLinks } from '../../server/node/peers/emulation.ts';
 import {
   clusterIn,
@@ -12,8 +14,8 @@ import {
 } from './cluster-folder.ts';
 import { freePorts, isFree } from './free-ports.ts';
 
-/** Server n listens on each of these ports plus n. */
-const FIXED_PORTS = { client: 7_400, peer: 7_410, control: 7_420, metrics: 7_430 };
+/** The first server listens this far above the first port, and each next one a port higher. */
+const PORT_OFFSETS = { client: 0, peer: 10, control: 20, metrics: 30 };
 
 const ZONES = [
   { name: 'hz1', city: 'hangzhou', leaderWeight: 1 },
@@ -33,11 +35,8 @@ export interface LocalClusterPlanOptions {
    * lead and the far one doesn't.
    */
   readonly leaderWeights?: readonly number[];
-  /**
-   * `fixed` means 7401 and on for users, `free` whatever is free at the moment.
-   * @default 'free'
-   */
-  readonly ports?: 'fixed' | 'free';
+  /** All ports count from this one. Without it servers take whatever is free at the moment. */
+  readonly firstPort?: number;
   /**
    * Whether servers open control sockets, through which their links can be cut and slowed.
    * @default false
@@ -65,11 +64,11 @@ export interface ServerPlan {
 
 /**
  * Plans the servers of a cluster on this machine and writes their configurations. Throws
- * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, or `port_in_use`
- * if a fixed port is; nothing was changed then.
+ * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, and with fixed
+ * ports `port_in_use` or `data_folder_locked`; nothing was changed then.
  */
 export async function planCluster(options: LocalClusterPlanOptions): Promise<ServerPlan[]> {
-  const { units, ports: kind = 'free', drill = false } = options;
+  const { units, firstPort, drill = false } = options;
   const root = resolve(options.dataDir);
   const zones = ZONES.slice(0, options.zones).map((zone, i) => ({
     ...zone,
@@ -79,7 +78,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
   );
   const cluster = clusterIn(root, units, zoneOfServers);
-  const ports = await portsFor(zoneOfServers.length, kind);
+  const ports = await portsFor(zoneOfServers.length, firstPort);
   const rows = zoneOfServers.map((zone, i) => ({
     id: i + 1,
     zone,
@@ -112,8 +111,11 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     ];
     return { id, zone, folder, address, ports: used, controlPort, config };
   });
-  // A cluster that runs from this folder holds these ports, and will read its configurations again.
-  if (kind === 'fixed') await checkPorts(plans);
+  // A cluster that runs from this folder will read its configurations again: they must stay.
+  if (firstPort !== undefined) {
+    await checkPorts(plans);
+    for (const plan of plans) checkUnlocked(plan);
+  }
   writeCluster(root, cluster);
   for (const { folder, config } of plans) writeConfig(folder, config);
   return plans;
@@ -130,6 +132,18 @@ export async function checkPorts(plans: readonly ServerPlan[]): Promise<void> {
   }
 }
 
+/** Throws `data_folder_locked` if this server runs already, on other ports. */
+function checkUnlocked({ zone, config: { clusterId, server, dataDir } }: ServerPlan): void {
+  try {
+    if (clusterIdOf(dataDir) === null) return;
+    const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
+    openDataFolder(dataDir, identity, []).release();
+  } catch (error) {
+    // The server tells of other faults of its folder itself, and the others may go on without it.
+    if (error instanceof EvenkeelError && error.code === 'data_folder_locked') throw error;
+  }
+}
+
 interface Ports {
   readonly client: readonly number[];
   readonly peer: readonly number[];
@@ -138,10 +152,11 @@ interface Ports {
   readonly metrics: readonly number[];
 }
 
-async function portsFor(count: number, kind: 'fixed' | 'free'): Promise<Ports> {
-  if (kind === 'fixed') {
-    const from = (base: number) => Array.from({ length: count }, (_, i) => base + i + 1);
-    const { client, peer, control, metrics } = FIXED_PORTS;
+async function portsFor(count: number, firstPort: number | undefined): Promise<Ports> {
+  if (firstPort !== undefined) {
+    const from = (offset: number) =>
+      Array.from({ length: count }, (_, i) => firstPort + offset + i);
+    const { client, peer, control, metrics } = PORT_OFFSETS;
     return {
       client: from(client),
       peer: from(peer),
