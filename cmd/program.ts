@@ -12,6 +12,7 @@ import { register as zone } from './cluster/zone.ts';
 import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
 import { register as drill } from './drill/drill.ts';
+import { register as init } from './init/init.ts';
 import { register as account } from './ledger/account.ts';
 import { register as balance } from './ledger/balance.ts';
 import { register as ledger } from './ledger/ledger.ts';
@@ -51,6 +52,7 @@ export function createProgram(json: boolean): Command {
   for (const register of [
     demo,
     up,
+    init,
     server,
     cert,
     status,

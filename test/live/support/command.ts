@@ -20,10 +20,16 @@ export class Command {
   stderr = '';
   readonly #child: ChildProcess;
 
-  constructor(defer: Defer, args: readonly string[], env: Readonly<Record<string, string>> = {}) {
+  constructor(
+    defer: Defer,
+    args: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+    cwd?: string,
+  ) {
     const child = spawn(process.execPath, [MAIN, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...withoutOurs(), ...env },
+      cwd,
       detached: true,
     });
     this.#child = child;

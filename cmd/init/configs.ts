@@ -1,0 +1,108 @@
+import { join } from 'node:path';
+import { PORT_MAX } from '../../server/core/address.ts';
+import { isLoopback } from '../../server/node/config/checks.ts';
+import { checkConfig } from '../../server/node/config/config.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
+
+export const SECRET_FILE = 'audit-secret.txt';
+
+const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
+const METRICS_PORT_OFFSET = 30;
+const PEER_PORT_OFFSET = 100;
+
+export interface LayoutFlags {
+  readonly server: readonly string[];
+  readonly units: string;
+  readonly configDir: string;
+  readonly dataDir: string;
+  readonly allowNonLoopback?: true;
+}
+
+interface Place {
+  readonly city: string | undefined;
+  readonly zone: string;
+  readonly address: string;
+  readonly peerAddress: string;
+  readonly metricsListen: string;
+}
+
+/** Gives the configuration of each server, checked as that server will check it. */
+export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
+  const places = flags.server.map(parsePlace);
+  checkAddresses(places, flags);
+  const shared = {
+    dataDir: flags.dataDir,
+    allowNonLoopback: flags.allowNonLoopback === true,
+    units: parseWhole('--units', flags.units, 256, 1),
+    zones: zonesOf(places),
+    servers: places.map(({ zone, address, peerAddress }, i) => ({
+      id: i + 1,
+      zone,
+      address,
+      peerAddress,
+    })),
+    audit: { secretFile: join(flags.configDir, SECRET_FILE) },
+  };
+  const configs = places.map(({ metricsListen }, i) => ({
+    clusterId,
+    server: i + 1,
+    metricsListen,
+    ...shared,
+  }));
+  try {
+    for (const config of configs) checkConfig(config, 'these options make no cluster');
+  } catch (cause) {
+    throw new MisuseError((cause as Error).message, { cause });
+  }
+  return configs;
+}
+
+function parsePlace(text: string): Place {
+  const [, city, zone, host, portText = '7401'] = PLACE.exec(text) ?? [];
+  if (zone === undefined) {
+    throw new MisuseError(
+      `--server takes [CITY/]ZONE=HOST[:PORT], such as hz1=10.0.0.1, got '${text}'`,
+    );
+  }
+  if (host === '0.0.0.0' || host === '[::]') {
+    throw new MisuseError(`--server ${text}: name the host at which others reach this server`);
+  }
+  const port = parseWhole('the port of --server', portText, PORT_MAX - PEER_PORT_OFFSET, 1);
+  return {
+    city,
+    zone,
+    address: `${host}:${port}`,
+    peerAddress: `${host}:${port + PEER_PORT_OFFSET}`,
+    metricsListen: `${host}:${port + METRICS_PORT_OFFSET}`,
+  };
+}
+
+function checkAddresses(places: readonly Place[], { allowNonLoopback }: LayoutFlags): void {
+  const all = places.flatMap((place) => [place.address, place.peerAddress, place.metricsListen]);
+  const twice = all.find((address, i) => all.indexOf(address) !== i);
+  if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);
+  const open = all.find((address) => !isLoopback(address));
+  if (open === undefined || allowNonLoopback) return;
+  throw new MisuseError(
+    `there is no TLS yet, so whoever reaches ${open} can read and book: give --allow-non-loopback if you trust that network`,
+  );
+}
+
+/** Only one city leads, so that a commit need not wait for a far zone. */
+function zonesOf(places: readonly Place[]): NonNullable<ConfigInput['zones']> {
+  const leading = places[0]!.city;
+  const cities = new Map(places.map(({ zone, city }) => [zone, city]));
+  for (const { zone, city } of places) {
+    if ((city === undefined) !== (leading === undefined)) {
+      throw new MisuseError('--server: name the city of every server, or of none');
+    }
+    if (cities.get(zone) !== city) throw new MisuseError(`--server: zone ${zone} is in two cities`);
+  }
+  return [...cities].map(([name, city]) => ({
+    name,
+    city: city ?? 'home',
+    leaderWeight: city === leading ? 1 : 0,
+  }));
+}
