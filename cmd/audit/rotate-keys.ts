@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { askAll } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
-import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { toJson } from '../terminal/show.ts';
@@ -19,12 +19,10 @@ export function register(audit: Command): void {
 
 /** Asks one server, which brings in the others. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
-  const [address] = addressesOf(flags);
+  const address = await serverInTouch(addressesOf(flags));
   const calls = new AuditCalls();
   try {
-    const generation = await reaching([address!], null, () =>
-      calls.rotateKeys(address!, ROTATION_MS_MAX),
-    );
+    const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
     const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;
     console.log(flags.json ? toJson({ generation }) : text);
   } catch (error) {
@@ -34,4 +32,17 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
   } finally {
     calls.close();
   }
+}
+
+/**
+ * Finds a server that is not cut off, if there is one. The call itself is never repeated at another
+ * server: after an unknown outcome that could take a second key.
+ */
+async function serverInTouch(addresses: readonly string[]): Promise<string> {
+  const inTouch = (await askAll(addresses)).find(
+    (answer) =>
+      'topology' in answer &&
+      answer.topology.units.every(({ leaderServerId }) => leaderServerId !== 0),
+  );
+  return inTouch?.address ?? addresses[0]!;
 }

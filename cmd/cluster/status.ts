@@ -21,9 +21,9 @@ const AHEAD_MS_MIN = 1_000;
 const EXIT_CODES = `
 Exit codes:
   0  every server answers, and every unit books
-  1  a server does not answer, or refuses another; a unit can't book, for it has no leader, no majority or no room on
-     disks; a replica differs from its leader's; an audit log stands still; or a certificate has expired.
-     What it is stands below the table
+  1  a server does not answer, is cut off, or refuses another; a unit can't book, for it has no
+     leader, no majority or no room on disks; a replica differs from its leader's; an audit log
+     stands still; or a certificate has expired. What it is stands below the table
   2  wrong usage`;
 
 /** Adds `status`. EXIT_CODES explains its exit codes. */
@@ -119,6 +119,7 @@ export function describe(answers: readonly Answer[]): string {
     }
   }
   const topologies = topologiesOf(answers);
+  problems.push(...cutOffTexts(topologies));
   const notes = [
     upgradeText(topologies),
     aheadText(topologies),
@@ -130,6 +131,21 @@ export function describe(answers: readonly Answer[]): string {
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),
   ].join('\n');
+}
+
+/** Names the servers that know no leader of units that have one. */
+function cutOffTexts(servers: readonly Topology[]): string[] {
+  const led = new Set(
+    servers.flatMap(({ units }) =>
+      units.filter(({ role }) => role === 'leader').map(({ id }) => id),
+    ),
+  );
+  return servers.flatMap(({ serverId, units }) => {
+    const unheard = units.filter(({ id, leaderServerId }) => leaderServerId === 0 && led.has(id));
+    if (unheard.length === 0) return [];
+    const ids = unheard.map(({ id }) => id).join(', ');
+    return `server ${serverId} does not hear the leader of unit ${ids}: if that lasts, look at its network`;
+  });
 }
 
 /** Describes bookings with a time in the future, or gives null if there are none. */

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { control } from '../../live/cluster/control-client.ts';
@@ -90,6 +90,16 @@ describe('with the first zone cut off', BUDGET, () => {
       expect.objectContaining({ ledger: 978 }),
     );
     expect(await jsonLines('trial-balance --json')).toMatchObject([{ ok: true }]);
+  });
+
+  test('status says which server it is', async () => {
+    const stdout = expect.stringContaining('server 1 does not hear the leader of unit 1, 2');
+    expect(await evenkeel('status')).toMatchObject({ code: 1, stdout });
+  });
+
+  test('another server rotates the keys', async () => {
+    appendFileSync(join(dataDir, 'audit-secret.txt'), `${'5a'.repeat(32)}\n`);
+    expect(await jsonLines('audit rotate-keys --json')).toEqual([{ generation: 1 }]);
   });
 
   test('a refusal names its account', async () => {
