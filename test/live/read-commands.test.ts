@@ -177,6 +177,6 @@ describe('replay', { timeout: 120_000 }, () => {
     const args = ['replay', file, '--servers', '127.0.0.1:1', '--wait', '0.2', '--json'];
     const { code, stdout, stderr } = await run(defer, args);
     expect(JSON.parse(stdout)).toMatchObject({ ok: false, booked: 0, unanswered: 0 });
-    expect([code, stderr]).toEqual([1, expect.stringContaining('[unavailable]')]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('"code":"unavailable"')]);
   });
 });
