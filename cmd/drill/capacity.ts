@@ -5,7 +5,6 @@ import { COSTS } from '../../sim/world/costs.ts';
 import type { TopologyName } from '../../sim/world/topologies.ts';
 import { TOPOLOGIES } from '../../sim/world/topologies.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
 import { parseDuration, parseShare, parseWhole } from '../terminal/parse.ts';
 import { Progress } from '../terminal/progress.ts';
 
@@ -43,17 +42,20 @@ export function register(drill: Command): void {
     .option('--duration <time>', 'how long each rate is tried', '2s')
     .option('--seed <n>', 'decides everything that is left to chance', '1')
     .option('--json', 'one JSON line on stdout')
-    .action((flags: Flags) => interruptible((signal) => run(flags, signal)));
+    .action(run);
 }
 
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
+/**
+ * The search never yields, so no handler would hear Ctrl-C, not even that of a live line. With
+ * nothing to clean up, the signal may end the process.
+ */
+function run(flags: Flags): void {
   const options = optionsOf(flags);
   const p99MsMax = parseDuration('--p99', flags.p99);
-  const progress = new Progress();
+  const progress = new Progress({ plain: true });
   const probes: Probe[] = [];
   try {
     const at = (perSecond: number): Probe => {
-      signal.throwIfAborted();
       progress.step(`${perSecond.toLocaleString('en-US')} transfers/s`);
       const probe = probeRate(options, perSecond);
       probes.push(probe);
