@@ -86,7 +86,7 @@ function checkAddresses(places: readonly Place[], { allowNonLoopback }: LayoutFl
   const open = all.find((address) => !isLoopback(address));
   if (open === undefined || allowNonLoopback) return;
   throw new MisuseError(
-    `there is no TLS yet, so whoever reaches ${open} can read and book: give --allow-non-loopback if you trust that network`,
+    `these files set no TLS, so whoever reaches ${open} can read and book: give --allow-non-loopback if you trust that network`,
   );
 }
 

@@ -37,7 +37,7 @@ export function register(program: Command): void {
     .option('--units <n>', 'shards of the books, for good', '4')
     .option('--config-dir <dir>', 'where each machine will have these files', '/etc/evenkeel')
     .option('--data-dir <dir>', 'where each machine will keep its data', '/var/lib/evenkeel')
-    .option('--allow-non-loopback', 'you trust the network: there is no TLS yet')
+    .option('--allow-non-loopback', 'you trust the network: these files set no TLS')
     .option('--json', 'JSON on stdout')
     .addHelpText('after', EXAMPLE)
     .action(init);
