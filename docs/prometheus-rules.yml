@@ -81,6 +81,17 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has no new checkpoint of audit log {{ $labels.log }}"
+      - alert: EvenkeelAccessLogFailing
+        expr: evenkeel_access_log_failing == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} can't write its access log"
+      - alert: EvenkeelAccessLogFillsUp
+        expr: evenkeel_access_log_used_ratio > 0.75
+        labels: { severity: ticket }
+        annotations:
+          summary: "The access log of {{ $labels.instance }} fills up: archive its old files"
       - alert: EvenkeelServerAiling
         expr: evenkeel_ailing == 1
         for: 1m

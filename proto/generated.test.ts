@@ -5,6 +5,7 @@ import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { describe, expect, it } from 'vitest';
+import { file_evenkeel_v1_access_log } from './evenkeel/v1/access_log_pb.ts';
 import { file_evenkeel_v1_access } from './evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from './evenkeel/v1/audit_pb.ts';
 import { file_evenkeel_v1_cluster } from './evenkeel/v1/cluster_pb.ts';
@@ -12,6 +13,7 @@ import { file_evenkeel_v1_ledger } from './evenkeel/v1/ledger_pb.ts';
 
 describe.each([
   file_evenkeel_v1_access,
+  file_evenkeel_v1_access_log,
   file_evenkeel_v1_audit,
   file_evenkeel_v1_cluster,
   file_evenkeel_v1_ledger,

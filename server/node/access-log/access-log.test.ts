@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { EMPTY_HEAD } from './format.ts';
@@ -84,6 +84,17 @@ it('refuses writes while it fails, and recovers without being asked', async () =
   await vi.waitFor(() => expect(log.problem).toBe(''), PATIENTLY);
   expect(await stored(folder, 'calls')).toMatchObject([{ outcome: 'left_out', count: 2 }]);
   expect(await stored(folder, 'refusals')).toMatchObject([{ call: 'Seal', count: 2 }]);
+});
+
+it('tells how full it is, also after files were archived', async () => {
+  vi.useFakeTimers();
+  const { log, folder } = openLog();
+  await log.write(record());
+  for (const ratio of [0.75, 0.25]) {
+    truncateSync(firstFile(folder), ratio * 2 ** 30);
+    vi.advanceTimersByTime(60_000);
+    await vi.waitFor(() => expect(log.usedRatio).toBe(ratio), PATIENTLY);
+  }
 });
 
 it('pushes back on writers and readers, but still tells its heads', async () => {

@@ -14,8 +14,10 @@ import {
   type RecordEntry,
 } from './format.ts';
 import {
+  CALLS_BYTES_MAX,
   DETAIL_CHARS_MAX,
   FIELD_CHARS_MAX,
+  MEASURE_MS,
   READS_WAITING_MAX,
   RETENTION,
   TALLY_MS,
@@ -51,6 +53,8 @@ export class AccessLog {
   readonly #problems = new Map<ChainName, string>();
   /** The tally of calls counts the records that `write` has failed on. */
   readonly #tallies = { calls: new Tally(), refusals: new Tally() };
+  readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
+  #callsBytes = 0;
   #tallyTimer: NodeJS.Timeout | null = null;
   #nextBatch: Batch | null = null;
   #lastBatchEnded: Promise<void> = Promise.resolve();
@@ -66,6 +70,11 @@ export class AccessLog {
   /** Says why the log can't be written, or is empty if all is well. */
   get problem(): string {
     return this.#problems.values().next().value ?? '';
+  }
+
+  /** Says how full the chain of calls was within the last minute. At 1 it takes no more. */
+  get usedRatio(): number {
+    return this.#callsBytes / CALLS_BYTES_MAX;
   }
 
   /**
@@ -126,10 +135,16 @@ export class AccessLog {
   /** Writes what is counted. Once it resolves, nothing touches the folder any more. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    clearInterval(this.#measureTimer);
     if (this.#tallyTimer !== null) clearTimeout(this.#tallyTimer);
     await this.#lastBatchEnded;
     await this.#writeTallies();
     await this.#disk.idle();
+  }
+
+  async #measure(): Promise<void> {
+    const measured = this.#disk.run(() => this.#chain('calls').bytes());
+    this.#callsBytes = await measured.catch(() => this.#callsBytes);
   }
 
   #newBatch(): Batch {

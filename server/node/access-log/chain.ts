@@ -60,6 +60,13 @@ export class Chain {
     this.#end = { head, path: at.path, offset: at.offset + bytes.length };
   }
 
+  async bytes(): Promise<number> {
+    let bytes = 0;
+    for (const segment of await listSegments(this.#folder))
+      bytes += await sizeOf(segmentPath(this.#folder, segment));
+    return bytes;
+  }
+
   async #recover(): Promise<End> {
     for (const segment of (await listSegments(this.#folder)).reverse()) {
       const path = segmentPath(this.#folder, segment);

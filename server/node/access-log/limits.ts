@@ -12,9 +12,13 @@ export interface Retention {
   readonly fullBytes?: number;
 }
 
+export const CALLS_BYTES_MAX = 1_024 * MIB;
+/** Operators archive files while the server runs, so their size is looked at this often. */
+export const MEASURE_MS = 60_000;
+
 export const RETENTION: Readonly<Record<ChainName, Retention>> = {
   // If old calls made room for new ones, an operator could wipe out a call by making many more.
-  calls: { segmentBytes: 4 * MIB, keepBytes: 256 * MIB, fullBytes: 1_024 * MIB },
+  calls: { segmentBytes: 4 * MIB, keepBytes: 256 * MIB, fullBytes: CALLS_BYTES_MAX },
   refusals: { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
   'noted-calls': { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
   'noted-refusals': { segmentBytes: 4 * MIB, keepBytes: 16 * MIB },
@@ -34,6 +38,7 @@ export const WRITES_WAITING_MAX = 1_024;
 export const DISK_MS_MAX = 10_000;
 
 export const PAGE_BYTES_MAX = MIB;
+export const PAGE_MS_MAX = 15_000;
 export const READS_WAITING_MAX = 8;
 
 export const NOTE_HEADS_MS = 60_000;

@@ -1,5 +1,9 @@
 import { join } from 'node:path';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import type { ServerCalls } from '../net/server-calls.ts';
 import { ACCESS_LOG_FOLDER, type ChainName, splitLines } from './format.ts';
+import { PAGE_MS_MAX } from './limits.ts';
 import { type Page, readPage } from './segments.ts';
 
 /** The access log of one server, for readers: from the server itself, or from its data folder. */
@@ -13,6 +17,26 @@ export interface Source {
 export class NoAccessLog extends Error {
   override readonly name = 'NoAccessLog';
   override readonly message = 'its release keeps no access log';
+}
+
+export function serverSource(server: number, address: string, calls: ServerCalls): Source {
+  const { readAccessLog, listNotedHeads } = AccessLog.method;
+  return {
+    server,
+    page: async (name, pageToken, fromMs) => {
+      const request = { chain: name.replace('noted-', ''), pageToken };
+      const timestampMin = BigInt(fromMs) * 1_000_000n;
+      try {
+        return name.startsWith('noted-')
+          ? await calls.call(address, listNotedHeads, request, PAGE_MS_MAX)
+          : await calls.call(address, readAccessLog, { ...request, timestampMin }, PAGE_MS_MAX);
+      } catch (error) {
+        const { code, details, message } = error as Error & Partial<ServiceError>;
+        if (code === status.UNIMPLEMENTED) throw new NoAccessLog();
+        throw new Error(details ?? message, { cause: error });
+      }
+    },
+  };
 }
 
 export function folderSource(server: number, dataFolder: string): Source {

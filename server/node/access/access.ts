@@ -1,7 +1,9 @@
+import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access as AccessService } from '../../../proto/evenkeel/v1/access_pb.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
 import { AccessLog } from '../access-log/access-log.ts';
+import { Witness } from '../access-log/witness.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
 import type { ServerCalls } from '../net/server-calls.ts';
@@ -46,11 +48,16 @@ export function openAccess(options: AccessOptions): Access {
   const authority = new Authority(core.registry, administrators, tls !== null);
   const accessLog = new AccessLog(options.dataFolder, log);
   const readiness = readinessOf(config);
+  const others = () =>
+    serversOf(config, core.registry.topology).filter(({ id }) => id !== config.server);
+  const witnessed = () =>
+    others().map(({ id, address }) => ({
+      id,
+      askHeads: () => calls.call(address, AccessLogService.method.getAccessLogHead, {}),
+    }));
+  const witness = new Witness(accessLog, witnessed, log);
   const askServers = async () => {
-    const others = serversOf(config, core.registry.topology).filter(
-      ({ id }) => id !== config.server,
-    );
-    const asked = others.map(({ id, address }) =>
+    const asked = others().map(({ id, address }) =>
       heardFrom(id, calls.call(address, AccessService.method.getReadiness, {})),
     );
     return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
@@ -72,6 +79,7 @@ export function openAccess(options: AccessOptions): Access {
       [tokenKeys?.problem ?? '', accessLog.problem, gapOf(authority, readiness)].filter(Boolean),
     close: () => {
       clearTimeout(keysTimer);
+      witness.close();
       calls.close();
       return accessLog.close();
     },

@@ -78,8 +78,13 @@ export function openDataFolder(
  * cluster id takes this one.
  */
 export function clusterIdOf(folder: string): string | null {
+  return identityOf(folder)?.clusterId ?? null;
+}
+
+/** Says whose a folder is, without taking it. A new folder is nobody's. */
+export function identityOf(folder: string): LogIdentity | null {
   const path = resolve(folder);
-  return existsSync(join(path, IDENTITY_FILE)) ? readIdentity(path).clusterId : null;
+  return existsSync(join(path, IDENTITY_FILE)) ? readIdentity(path) : null;
 }
 
 export function newClusterId(): string {

@@ -8,6 +8,7 @@ import { type Figures, METRICS, metricsText } from './metrics.ts';
 const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
 const FIGURES: Figures = {
+  accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
   topology: {
     ...TOPOLOGY,
     tls: create(TlsSchema, { expiresAtMs: 1_800_000_000_000n, filesProblem: '"a" is no CA' }),
@@ -73,6 +74,8 @@ it('and of the server itself', async () => {
     'evenkeel_audit_unsigned_seconds{log="2"} 1.5',
     'evenkeel_audit_differs{log="2"} 1',
     'evenkeel_audit_stopped{log="2"} 1',
+    'evenkeel_access_log_failing 1',
+    'evenkeel_access_log_used_ratio 0.25',
     'evenkeel_tls_certificate_expiry_timestamp_seconds 1800000000',
     'evenkeel_tls_files_refused{problem="\\"a\\" is no CA"} 1',
     'evenkeel_ailing 1',

@@ -19,6 +19,7 @@ export interface Figures {
   readonly logFlushes: number;
   /** There are none without an audit log. */
   readonly audit: readonly AuditView[];
+  readonly accessLog: { readonly problem: string; readonly usedRatio: number };
 }
 
 interface Metric {
@@ -143,6 +144,16 @@ export const METRICS = {
     type: 'gauge',
     help: '1 where an audit log of this server stands still; its log says why.',
     ...ofLogs(({ error }) => Number(error !== '')),
+  },
+  evenkeel_access_log_failing: {
+    type: 'gauge',
+    help: "1 while this server can't write its access log; its own log says why.",
+    samples: ({ accessLog }) => [[Number(accessLog.problem !== '')]],
+  },
+  evenkeel_access_log_used_ratio: {
+    type: 'gauge',
+    help: 'How full the access log is of administrative calls; at 1 further ones are refused.',
+    samples: ({ accessLog }) => [[accessLog.usedRatio]],
   },
   evenkeel_tls_certificate_expiry_timestamp_seconds: {
     type: 'gauge',

@@ -264,6 +264,22 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelAccessLogFailing: [
+    {
+      what: 'a log that fails',
+      series: { [`evenkeel_access_log_failing{${a}}`]: '1' },
+      sounds: [[{ ...AT_A, ...PAGE }, "a can't write its access log"]],
+    },
+    { what: 'a sound log', series: { [`evenkeel_access_log_failing{${a}}`]: '0' }, sounds: [] },
+  ],
+  EvenkeelAccessLogFillsUp: [
+    {
+      what: 'little room',
+      series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.8' },
+      sounds: [[{ ...AT_A, ...TICKET }, 'The access log of a fills up: archive its old files']],
+    },
+    { what: 'room', series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.7' }, sounds: [] },
+  ],
   EvenkeelServerAiling: [
     {
       what: 'a server that gives its units away',

@@ -325,6 +325,7 @@ export class ServerProcess {
       requestEnds,
       logFlushes,
       audit,
+      accessLog: this.#access.accessLog,
     };
   }
 

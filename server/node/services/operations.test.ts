@@ -86,6 +86,7 @@ it('reflection lists the services and describes their messages', async () => {
   expect(services).toContain('evenkeel.v1.Ledger');
   expect(services).toContain('evenkeel.v1.Cluster');
   expect(services).toContain('evenkeel.v1.Audit');
+  expect(services).toContain('evenkeel.v1.AccessLog');
   expect(services).toContain('grpc.health.v1.Health');
   expect(await reflect(4, 'grpc.health.v1.Health')).toContain('HealthCheckRequest');
   const file = await reflect(4, 'evenkeel.v1.Ledger');

@@ -1,6 +1,7 @@
 import { toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { service as health } from 'grpc-health-check';
+import { file_evenkeel_v1_access_log } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { file_evenkeel_v1_access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { file_evenkeel_v1_cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
@@ -13,6 +14,7 @@ export function fileDescriptors(): Uint8Array[] {
     file_evenkeel_v1_cluster,
     file_evenkeel_v1_audit,
     file_evenkeel_v1_access,
+    file_evenkeel_v1_access_log,
   ];
   // The types of grpc-health-check leave out what proto-loader has put there.
   const { requestType } = health.Check as unknown as {
