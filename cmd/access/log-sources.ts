@@ -1,0 +1,58 @@
+import { visible } from '../../server/node/access-log/format.ts';
+import { folderSource, type Source, serverSource } from '../../server/node/access-log/source.ts';
+import { identityOf } from '../../server/node/files/data-folder.ts';
+import { ServerCalls } from '../../server/node/net/server-calls.ts';
+import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
+import type { ServersFlags } from '../cluster/connect.ts';
+import { addressesOf } from '../cluster/servers.ts';
+import { FailedError, MisuseError } from '../terminal/exit.ts';
+
+export interface SourceFlags extends ServersFlags {
+  readonly data?: readonly string[];
+}
+
+/** Gives `use` the access logs of the data folders, or else those of all servers of the cluster. */
+export async function withSources(
+  flags: SourceFlags,
+  use: (sources: readonly Source[]) => Promise<void>,
+): Promise<void> {
+  if (flags.data !== undefined) return use(folderSources(flags.data));
+  const members = membersOf(await askAll(addressesOf(flags)));
+  const calls = new ServerCalls();
+  try {
+    await use(members.map(([server, address]) => serverSource(server, address, calls)));
+  } finally {
+    calls.close();
+  }
+}
+
+function folderSources(folders: readonly string[]): Source[] {
+  const sources = new Map<number, Source>();
+  let clusterId: string | null = null;
+  for (const folder of folders) {
+    const identity = identityOf(folder);
+    if (identity === null)
+      throw new MisuseError(`--data: ${folder} is no data folder; give the one with identity.json`);
+    clusterId ??= identity.clusterId;
+    if (identity.clusterId !== clusterId)
+      throw new MisuseError(`--data: ${folders[0]} and ${folder} belong to different clusters`);
+    if (sources.has(identity.server))
+      throw new MisuseError(`--data: server ${identity.server} is given twice`);
+    sources.set(identity.server, folderSource(identity.server, folder));
+  }
+  return [...sources.values()];
+}
+
+/** A server counts if any answer names it, so that none is left out by keeping silent. */
+function membersOf(answers: readonly Answer[]): [server: number, address: string][] {
+  const named = topologiesOf(answers).flatMap(({ servers }) => servers);
+  const members = new Map(named.map(({ id, address }) => [id, address]));
+  const errors: string[] = [];
+  for (const answer of answers) {
+    if ('topology' in answer) members.set(answer.topology.serverId, answer.address);
+    else errors.push(`${answer.address}: ${answer.error}`);
+  }
+  if (members.size > 0) return [...members].sort(([a], [b]) => a - b);
+  const hint = '--data reads the folders of servers that do not run';
+  throw new FailedError(visible(errors.join('; ')), { code: 'unavailable', hint });
+}

@@ -1,0 +1,103 @@
+import { type Command, Option } from 'commander';
+import { visible } from '../../server/node/access-log/format.ts';
+import { type RecordFilter, readRecords } from '../../server/node/access-log/records.ts';
+import type { Source } from '../../server/node/access-log/source.ts';
+import { verifyAccessLogs } from '../../server/node/access-log/verify.ts';
+import { withServers } from '../cluster/connect.ts';
+import { withTimes } from '../ledger/filter.ts';
+import { EXIT_FAILED, FailedError, MisuseError } from '../terminal/exit.ts';
+import { printing, printLine, printTable } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { toJson } from '../terminal/show.ts';
+import { parseTimestamp } from '../terminal/time.ts';
+import { type SourceFlags, withSources } from './log-sources.ts';
+import { RECORD_HEADER, recordRows, unreadText, verdictText } from './log-text.ts';
+
+interface Flags extends SourceFlags {
+  readonly from?: string;
+  readonly to?: string;
+  readonly who?: readonly string[];
+  readonly verify?: true;
+}
+
+/** Nothing was found, but not every log could be read. */
+const EXIT_UNREAD = 3;
+
+export function register(access: Command): void {
+  const log = access
+    .command('log')
+    .description(
+      "list all servers' refused calls, and those of operators, auditors and administrators",
+    );
+  withTimes(withServers(log))
+    .option('--who <names...>', 'only of these callers, such as cert:cards')
+    .addOption(
+      new Option('--data <folders...>', 'read these data folders, and ask no server').conflicts(
+        'servers',
+      ),
+    )
+    .addOption(
+      new Option(
+        '--verify',
+        'check each log against itself and the notes of the other servers',
+      ).conflicts(['from', 'to', 'who']),
+    )
+    .action((flags: Flags) => {
+      const filter = filterOf(flags);
+      return withSources(flags, (sources) =>
+        flags.verify ? verify(sources, flags) : list(sources, filter, flags),
+      );
+    });
+}
+
+function filterOf({ from, to, who = [] }: Flags): RecordFilter {
+  const toMillis = (ns: bigint) => Number(ns / 1_000_000n);
+  const fromMs = from === undefined ? 0 : toMillis(parseTimestamp('--from', from));
+  const toMs = to === undefined ? Infinity : toMillis(parseTimestamp('--to', to, 'end'));
+  if (fromMs > toMs) throw new MisuseError(`--from ${from} is after --to ${to}`);
+  return { fromMs, toMs, names: who };
+}
+
+async function list(
+  sources: readonly Source[],
+  filter: RecordFilter,
+  { json }: Flags,
+): Promise<void> {
+  const unread = new Map<number, Error>();
+  const records = readRecords(sources, filter, (server, error) => unread.set(server, error));
+  await printing(async (signal) => {
+    if (json) for await (const record of records) await printLine(visible(toJson(record)), signal);
+    else await printTable(RECORD_HEADER, recordRows(records), signal);
+  });
+  if (unread.size === 0) return;
+  const reasons = [...unread].map(([server, error]) => unreadText(server, error));
+  throw new FailedError(`the list is not complete: ${reasons.join('; ')}`, {
+    code: 'access_log_unread',
+  });
+}
+
+async function verify(sources: readonly Source[], { json }: Flags): Promise<void> {
+  const progress = new Progress();
+  progress.step('checking the access logs');
+  const verdict = await verifyAccessLogs(withProgress(sources, progress));
+  progress.stop();
+  const unread = verdict.unread.map(({ server, error }) => ({ server, message: error.message }));
+  console.log(json ? visible(toJson({ ...verdict, unread })) : verdictText(verdict));
+  if (verdict.chains.some(({ findings }) => findings.length > 0)) process.exitCode = EXIT_FAILED;
+  else if (unread.length > 0) process.exitCode = EXIT_UNREAD;
+}
+
+function withProgress(sources: readonly Source[], progress: Progress): Source[] {
+  let bytes = 0;
+  return sources.map((source) => ({
+    server: source.server,
+    page: async (...asked) => {
+      const page = await source.page(...asked);
+      bytes += page.lines.length;
+      progress.update(
+        `checking server ${source.server}, ${Math.round(bytes / 2 ** 20)} MiB so far`,
+      );
+      return page;
+    },
+  }));
+}
