@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type Socket, type Server as TcpServer } from 'node:net';
+import { connect, createServer, type Socket, type Server as TcpServer } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import {
   Client,
@@ -22,6 +22,7 @@ import { FUTURE, PAST, TestPki } from '../tls/testing/test-pki.ts';
 import { cityLinks, type LinkRule } from './emulation.ts';
 import { encodeFrame } from './encode-frame.ts';
 import { encodeHello, encodeWelcome, type Hello, otherDisk } from './handshake.ts';
+import { STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
 
@@ -630,6 +631,24 @@ describe('with TLS', () => {
     await until(() => refusalAt(one) !== '' && refusalAt(two) !== '');
     expect(refusalAt(one)).toContain('speaks no TLS');
     expect(refusalAt(two)).toContain('takes no plaintext from servers');
+  });
+
+  test('strangers and garbage on the port keep no server out', async () => {
+    const ports = await freePorts(2);
+    await startNode(2, ports, { tls: await pki.open(2) });
+    const say = (text: string) => {
+      const socket = connect(ports[1]!, '127.0.0.1').on('error', () => {});
+      closers.push(() => socket.destroy());
+      socket.resume().write(text);
+      return socket;
+    };
+    const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
+    const garbage = ['GET /\r\n\r\n', '\x16'.repeat(6e3), preface + 'x'.repeat(99)].map(say);
+    await until(() => garbage.every(({ destroyed }) => destroyed));
+    const strangers = Array.from({ length: STRANGERS_MAX + 20 }, () => say(preface));
+    await until(() => strangers.filter(({ destroyed }) => destroyed).length >= 20);
+    const one = await startNode(1, ports, { tls: await pki.open(1) });
+    await until(() => isConnected(one));
   });
 
   test('servers may come by way of intermediate CAs', async () => {

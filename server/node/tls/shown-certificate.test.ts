@@ -1,0 +1,57 @@
+import { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
+import { expect, it } from 'vitest';
+import { Authorities } from './authorities.ts';
+import { issue, issueCa, issueServer, validFor } from './issue.ts';
+import { ShownCertificate } from './shown-certificate.ts';
+
+const root = issueCa('root');
+const between = issue({ commonNames: ['between'], hosts: [], uses: 'ca' }, root, validFor(1));
+const { chain } = issueServer(between, ['one', '127.0.0.1']);
+const authorities = new Authorities(root.chain);
+const trust = { servers: authorities, clients: authorities };
+
+/** Gives null for bytes that are no certificates, for they end a handshake. */
+function shownOf(raws: readonly Buffer[]): ShownCertificate | null {
+  let own: X509Certificate;
+  try {
+    const value = new X509Certificate(raws[1]!);
+    own = Object.defineProperty(new X509Certificate(raws[0]!), 'issuerCertificate', { value });
+  } catch {
+    return null;
+  }
+  const socket = { authorized: false, authorizationError: 'CERT_HAS_EXPIRED' };
+  return ShownCertificate.of({
+    ...socket,
+    getPeerX509Certificate: () => own,
+  } as unknown as TLSSocket);
+}
+
+// An error here would let anybody who reaches a port end the server.
+it.each([0, 1])(
+  'has a refusal in one line whichever byte of certificate %i is damaged',
+  (which) => {
+    let judged = 0;
+    for (let at = 0; at < chain[which]!.raw.length; at += 1) {
+      for (const flip of [0x01, 0x80]) {
+        const raws = chain.map(({ raw }) => Buffer.from(raw));
+        raws[which]![at]! ^= flip;
+        const shown = shownOf(raws);
+        if (shown === null) continue;
+        judged += 1;
+        const line = expect.stringMatching(/^the certificate .*$/);
+        expect(shown.serverRefusal('one', trust)).toEqual(line);
+        expect(shown.serverRefusal('127.0.0.1', trust)).toEqual(line);
+        expect(shown.asClient(trust, Date.now())).toEqual({ refusal: line });
+      }
+    }
+    expect(judged).toBeGreaterThan(100);
+  },
+  30_000,
+);
+
+it('accepts nothing that OpenSSL has refused', () => {
+  const shown = shownOf(chain.map(({ raw }) => raw))!;
+  expect(shown.serverRefusal('one', trust)).toContain('CERT_HAS_EXPIRED');
+  expect(shown.asClient(trust, Date.now())).toHaveProperty('refusal');
+});
