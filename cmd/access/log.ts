@@ -6,6 +6,7 @@ import { verifyAccessLogs } from '../../server/node/access-log/verify.ts';
 import { withServers } from '../cluster/connect.ts';
 import { withTimes } from '../ledger/filter.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
 import { printing, printLine, printTable } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 import { toJson } from '../terminal/show.ts';
@@ -29,7 +30,7 @@ export function register(access: Command): void {
     .description(
       "list all servers' refused calls, and those of operators, auditors and administrators",
     );
-  withTimes(withServers(log))
+  withTimes(asList(withServers(log)))
     .option('--who <names...>', 'only of these callers, such as cert:cards')
     .addOption(
       new Option('--data <folders...>', 'read these data folders, and ask no server').conflicts(
