@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fromBinary } from '@bufbuild/protobuf';
+import { type DescMessage, fromBinary } from '@bufbuild/protobuf';
+import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import {
   CreateLedgerResponseSchema,
   DrainZoneRequestSchema,
@@ -16,6 +17,14 @@ import {
   QueryTransfersRequestSchema,
 } from '../proto/evenkeel/v1/ledger_pb.ts';
 import { onAbort } from './abort.ts';
+import {
+  decodeGrants,
+  decodeIdentity,
+  encodeRightsChange,
+  type Outcome,
+  type RightsChange,
+} from './access.ts';
+import type { Grants, Identity, NewGrant } from './access-types.ts';
 import {
   encodeAddServer,
   encodeLedger,
@@ -399,6 +408,73 @@ export class EvenkeelClient {
     return this.#read('Cluster/GetTrialBalance', encode, decodeTrialBalance, options);
   }
 
+  /**
+   * Gives the caller's name and grants, as the answering server knows them.
+   *
+   * @example
+   * ```ts
+   * const tls = { caFile: 'ca.crt', certFile: 'cards.crt', keyFile: 'cards.key' };
+   * await using cards = new EvenkeelClient({ addresses: ['10.0.0.1:7401'], tls });
+   * console.log((await cards.whoami()).name);
+   * ```
+   */
+  whoami(options: CallOptions = {}): Promise<Identity> {
+    return this.#read('Access/WhoAmI', nothing, decodeIdentity, options);
+  }
+
+  /** Gives all grants, and the requests that wait for a second person, as of now. */
+  grants(options: CallOptions = {}): Promise<Grants> {
+    return this.#read('Access/ListGrants', nothing, decodeGrants, options);
+  }
+
+  /**
+   * Gives a name a role, in place of its grants with the same role and ledgers. `changed` is false
+   * if it had these very grants. A change that waits for a second person rejects with
+   * `failed_precondition`, and its text names the request.
+   *
+   * @example
+   * ```ts
+   * const codes = [{ first: 1000, last: 1999 }];
+   * await client.grant({ name: 'cert:cards', role: 'writer', ledgers: [978], codes });
+   * ```
+   */
+  grant(grant: NewGrant, options: CallOptions = {}): Promise<{ readonly changed: boolean }> {
+    return this.#changeRights(Access.method.grantRole, grant, options);
+  }
+
+  /**
+   * Takes a role away, in these ledgers or in all, and from open streams too. `changed` is false if
+   * the name had no such grant, or if an earlier try of this call has taken it.
+   */
+  revoke(
+    grant: Pick<NewGrant, 'name' | 'role' | 'ledgers'>,
+    options: CallOptions = {},
+  ): Promise<{ readonly changed: boolean }> {
+    return this.#changeRights(Access.method.revokeRole, grant, options);
+  }
+
+  /**
+   * Puts rights in force, for good. `keepLocal` grants all roles to `local`. With `fourEyes` a
+   * second person must approve changes of servers, audit keys, operators and administrators.
+   * Rejects with `failed_precondition` and the reason while a server is not ready.
+   */
+  enableRights(
+    how: { readonly keepLocal?: boolean; readonly fourEyes?: boolean } = {},
+    options: CallOptions = {},
+  ): Promise<{ readonly changed: boolean }> {
+    return this.#changeRights(Access.method.enableRights, how, options);
+  }
+
+  /** Carries out a waiting request of somebody else. `text` tells people what was done. */
+  approve(number: number, options: CallOptions = {}): Promise<{ readonly text: string }> {
+    return this.#changeRights(Access.method.approve, { number }, options);
+  }
+
+  /** Drops a waiting request. `text` tells people what will not be done. */
+  reject(number: number, options: CallOptions = {}): Promise<{ readonly text: string }> {
+    return this.#changeRights(Access.method.reject, { number }, options);
+  }
+
   /** Counts the calls that wait for their turn or their answer, without watches. */
   callsUnderWay(): number {
     return this.#calls.size + this.#submitter.promises.length;
@@ -456,6 +532,15 @@ export class EvenkeelClient {
 
   #change(method: string, encode: () => Buffer, options: CallOptions): Promise<void> {
     return this.#write(`Cluster/${method}`, encode, () => {}, options);
+  }
+
+  #changeRights<Output extends DescMessage>(
+    { name, input, output }: RightsChange<Output>,
+    change: object,
+    options: CallOptions,
+  ): Promise<Outcome<Output>> {
+    const decode = (response: Buffer) => plain(fromBinary(output, response));
+    return this.#write(`Access/${name}`, () => encodeRightsChange(input, change), decode, options);
   }
 
   #write<T>(

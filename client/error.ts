@@ -8,8 +8,12 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
  *   has changed.
  * - `already_exists`: `createLedger` got a number or a name that another ledger has.
  * - `not_found`: the account doesn't exist, or the epoch is no longer kept.
- * - `unauthenticated`, `permission_denied`: the server, or a proxy in between, wants credentials or
- *   doesn't let this client through. Nothing was done. Don't retry before that has changed.
+ * - `unauthenticated`: the server, or a proxy in between, wants a certificate or a token, or refuses
+ *   the one that it got. Nothing was done. Don't retry before that has changed.
+ * - `permission_denied`: the caller's grants don't allow the request, or a proxy doesn't. Nothing
+ *   was done. Don't retry before that has changed.
+ * - `untrusted_server`: with `tls`, each server has shown a certificate that isn't trusted, or
+ *   speaks no TLS. Nothing was done.
  * - `unimplemented`: the program at this address doesn't know the call. It is no Evenkeel server,
  *   or too old for the call. Nothing was done.
  * - `disk_full`: the disks of all servers that could book it were full until its time was over.
@@ -18,7 +22,7 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
  *   again later, with less at a time.
  * - `unavailable`: no server could be asked in time. Nothing was done.
  * - `outcome_unknown`: the request was sent, and no answer came in time. It may be booked: ask
- *   again with the same id.
+ *   again with the same id. This holds also if the caller was refused in a later try.
  * - `aborted`: the `signal` of the call was aborted, and nothing was booked. A write that was sent
  *   has `outcome_unknown` instead. `cause` is the signal's reason.
  * - `closed`: the client was closed before the answer. A request that was sent may be booked.
@@ -30,6 +34,7 @@ export type ClientErrorCode =
   | 'not_found'
   | 'unauthenticated'
   | 'permission_denied'
+  | 'untrusted_server'
   | 'unimplemented'
   | 'disk_full'
   | 'overloaded'
@@ -95,7 +100,7 @@ function refusalOf({ code, details }: CallEnd, address: string): ClientError | n
 /** The reason why a request had no answer, and whether nothing of it was done in the last try. */
 export interface Reason {
   readonly text: string;
-  readonly nothingDone?: NothingDone | undefined;
+  readonly nothingDone?: NothingDone | 'untrusted_server' | undefined;
 }
 
 export function reasonOf(address: string, { details, nothingDone }: CallEnd): Reason {

@@ -1,3 +1,4 @@
+export * from './access-types.ts';
 export { formatAmount, parseAmount } from './amount.ts';
 export { EvenkeelClient } from './client.ts';
 export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossings.ts';
@@ -5,7 +6,7 @@ export { ClientError, type ClientErrorCode } from './error.ts';
 export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';
-export type { CallOptions, ClientOptions, CloseOptions } from './options.ts';
+export type { CallOptions, ClientOptions, CloseOptions, TlsOptions } from './options.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';
 export {

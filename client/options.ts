@@ -40,6 +40,38 @@ export interface ClientOptions {
    * only a warning. @default nobody is told
    */
   readonly onEvent?: ((event: ClientEvent) => unknown) | undefined;
+  /** With this the client speaks TLS 1.3, and never plaintext. @default plaintext */
+  readonly tls?: TlsOptions | undefined;
+  /**
+   * A JWT that names the caller, or a function that gives one. It needs `tls`.
+   *
+   * The function is called before the first request, and again when a server refuses its token, as
+   * after it has expired. Requests and watches then go on with the new one, or reject with
+   * `unauthenticated` if that is refused too. While the function fails, they wait as they do for a
+   * server. @default the certificate names the caller
+   */
+  readonly token?: string | (() => string | Promise<string>) | undefined;
+}
+
+/**
+ * Certificates and keys are PEM. Files are read for each new connection, so renewed ones need no
+ * restart. While they can't be used, as when a pair is half written, the last good ones serve.
+ */
+export interface TlsOptions {
+  /** The CAs that sign servers. @default the public CAs that Node trusts */
+  readonly caFile?: string | undefined;
+  /** The client's certificate, with its chain behind it. @default none, for use with `token` */
+  readonly certFile?: string | undefined;
+  /** The key of that certificate, without a passphrase. */
+  readonly keyFile?: string | undefined;
+  /** The content itself, in place of `caFile`. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The content itself, in place of `certFile`. */
+  readonly cert?: string | Uint8Array | undefined;
+  /** The content itself, in place of `keyFile`. */
+  readonly key?: string | Uint8Array | undefined;
+  /** Each server's certificate must bear this name. @default the host or IP address dialled */
+  readonly serverName?: string | undefined;
 }
 
 export interface CloseOptions {
@@ -73,8 +105,10 @@ export interface CallOptions {
 /** Node's timers fire at once if they are given a longer time. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
-export type CheckedOptions = {
-  readonly [Name in keyof ClientOptions]-?: NonNullable<ClientOptions[Name]>;
+export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token'> & {
+  readonly [Name in Exclude<keyof ClientOptions, 'tls' | 'token'>]-?: NonNullable<
+    ClientOptions[Name]
+  >;
 };
 
 /**
@@ -89,7 +123,15 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     stallTimeoutMs: inRange('stallTimeoutMs', options.stallTimeoutMs ?? 10_000, 1),
     maxInFlight: inRange('maxInFlight', options.maxInFlight ?? 8_192, 1, Infinity),
     onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
+    tls: options.tls,
+    token: options.token,
   };
+  if (checked.token !== undefined && checked.tls === undefined) {
+    throw new ClientError(
+      'invalid_argument',
+      'token: needs tls, for anybody could read it otherwise',
+    );
+  }
   refuseMisspelt(options, Object.keys(checked));
   return checked;
 }

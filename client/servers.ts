@@ -1,5 +1,8 @@
 import { Rhythm } from '../patience/rhythm.ts';
 import { Connection } from './connection/connection.ts';
+import { ClientTls } from './connection/tls.ts';
+import { ClientToken } from './connection/token.ts';
+import type { Reason } from './error.ts';
 import { type ClientEvent, tell } from './events.ts';
 import { type CheckedOptions, TIMER_MS_MAX } from './options.ts';
 
@@ -7,7 +10,10 @@ const DELAY_MS_MIN = 20;
 const DELAY_MS_MAX = 1_000;
 const OVERLOADED_MS_MAX = 10_000;
 
-type ServersOptions = Pick<CheckedOptions, 'addresses' | 'silenceTimeoutMs' | 'onEvent'>;
+type ServersOptions = Pick<
+  CheckedOptions,
+  'addresses' | 'silenceTimeoutMs' | 'stallTimeoutMs' | 'onEvent' | 'tls' | 'token'
+>;
 
 /** The servers that a client may ask, and its connections to them. */
 export class Servers {
@@ -19,12 +25,25 @@ export class Servers {
   #answering: string | null = null;
   /** Servers that have not answered since their last failure, with its reason. */
   readonly #failing = new Map<string, string>();
+  /** Servers that did not prove who they are at the last attempt to connect, with the reason. */
+  readonly #distrusted = new Map<string, string>();
 
+  readonly #tls: ClientTls | undefined;
+  readonly #token: ClientToken | undefined;
   readonly #silenceTimeoutMs: number;
   readonly #rhythm = new Rhythm<string>();
   #onEvent: (event: ClientEvent) => unknown;
 
-  constructor({ addresses, silenceTimeoutMs, onEvent }: ServersOptions) {
+  constructor({
+    addresses,
+    silenceTimeoutMs,
+    stallTimeoutMs,
+    onEvent,
+    tls,
+    token,
+  }: ServersOptions) {
+    this.#tls = tls === undefined ? undefined : new ClientTls(tls);
+    this.#token = token === undefined ? undefined : new ClientToken(token, stallTimeoutMs);
     this.#addresses = addresses;
     this.#silenceTimeoutMs = silenceTimeoutMs;
     this.#onEvent = onEvent;
@@ -37,6 +56,17 @@ export class Servers {
   /** Gives the reasons of all servers that have not answered since their last failure. */
   get failures(): readonly string[] {
     return [...this.#failing.values()];
+  }
+
+  /**
+   * Gives the reason to give up after this many failures in a row, if each server was tried and
+   * none is trusted. One bad certificate is only a server that is away.
+   */
+  distrust(failures: number): Reason | null {
+    const isOfAll = this.#addresses.every((address) => this.#distrusted.has(address));
+    if (failures < this.count || !isOfAll) return null;
+    const first = this.#addresses[0]!;
+    return { text: `${first}: ${this.#distrusted.get(first)}`, nothingDone: 'untrusted_server' };
   }
 
   /** Gives the address for the next try after this many failures in a row, counted from `start`. */
@@ -108,6 +138,12 @@ export class Servers {
       connectTimeoutMs: this.timeoutMs(this.#silenceTimeoutMs, failures),
       silenceTimeoutMs: this.#silenceTimeoutMs,
       rhythm: this.#rhythm,
+      tls: this.#tls,
+      token: this.#token,
+      onTried: (distrust) => {
+        if (distrust === null) this.#distrusted.delete(address);
+        else this.#distrusted.set(address, distrust);
+      },
       onUnusable: () => {
         if (this.#connections.get(address) === connection) this.#connections.delete(address);
       },

@@ -1,7 +1,7 @@
 import { Pace, STREAM_PACE } from '../patience/pace.ts';
 import { onAbort } from './abort.ts';
 import type { Call } from './connection/call.ts';
-import { type CallEnd, GrpcStatus } from './connection/call-end.ts';
+import { type CallEnd, GrpcStatus, isOwnRefusal } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { HEADER_BYTES, writeHeader } from './connection/frames.ts';
 import { decodeStreamAnswer } from './decode.ts';
@@ -102,6 +102,8 @@ export class Submitter {
   /** Counts the tries without an answer in a row, beginning with the address at `#start`. */
   #failures = 0;
   #start: number;
+  /** The last stream has ended for its credentials, and new ones get one try. */
+  #isRenewed = false;
   #lastReason: Reason = { text: 'not connected yet' };
   /** Limits the messages in flight. */
   readonly #window: Pace;
@@ -283,6 +285,8 @@ export class Submitter {
       if (!connection.opened) throw new Error('connection closed');
     } catch (error) {
       this.#failed(address, { text: `${address}: ${(error as Error).message}` });
+      const distrust = servers.distrust(this.#failures);
+      if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
       return;
     }
     if (this.#closed) return;
@@ -349,13 +353,16 @@ export class Submitter {
     const { address } = stream.connection;
     const reason = reasonOf(address, end);
     const refused = end.message;
+    this.#isRenewed = (stream.answered || !this.#isRenewed) && end.isRenewable === true;
     if (end.code === GrpcStatus.ok && stream.leaving) {
       this.#failures += 1;
       servers.failed(address, `${address}: the server leaves`);
       this.#reconnect(reason, 0);
-    } else if (finalError(end, address) !== null && !(isTurnedAway(end) && stream.answered)) {
+    } else if (isTurnedAway(end) && refused === undefined) {
+      this.#turnedAway(stream, end, reason);
+    } else if (finalError(end, address) !== null) {
       this.#refuse(stream, refused, end);
-      this.#reconnect(reason, 0);
+      this.#reconnect(reason, 0, end.unprocessed);
     } else if (refused !== undefined && end.nothingDone === 'disk_full') {
       this.#refuseForDisk(stream, refused, end, reason);
     } else {
@@ -365,10 +372,32 @@ export class Submitter {
     }
   }
 
+  /** The caller is refused, whatever it sends. That is final only at the beginning of a stream. */
+  #turnedAway(stream: Stream, end: CallEnd, reason: Reason): void {
+    const { address } = stream.connection;
+    // A proxy refuses before it passes anything on. A server says so if it has begun nothing.
+    const mayHaveBegun = !end.unprocessed && (stream.answered || isOwnRefusal(end));
+    if (mayHaveBegun && !this.#isRenewed && stream.answered) {
+      this.#failed(address, reason);
+      return;
+    }
+    this.#reconnect(reason, 0, !mayHaveBegun);
+    if (stream.answered || this.#isRenewed) return;
+    this.#rejectAll((mayBeDone) => finalError(end, address, mayBeDone)!);
+  }
+
+  /** Very many entries may end here, so they share their errors. Later ones try all servers anew. */
+  #rejectAll(errorOf: (mayBeDone: boolean) => ClientError): void {
+    const [unknown, unbegun] = [errorOf(true), errorOf(false)];
+    for (const { reject, mayBeDone } of this.#takeAll()) reject(mayBeDone ? unknown : unbegun);
+    this.#start += this.#failures;
+    this.#failures = 0;
+  }
+
   /** Rejects messages with an error that no other try would change. */
   #refuse(stream: Stream, refused: number | undefined, end: CallEnd): void {
     const { unanswered } = stream;
-    const isOfAll = unanswered.size === 1 || isTurnedAway(end);
+    const isOfAll = unanswered.size === 1;
     const messages = refused !== undefined ? [refused] : isOfAll ? [...unanswered.keys()] : [];
     // The server did not name the message, so the next ones are sent one at a time.
     this.#window.cap(messages.length === 0 ? 1 : CAUTIOUS_WINDOW);

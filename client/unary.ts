@@ -54,6 +54,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
   const start = servers.preferred;
   let mayBeDone = false;
   let lastReason = NO_TURN;
+  let isRenewed = false;
   for (let failures = 0; ; failures += 1) {
     const isTurn = await turns.enter(deadlineMs, signal);
     if (signal.aborted) {
@@ -82,11 +83,19 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
       }
       end = answer.end;
     } else turns.leave(null);
+    // New credentials get one try, at the same server.
+    isRenewed = !isRenewed && end.isRenewable === true;
+    if (isRenewed) {
+      failures -= 1;
+      continue;
+    }
     const final = finalError(end, address, call.writes && mayBeDone);
     if (final !== null) throw final;
     mayBeDone ||= !isUnbegun(end);
     lastReason = reasonOf(address, end);
     if (!signal.aborted) servers.failed(address, lastReason.text);
+    const distrust = servers.distrust(failures + 1);
+    if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
     const delayMs = servers.delayMs(failures + 1, end.retryAfterMs);
     const isLast =
       failures + 1 === call.triesMax ||

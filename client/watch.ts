@@ -71,6 +71,7 @@ export class EventStream {
     const { servers, retryWindowMs } = this.#options;
     const { signal } = this.#ending;
     let start = servers.preferred;
+    let isRenewed = false;
     for (let failures = 0; !this.#closed; failures += 1) {
       const address = servers.address(start, failures);
       const connection = servers.connection(address, failures);
@@ -79,13 +80,22 @@ export class EventStream {
         (await opened(connection, this.#servedMs + retryWindowMs, signal)) ??
         (await this.#follow(connection));
       if (this.#closed) return;
+      const wasServed = this.#servedMs >= startedMs;
+      // New credentials get one try, at the same server.
+      isRenewed = (wasServed || !isRenewed) && end.isRenewable === true;
+      if (isRenewed) {
+        failures -= 1;
+        continue;
+      }
       const final = finalError(end, address);
       if (final !== null) throw final;
       servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
-      if (this.#servedMs >= startedMs) {
+      if (wasServed) {
         start = servers.positionOf(address);
         failures = 0;
       }
+      const distrust = servers.distrust(failures + 1);
+      if (distrust !== null) throw gaveUp(false, distrust);
       if (performance.now() - this.#servedMs > retryWindowMs) {
         throw gaveUp(false, reasonOf(address, end));
       }

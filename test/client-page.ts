@@ -22,6 +22,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   ],
   'Beginning and end': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance'],
+  'Names and rights': ['whoami', 'grants', 'grant', 'revoke', 'enableRights', 'approve', 'reject'],
   'The cluster': [
     'topology',
     'openCrossings',

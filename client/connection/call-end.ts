@@ -26,8 +26,12 @@ export const GrpcStatus = {
 export interface CallEnd {
   readonly code: number;
   readonly details: string;
-  /** No server has begun with the call, so the next try is as good as the first. */
+  /** No server has begun with what is unanswered, so the next try is as good as the first. */
   readonly unprocessed?: true;
+  /** The certificate that this connection has shown counts no longer. */
+  readonly hasLapsed?: true;
+  /** The caller's token or certificate was refused, and the next try may show another. */
+  readonly isRenewable?: true;
   /** The server asks to wait at least this long before the next try. */
   readonly retryAfterMs?: number;
   /** Set if the server did nothing of the one request that this answers. */
@@ -37,6 +41,16 @@ export interface CallEnd {
 }
 
 export type NothingDone = 'overloaded' | 'disk_full';
+
+/** These reasons are about the caller, and hold for all unanswered messages of a stream. */
+const REFUSALS = [
+  'unauthenticated',
+  'token_expired',
+  'permission_denied',
+  'rights_unknown',
+  'certificate_lapsed',
+  'access_log_failed',
+];
 
 /** Servers of 0.1.0 name the message that ends its stream in the text alone. */
 const MESSAGE = /^message (\d+): /;
@@ -56,7 +70,14 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     // Answers give the number in 32 bits.
     ...(message !== undefined && { message: message >>> 0 }),
     ...((nothingDone === 'overloaded' || nothingDone === 'disk_full') && { nothingDone }),
+    ...(REFUSALS.includes(nothingDone) && { unprocessed: true }),
+    ...(nothingDone === 'certificate_lapsed' && { hasLapsed: true }),
   };
+}
+
+/** Tells an Evenkeel server's refusal of a caller from that of a proxy. */
+export function isOwnRefusal({ details }: CallEnd): boolean {
+  return REFUSALS.some((code) => details.startsWith(`${code}: `));
 }
 
 function decodePercent(text: string): string {

@@ -1,10 +1,14 @@
 import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { Rhythm } from '../../patience/rhythm.ts';
 import { hostAndPort } from './address.ts';
 import { Call, type CallEvents } from './call.ts';
+import { type CallEnd, GrpcStatus } from './call-end.ts';
 import { frame } from './frames.ts';
 import { Pulse } from './pulse.ts';
+import { type ClientTls, distrustOf } from './tls.ts';
+import type { ClientToken } from './token.ts';
 
 /**
  * This is gRPC over one HTTP/2 connection, with only what the client needs. Compared with grpc-js
@@ -27,6 +31,10 @@ export interface ConnectionOptions {
   /** A server that stands is judged by `Pulse` with this time. */
   readonly silenceTimeoutMs: number;
   readonly rhythm: Rhythm<string>;
+  readonly tls?: ClientTls | undefined;
+  readonly token?: ClientToken | undefined;
+  /** Called when the opening is over. `distrust` says why the server is not believed, if so. */
+  onTried?(distrust: string | null): void;
   /** Called once, when no new call may be started on this connection. */
   onUnusable(): void;
 }
@@ -39,19 +47,28 @@ export class Connection {
    */
   readonly #socket: Socket;
   readonly #session: http2.ClientHttp2Session;
+  readonly #shown: SecureContext | undefined;
   readonly #pulse: Pulse;
   readonly #opening: Promise<void>;
   readonly #onLeaving = new Set<() => void>();
   #opened = false;
   #usable = true;
+  #distrust: string | null = null;
   /** Only the first reason is the cause of the loss. */
   #lostReason: string | null = null;
 
   constructor(options: ConnectionOptions) {
     const { address, silenceTimeoutMs, connectTimeoutMs } = options;
     this.#options = options;
-    this.#socket = connect({ ...hostAndPort(address), noDelay: true });
-    this.#session = http2.connect(`http://${address}`, {
+    const target = hostAndPort(address);
+    const secure = options.tls?.optionsFor(target.host);
+    this.#shown = secure?.secureContext;
+    this.#socket = (secure ? connectTls({ ...target, ...secure }) : connect(target)).setNoDelay();
+    this.#socket.once('error', (error) => {
+      this.#distrust = distrustOf(this.#socket, error);
+      this.#lostReason ??= this.#distrust;
+    });
+    this.#session = http2.connect(`${secure ? 'https' : 'http'}://${address}`, {
       createConnection: () => this.#socket,
       settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
       // `maxInFlight` and the callers' own batches bound the queue, so Node's default of 10 MB
@@ -91,7 +108,8 @@ export class Connection {
         reject(new Error(this.#lostReason!));
       });
     });
-    this.#opening.catch(() => {});
+    const tried = () => options.onTried?.(this.#distrust);
+    this.#opening.then(tried, tried);
     this.#session.on('error', (error) => this.#lose(textOf(error)));
     this.#session.on('goaway', (code, _, text) => {
       if (code !== http2.constants.NGHTTP2_NO_ERROR) {
@@ -106,7 +124,9 @@ export class Connection {
     return this.#options.address;
   }
 
+  /** Tells whether a call can start now. */
   get opened(): boolean {
+    if (this.#options.token?.isReady === false) return false;
     return this.#opened && !this.#session.closed && !this.#session.destroyed;
   }
 
@@ -114,8 +134,9 @@ export class Connection {
    * Rejects with the reason if the connection can't be opened. It may have ended again by the time
    * this resolves.
    */
-  open(): Promise<void> {
-    return this.#opening;
+  async open(): Promise<void> {
+    await this.#opening;
+    await this.#options.token?.ready();
   }
 
   /** Starts a call. The server is told `timeoutMs`. */
@@ -134,14 +155,37 @@ export class Connection {
       'user-agent': 'evenkeel-client',
     };
     if (timeoutMs !== undefined) headers['grpc-timeout'] = timeoutText(timeoutMs);
+    const token = this.#options.token?.text ?? '';
+    if (token !== '') headers.authorization = `Bearer ${token}`;
+    const onEnd = (end: CallEnd) => events.onEnd(this.#renewAfter(end, token));
     const open = () => {
       if (!this.#usable) throw new Error('the server takes no further call');
       return this.#session.request(headers);
     };
-    return new Call(open, events, {
-      pulse: this.#pulse,
-      lostReason: () => this.#lostReason,
-    });
+    return new Call(
+      open,
+      { ...events, onEnd },
+      {
+        pulse: this.#pulse,
+        lostReason: () => this.#lostReason,
+      },
+    );
+  }
+
+  /** Sees to it that the next try shows the newest token and certificate, if these were refused. */
+  #renewAfter(end: CallEnd, sentToken: string): CallEnd {
+    if (end.hasLapsed) this.#retire();
+    if (end.code !== GrpcStatus.unauthenticated) return end;
+    const { tls, token } = this.#options;
+    const hasNewFiles = tls?.context() !== this.#shown;
+    if (hasNewFiles) this.#retire();
+    return token?.refused(sentToken) || hasNewFiles ? { ...end, isRenewable: true } : end;
+  }
+
+  /** Calls under way may finish. */
+  #retire(): void {
+    this.#becomeUnusable();
+    this.#session.close();
   }
 
   /** Only the pulse needs the answer, as a sign of life. */

@@ -1,0 +1,58 @@
+import {
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import {
+  type Grant as GrantMessage,
+  ListGrantsResponseSchema,
+  WhoAmIResponseSchema,
+} from '../proto/evenkeel/v1/access_pb.ts';
+import type { Grant, Grants, Identity } from './access-types.ts';
+import { ClientError } from './error.ts';
+import { encodeRequest, type Plain, plain } from './messages.ts';
+
+const ROLES = ['unspecified', 'reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+
+export interface RightsChange<Output extends DescMessage>
+  extends Pick<DescMethod, 'name' | 'input'> {
+  readonly output: Output;
+}
+
+export type Outcome<Output extends DescMessage> = Plain<MessageShape<Output>>;
+
+/**
+ * Refuses unknown names and empty lists. A limit that is left out means all, so that `ledger` in
+ * place of `ledgers` would give away every ledger.
+ */
+export function encodeRightsChange(schema: DescMessage, change: object): Buffer {
+  for (const [name, value] of Object.entries(change)) {
+    const wrong = (why: string) => new ClientError('invalid_argument', `${name}: ${why}`);
+    const field = schema.field[name];
+    if (field === undefined) throw wrong(`none of ${Object.keys(schema.field).join(', ')}`);
+    if (field.fieldKind !== 'list' || value === undefined) continue;
+    if (!Array.isArray(value) || value.length === 0) {
+      throw wrong('must be a list of at least 1, or be left out for all');
+    }
+  }
+  return encodeRequest(schema, change, ['name', 'role', 'first', 'last', 'number']);
+}
+
+export function decodeIdentity(bytes: Uint8Array): Identity {
+  const { name, inForce, grants } = fromBinary(WhoAmIResponseSchema, bytes);
+  return { name, inForce, grants: grants.map(grantOf) };
+}
+
+export function decodeGrants(bytes: Uint8Array): Grants {
+  const response = fromBinary(ListGrantsResponseSchema, bytes);
+  const waiting = response.waiting.map((request) => ({
+    ...plain(request),
+    expiresTimestamp: request.expiresTimestamp,
+  }));
+  return { ...plain(response), grants: response.grants.map(grantOf), waiting };
+}
+
+function grantOf(grant: GrantMessage): Grant {
+  return { ...plain(grant), role: ROLES[grant.role] ?? 'unspecified' };
+}

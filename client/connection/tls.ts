@@ -1,0 +1,128 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { isIP, type Socket } from 'node:net';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  createSecureContext,
+  type SecureContext,
+  TLSSocket,
+} from 'node:tls';
+import { ClientError } from '../error.ts';
+import type { TlsOptions } from '../options.ts';
+
+const PARTS = ['ca', 'cert', 'key'] as const;
+const NAMES = [...PARTS.flatMap((part) => [part, `${part}File`]), 'serverName'];
+
+type Part = (typeof PARTS)[number];
+
+/** Whom a client trusts, and what it shows. */
+export class ClientTls {
+  readonly #options: TlsOptions;
+  #pems = '';
+  #context: SecureContext;
+
+  /** Throws `invalid_argument` for options or files with which no connection could be made. */
+  constructor(options: TlsOptions) {
+    this.#options = checked(options);
+    this.#context = this.#read();
+  }
+
+  /** Gives what the files hold now. It is the same object until they change. */
+  context(): SecureContext {
+    try {
+      this.#context = this.#read();
+    } catch {
+      // A new pair may be half written, and the old one still serves.
+    }
+    return this.#context;
+  }
+
+  optionsFor(host: string): ConnectionOptions & { readonly secureContext: SecureContext } {
+    const name = this.#options.serverName ?? host;
+    return {
+      secureContext: this.context(),
+      ALPNProtocols: ['h2'],
+      // NODE_TLS_REJECT_UNAUTHORIZED must not hand tokens and payments to strangers.
+      rejectUnauthorized: true,
+      // A handshake may name no IP address (RFC 6066), but a certificate may.
+      ...(isIP(name) === 0 && { servername: name }),
+      checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+    };
+  }
+
+  #read(): SecureContext {
+    const [ca, cert, key] = PARTS.map((part) => this.#pemOf(part));
+    const pems = [ca, cert, key].join();
+    if (pems === this.#pems) return this.#context;
+    if (ca !== undefined) this.#try('ca', NO_CERTIFICATE, () => new X509Certificate(ca));
+    if (cert !== undefined) this.#try('cert', NO_CERTIFICATE, () => new X509Certificate(cert));
+    // An intermediate CA is trusted by itself, as it is by servers.
+    const rules = { minVersion: 'TLSv1.3', allowPartialTrustChain: true } as const;
+    const context = this.#try('key', NO_KEY, () =>
+      createSecureContext({ ca, cert, key, ...rules }),
+    );
+    this.#pems = pems;
+    return context;
+  }
+
+  #pemOf(part: Part): string | undefined {
+    const file = this.#options[`${part}File`];
+    return this.#try(part, "can't be read", () => {
+      const pem = file === undefined ? this.#options[part] : readFileSync(file);
+      if (pem?.length === 0) throw new Error('it is empty');
+      return pem === undefined ? pem : new TextDecoder().decode(Buffer.from(pem));
+    });
+  }
+
+  #try<T>(part: Part, problem: string, work: () => T): T {
+    try {
+      return work();
+    } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException;
+      const source = this.#options[`${part}File`] ?? `tls.${part}`;
+      throw new ClientError('invalid_argument', `${source} ${problem} (${code ?? message})`, {
+        cause,
+      });
+    }
+  }
+}
+
+const NO_CERTIFICATE = 'holds no certificate in PEM';
+const NO_KEY = "must hold the certificate's own key, in PEM without a passphrase";
+
+/** An unknown name is refused: after a slip in `caFile` every public CA would be trusted. */
+function checked(options: TlsOptions): TlsOptions {
+  const wrong = (text: string) => new ClientError('invalid_argument', `tls: ${text}`);
+  if (typeof options !== 'object' || options === null)
+    throw wrong('must be an object, such as { caFile }');
+  const unknown = Object.keys(options).find((name) => !NAMES.includes(name));
+  if (unknown !== undefined) throw wrong(`${unknown} is none of ${NAMES.join(', ')}`);
+  const count = (part: Part) =>
+    [options[part], options[`${part}File`]].filter((one) => one !== undefined).length;
+  const twice = PARTS.find((part) => count(part) > 1);
+  if (twice !== undefined) throw wrong(`give ${twice} or ${twice}File, not both`);
+  if (count('cert') !== count('key')) throw wrong('give a certificate and its key, or neither');
+  const { serverName = 'none' } = options;
+  if (typeof serverName !== 'string' || serverName === '') throw wrong('serverName must be a name');
+  return { ...options };
+}
+
+/** OpenSSL reads the first bytes of a server without TLS in one of these ways. */
+const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
+
+/** Says why a server has not proved who it is, or gives null if the error is of another kind. */
+export function distrustOf(
+  socket: Socket,
+  { code = '', message }: NodeJS.ErrnoException,
+): string | null {
+  if (NOT_TLS.includes(code))
+    return 'it speaks no TLS: give it a certificate, or connect without TLS';
+  if (!(socket instanceof TLSSocket) || !socket.authorizationError) return null;
+  const advice =
+    code === 'ERR_TLS_CERT_ALTNAME_INVALID'
+      ? 'dial a name that it bears'
+      : 'it must be valid now, and of a CA that this client was given';
+  // After a semicolon Node advises to trust the CAs of the system.
+  return `its certificate is not trusted (${message.split(';')[0]}): ${advice}`;
+}
