@@ -202,6 +202,14 @@ export interface Topology {
   readonly ruleVersion: number;
   /** The audit logs of the answering server that are not as they should be. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
+  /** How the answering server stands with rights. A server of 0.1.0 doesn't tell. */
+  readonly access?:
+    | {
+        readonly inForce: boolean;
+        /** Each line tells operators of something that they must mend. */
+        readonly troubles: readonly string[];
+      }
+    | undefined;
   /** The certificate that the answering server uses. A server without TLS has none. */
   readonly tls?:
     | {

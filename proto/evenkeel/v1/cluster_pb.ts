@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QirwQKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzIl0KA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iPAoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCCJvCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCRIWCgljZXJ0X25hbWUYBSABKAlIAIgBAUIMCgpfY2VydF9uYW1lIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyI3ChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlciITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi0wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGIkoKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDCJ9ChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwicgoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpciKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi/gMKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0iKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTKGBgoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3Qi2gQKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cyIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkiXQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCSIaCgdQcm9ncmFtEg8KB3ZlcnNpb24YASABKAkiPwoMQXVkaXRUcm91YmxlEgsKA2xvZxgBIAEoDRITCgt1bnNpZ25lZF9tcxgCIAEoBBINCgVlcnJvchgDIAEoCSIwCgtSZWZ1c2VkUGVlchIRCglzZXJ2ZXJfaWQYASABKA0SDgoGcmVhc29uGAIgASgJInEKCFJlY292ZXJ5Eg8KB3VuaXRfaWQYASABKA0SEgoKbGFzdF9pbmRleBgCIAEoBBISCgpoZWxkX2luZGV4GAMgASgEEhIKCmdvYWxfaW5kZXgYBCABKAQSGAoQbGVhZGVyX3NlcnZlcl9pZBgFIAEoDSI8CgRab25lEgwKBG5hbWUYASABKAkSFQoNbGVhZGVyX3dlaWdodBgCIAEoDRIPCgdkcmFpbmVkGAMgASgIIm8KBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhYKCWNlcnRfbmFtZRgFIAEoCUgAiAEBQgwKCl9jZXJ0X25hbWUiPQoKTGVkZ2VySW5mbxIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iRgoTQ3JlYXRlTGVkZ2VyUmVxdWVzdBIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIjcKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLTAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYiSgoWR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBINCgVlcG9jaBgBIAEoDRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgMIn0KF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDCJyCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyIo0BCgtDb2RlQmFsYW5jZRIMCgRjb2RlGAEgASgNEhAKCGFjY291bnRzGAIgASgEEhYKDmRlYml0c19wZW5kaW5nGAMgASgMEhUKDWRlYml0c19wb3N0ZWQYBCABKAwSFwoPY3JlZGl0c19wZW5kaW5nGAUgASgMEhYKDmNyZWRpdHNfcG9zdGVkGAYgASgMIqkBCgxDbGVhcmluZ1BhaXISFAoMZnJvbV91bml0X2lkGAEgASgNEhIKCnRvX3VuaXRfaWQYAiABKA0SEQoJY3Jvc3NpbmdzGAMgASgEEhQKDHNlbnRfcGVuZGluZxgEIAEoDBITCgtzZW50X3Bvc3RlZBgFIAEoDBIYChByZWNlaXZlZF9wZW5kaW5nGAYgASgMEhcKD3JlY2VpdmVkX3Bvc3RlZBgHIAEoDCL+AwoEVW5pdBIKCgJpZBgBIAEoDRISCgpzbG90X2NvdW50GAIgASgNEiUKBXNsb3RzGAMgAygLMhYuZXZlbmtlZWwudjEuU2xvdFJhbmdlEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBCABKA0SDAoEdGVybRgFIAEoBBIUCgxjb21taXRfaW5kZXgYBiABKAQSFQoNYXBwbGllZF9pbmRleBgHIAEoBBITCgtib29rc19pbmRleBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhgKEGV4ZWN1dGlvbl9kaWdlc3QYCiABKAkSHwoEcm9sZRgLIAEoDjIRLmV2ZW5rZWVsLnYxLlJvbGUSDgoGdm90ZXJzGAwgAygNEhAKCGxlYXJuZXJzGA0gAygNEhQKDHJ1bGVfdmVyc2lvbhgOIAEoDRIVCg1kaWZmZXJzX2luZGV4GA8gASgEEhUKDXRyYW5zZmVyc19sZWQYECABKAQSGwoTdW5hbnN3ZXJlZF9yZXF1ZXN0cxgRIAEoDRIWCg5vcGVuX2Nyb3NzaW5ncxgSIAEoBBIeChZvbGRlc3RfY3Jvc3NpbmdfYWdlX21zGBMgASgEEhIKCnN0YW5kc3RpbGwYFCABKAkSFQoNdGltZV9haGVhZF9tcxgVIAEoBBIQCghzdGFuZGJ5cxgWIAMoDSIoCglTbG90UmFuZ2USDQoFZmlyc3QYASABKA0SDAoEbGFzdBgCIAEoDSpkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMoYGCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJiChFMaXN0T3BlbkNyb3NzaW5ncxIlLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBomLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USXAoPR2V0VHJpYWxCYWxhbmNlEiMuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBokLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlc3BvbnNlQjUKC2V2ZW5rZWVsLnYxQgxDbHVzdGVyUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -137,6 +137,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.Tls tls = 17;
    */
   tls?: Tls | undefined;
+
+  /**
+   * How the answering server stands with rights. Absent: its release knows none.
+   *
+   * @generated from field: evenkeel.v1.AccessStatus access = 18;
+   */
+  access?: AccessStatus | undefined;
 };
 
 /**
@@ -145,6 +152,32 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * @generated from message evenkeel.v1.AccessStatus
+ */
+export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
+  /**
+   * Whether grants count, as far as the server has heard.
+   *
+   * @generated from field: bool in_force = 1;
+   */
+  inForce: boolean;
+
+  /**
+   * Each line tells operators of something that they must mend.
+   *
+   * @generated from field: repeated string troubles = 2;
+   */
+  troubles: string[];
+};
+
+/**
+ * Describes the message evenkeel.v1.AccessStatus.
+ * Use `create(AccessStatusSchema)` to create a new message.
+ */
+export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -184,7 +217,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 3);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -203,7 +236,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -236,7 +269,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 5);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -260,7 +293,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
  * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
@@ -308,7 +341,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * A data centre.
@@ -341,7 +374,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -384,7 +417,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
@@ -419,7 +452,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -455,7 +488,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -479,7 +512,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -492,7 +525,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -509,7 +542,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -528,7 +561,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -541,7 +574,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -567,7 +600,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -580,7 +613,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -597,7 +630,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -610,7 +643,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -627,7 +660,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -640,7 +673,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -674,7 +707,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -698,7 +731,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * Ids and amount as in Transfer.
@@ -763,7 +796,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -795,7 +828,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -831,7 +864,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * Debits equal credits over all codes, posted and pending alike.
@@ -862,7 +895,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * Sums are as amounts in Transfer, but may be longer than 16 bytes.
@@ -910,7 +943,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
@@ -962,7 +995,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * A shard of the books, and the answering server's replica of it. Replicas that show the same
@@ -1124,7 +1157,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * Both ends are included.
@@ -1148,7 +1181,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from enum evenkeel.v1.CrossingStep

@@ -338,6 +338,7 @@ export class ServerProcess {
       refusedPeers(this.links),
       troubles,
       this.#tls?.state,
+      this.#access,
     );
   }
 

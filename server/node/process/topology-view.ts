@@ -12,6 +12,7 @@ import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
+import type { Access } from '../access/access.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
@@ -29,6 +30,7 @@ export function topologyView(
   refusedPeers: readonly { readonly serverId: number; readonly reason: string }[],
   auditTroubles: readonly AuditTrouble[],
   tls: TlsState | undefined,
+  access: Access,
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
@@ -69,6 +71,7 @@ export function topologyView(
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs) },
+    access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
     program: { version: VERSION },
     auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({
       ...trouble,
