@@ -1,5 +1,6 @@
 import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
+import { register as access } from './access/access.ts';
 import { register as audit } from './audit/audit.ts';
 import { register as generateBank } from './bank/generate-bank.ts';
 import { register as replay } from './bank/replay.ts';
@@ -55,6 +56,7 @@ export function createProgram(json: boolean): Command {
     init,
     server,
     cert,
+    access,
     status,
     member,
     zone,

@@ -1,10 +1,11 @@
+import { userChannels } from '../../live/cluster/user-channel.ts';
 import { visible } from '../../server/node/access-log/format.ts';
 import { folderSource, type Source, serverSource } from '../../server/node/access-log/source.ts';
 import { identityOf } from '../../server/node/files/data-folder.ts';
 import { ServerCalls } from '../../server/node/net/server-calls.ts';
 import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
-import { addressesOf } from '../cluster/servers.ts';
+import { credentialsOf } from '../cluster/credentials.ts';
 import { FailedError, MisuseError } from '../terminal/exit.ts';
 
 export interface SourceFlags extends ServersFlags {
@@ -17,8 +18,8 @@ export async function withSources(
   use: (sources: readonly Source[]) => Promise<void>,
 ): Promise<void> {
   if (flags.data !== undefined) return use(folderSources(flags.data));
-  const members = membersOf(await askAll(addressesOf(flags)));
-  const calls = new ServerCalls();
+  const members = membersOf(await askAll(flags));
+  const calls = new ServerCalls(userChannels(credentialsOf(flags)));
   try {
     await use(members.map(([server, address]) => serverSource(server, address, calls)));
   } finally {

@@ -1,9 +1,12 @@
+import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { policyText } from '../../live/audit/policy-file.ts';
+import { userChannels } from '../../live/cluster/user-channel.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import type { ServerKeys } from '../../server/node/audit/signing/signatures.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { credentialsOf } from '../cluster/credentials.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { toJson } from '../terminal/show.ts';
 
@@ -19,12 +22,12 @@ export function register(audit: Command): void {
  * A policy names the keys of all servers, or the command fails: the signature of a server that is
  * not named counts for nothing.
  */
-async function print(client: EvenkeelClient, { json }: ConnectionFlags): Promise<void> {
+async function print(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const { servers } = await client.topology();
-  const calls = new AuditCalls();
+  const calls = new AuditCalls(userChannels(credentialsOf(flags)));
   try {
     const policy = await policyOf(servers, (address) => calls.keys(address));
-    process.stdout.write(json === true ? `${toJson({ policy })}\n` : policy);
+    process.stdout.write(flags.json === true ? `${toJson({ policy })}\n` : policy);
   } finally {
     calls.close();
   }
@@ -42,6 +45,8 @@ export async function policyOf(
     try {
       return { ...(await ask(address)), serverId: id, zone };
     } catch (cause) {
+      const { code, details = '' } = cause as Partial<ServiceError>;
+      if (code === status.PERMISSION_DENIED) throw new FailedError(details, { cause });
       const text = `server ${id} at ${address} does not tell its key: ${(cause as Error).message}`;
       throw new FailedError(text, { cause });
     }

@@ -1,7 +1,9 @@
 import type { Command } from 'commander';
+import { userChannels } from '../../live/cluster/user-channel.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import { askAll } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
+import { credentialsOf } from '../cluster/credentials.ts';
 import { addressesOf } from '../cluster/servers.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { toJson } from '../terminal/show.ts';
@@ -19,8 +21,8 @@ export function register(audit: Command): void {
 
 /** Asks one server, which brings in the others. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
-  const address = await serverInTouch(addressesOf(flags));
-  const calls = new AuditCalls();
+  const address = await serverInTouch(flags);
+  const calls = new AuditCalls(userChannels(credentialsOf(flags)));
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
     const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;
@@ -38,11 +40,11 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
  * Finds a server that is not cut off, if there is one. The call itself is never repeated at another
  * server: after an unknown outcome that could take a second key.
  */
-async function serverInTouch(addresses: readonly string[]): Promise<string> {
-  const inTouch = (await askAll(addresses)).find(
+async function serverInTouch(flags: ServersFlags): Promise<string> {
+  const inTouch = (await askAll(flags)).find(
     (answer) =>
       'topology' in answer &&
       answer.topology.units.every(({ leaderServerId }) => leaderServerId !== 0),
   );
-  return inTouch?.address ?? addresses[0]!;
+  return inTouch?.address ?? addressesOf(flags)[0]!;
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
+import { credentialsOf } from '../cluster/credentials.ts';
 import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
 import { colouredVerdicts } from '../terminal/colour.ts';
@@ -60,6 +61,7 @@ async function replay(file: string, flags: Flags): Promise<void> {
     (_, i) =>
       new EvenkeelClient({
         addresses: [...addresses.slice(i), ...addresses.slice(0, i)],
+        ...credentialsOf(flags),
         retryWindowMs: flags.wait.ms,
       }),
   );

@@ -1,5 +1,8 @@
-import { EvenkeelClient, type Topology } from '../../client/index.ts';
+import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
+import { type ServersFlags, withHint } from './connect.ts';
+import { credentialsOf } from './credentials.ts';
 import { reaching } from './reach.ts';
+import { addressesOf } from './servers.ts';
 
 const ANSWER_MS = 2_000;
 
@@ -9,23 +12,43 @@ export type Answer =
   | { address: string; error: string };
 
 /**
- * Asks each of these servers, and then the other servers that their answers name. Throws
- * `NoServerError` if all of these refuse the connection.
+ * Asks each server of the flags, and then the other servers that their answers name. Throws
+ * `NoServerError` if all of these refuse the connection, and the reason if credentials open none.
  */
-export async function askAll(addresses: readonly string[]): Promise<Answer[]> {
-  const answers = await reaching(addresses, null, () => Promise.all(addresses.map(ask)));
+export async function askAll(flags: ServersFlags): Promise<Answer[]> {
+  const addresses = addressesOf(flags);
+  const errors: unknown[] = [];
+  const askOne = (address: string) => ask(address, flags, (error) => errors.push(error));
+  const answers = await reaching(addresses, null, () => Promise.all(addresses.map(askOne)));
+  const refusal = errors.find(isAboutCredentials);
+  if (refusal !== undefined && errors.length === answers.length) throw withHint(refusal);
   const named = answers.flatMap((answer) =>
     'topology' in answer ? answer.topology.servers.map((server) => server.address) : [],
   );
   const more = [...new Set(named)].filter((address) => !addresses.includes(address));
-  return [...answers, ...(await Promise.all(more.map(ask)))];
+  return [...answers, ...(await Promise.all(more.map(askOne)))];
 }
 
-export async function ask(address: string): Promise<Answer> {
-  const client = new EvenkeelClient({ addresses: [address], retryWindowMs: ANSWER_MS });
+function isAboutCredentials(error: unknown): boolean {
+  return (
+    error instanceof ClientError && ['unauthenticated', 'untrusted_server'].includes(error.code)
+  );
+}
+
+export async function ask(
+  address: string,
+  flags: ServersFlags,
+  onError?: (error: unknown) => void,
+): Promise<Answer> {
+  const client = new EvenkeelClient({
+    addresses: [address],
+    ...credentialsOf(flags),
+    retryWindowMs: ANSWER_MS,
+  });
   try {
     return { address, topology: await client.topology() };
   } catch (error) {
+    onError?.(error);
     return { address, error: (error as Error).message };
   } finally {
     client.close();

@@ -22,6 +22,6 @@ export function timeoutMs(flags: ChangeFlags): number {
   return parseWhole('--timeout', flags.timeout, 1_000_000, 1) * 1_000;
 }
 
-export function report(flags: ChangeFlags, json: object, text: string): void {
+export function report(flags: ConnectionFlags, json: object, text: string): void {
   console.log(flags.json ? toJson(json) : text);
 }

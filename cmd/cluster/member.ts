@@ -61,7 +61,7 @@ export function register(program: Command): void {
 async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Promise<void> {
   const id = parseId(idText);
   const { zone, address, peerAddress, certName } = flags;
-  if (certName !== undefined) await checkAllKnowCertNames(client);
+  if (certName !== undefined) await checkAllKnowCertNames(client, flags);
   await client.addServer({ id, zone, address, peerAddress, certName });
   let standsByIn = 0;
   if (flags.background !== true) {
@@ -69,7 +69,7 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
       client,
       `server ${id} catches up`,
       timeoutMs(flags),
-      async (topology) => unitsBehind(topology, id, await ask(address)),
+      async (topology) => unitsBehind(topology, id, await ask(address, flags)),
     );
     standsByIn = units.filter(({ standbys }) => standbys.includes(id)).length;
   }
@@ -85,9 +85,9 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
 }
 
 /** A server of the first release would write the entry without the name, and the id be spent. */
-async function checkAllKnowCertNames(client: EvenkeelClient): Promise<void> {
+async function checkAllKnowCertNames(client: EvenkeelClient, flags: AddFlags): Promise<void> {
   const { servers } = await client.topology();
-  const answers = await Promise.all(servers.map(({ address }) => ask(address)));
+  const answers = await Promise.all(servers.map(({ address }) => ask(address, flags)));
   const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
   if (old === undefined) return;
   throw new FailedError(

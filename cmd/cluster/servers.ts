@@ -1,15 +1,9 @@
-import { z } from 'zod';
 import { hostAndPort } from '../../client/connection/address.ts';
-import { readTextFile } from '../../server/node/text/text-file.ts';
 import { MisuseError } from '../terminal/exit.ts';
+import { readClientFile } from './client-file.ts';
 
 /** `evenkeel up` listens here by default. */
 const DEFAULT_SERVERS = ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'];
-
-/** What a client has to know of its cluster, in the file that EVENKEEL_CLIENT names. */
-const clientFileSchema = z.strictObject({
-  servers: z.array(z.string()).min(1),
-});
 
 /**
  * Finds the servers to ask: those of the flag, else of EVENKEEL_SERVERS, else of the client file,
@@ -29,20 +23,6 @@ export function addressesOf(
 /** `evenkeel server` takes its setting `servers` from the same variable, as a list of objects. */
 function isServerSetting(text: string): boolean {
   return /^\s*\[\s*\{/.test(text);
-}
-
-function readClientFile(file: string): z.infer<typeof clientFileSchema> {
-  const wrong = (why: string, cause?: unknown) =>
-    new MisuseError(`EVENKEEL_CLIENT ${file}: ${why}`, { cause });
-  let value: unknown;
-  try {
-    value = JSON.parse(readTextFile(file));
-  } catch (error) {
-    throw wrong((error as Error).message, error);
-  }
-  const parsed = clientFileSchema.safeParse(value);
-  if (!parsed.success) throw wrong(z.prettifyError(parsed.error));
-  return parsed.data;
 }
 
 function checked(source: string, texts: readonly string[]): string[] {

@@ -12,7 +12,6 @@ import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
 import { NoServerError } from './reach.ts';
-import { addressesOf } from './servers.ts';
 import { standstillTexts } from './standstill.ts';
 
 /** The clock of a healthy server may be behind others by up to this much: docs/operations.md. */
@@ -34,7 +33,7 @@ export function register(program: Command): void {
       .description('zones, units, leaders, and how far each replica is')
       .addHelpText('after', EXIT_CODES),
   ).action(async (flags: ServersFlags) => {
-    const answers = await askAll(addressesOf(flags)).catch((error: unknown) => {
+    const answers = await askAll(flags).catch((error: unknown) => {
       // Scripts read the same JSON whether servers refuse or are silent.
       if (flags.json && error instanceof NoServerError) return error.refusals;
       throw error;
@@ -124,10 +123,15 @@ export function describe(answers: readonly Answer[]): string {
     upgradeText(topologies),
     aheadText(topologies),
     ...certificateNotes(topologies),
+    ...topologies.flatMap(({ serverId, access }) =>
+      (access?.troubles ?? []).map((text) => `server ${serverId}: ${text}`),
+    ),
   ].filter((text) => text !== null);
   const faults = [...standstillTexts(topologies), ...expiredTexts(topologies), ...problems];
   return [
     table(rows),
+    // Without rights a healthy cluster shows the table alone, which scripts rely on.
+    ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),
   ].join('\n');

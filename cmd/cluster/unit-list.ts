@@ -5,7 +5,6 @@ import type { ListFlags } from '../terminal/list.ts';
 import { ageText, table, toJson } from '../terminal/show.ts';
 import { ask, askAll, topologiesOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
-import { addressesOf } from './servers.ts';
 
 /** Transfers are counted over this time. */
 const COUNT_MS = 1_000;
@@ -30,11 +29,13 @@ export interface UnitRow {
 
 /** Fails only if no server answers: people look at this list when a zone is down. */
 export async function printUnits(flags: ServersFlags & ListFlags): Promise<void> {
-  const all = await askAll(addressesOf(flags));
+  const all = await askAll(flags);
   // The first round has waited for silent servers. They are left out of the count, which would
   // otherwise take as long.
   const again = () =>
-    Promise.all(all.map(async (answer) => ('error' in answer ? answer : ask(answer.address))));
+    Promise.all(
+      all.map(async (answer) => ('error' in answer ? answer : ask(answer.address, flags))),
+    );
   const before = await again();
   const sinceMs = performance.now();
   await sleep(COUNT_MS);

@@ -11,6 +11,7 @@ export interface KindFlags {
   readonly timeout?: string;
   readonly post?: string;
   readonly void?: string;
+  readonly accounts?: string;
   readonly balancingDebit?: true;
   readonly balancingCredit?: true;
   readonly closingDebit?: true;
@@ -33,6 +34,7 @@ export type TransferKind =
 /** Throws `MisuseError` for options that exclude each other. */
 export function kindOf(options: KindFlags): TransferKind {
   if (options.post !== undefined || options.void !== undefined) return resolutionOf(options);
+  if (options.accounts !== undefined) throw new MisuseError('--accounts needs --post or --void');
   const { pending, timeout, closingDebit, closingCredit, importedAt } = options;
   if (timeout !== undefined && !pending) throw new MisuseError('--timeout needs --pending');
   if (closingDebit && !pending) throw new MisuseError('--closing-debit needs --pending');
@@ -60,6 +62,7 @@ function resolutionOf(options: KindFlags): TransferKind {
   if (post !== undefined && voided !== undefined) {
     throw new MisuseError('--post and --void exclude each other');
   }
+  if (options.accounts !== undefined) delete others.ledger;
   const excluded = OTHERS.find(([option]) => others[option] !== undefined);
   if (excluded !== undefined)
     throw new MisuseError(`${name} and ${excluded[1]} exclude each other`);

@@ -16,6 +16,8 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { FailedError, MisuseError } from '../terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseLedger, parseWhole } from '../terminal/parse.ts';
 import { amountText, pendingTexts, toJson } from '../terminal/show.ts';
+import { type FoundPending, pendingFinder } from './pending.ts';
+import { readableIn } from './readable.ts';
 import { refusalOf } from './refusal.ts';
 import { type KindFlags, kindOf, type TransferKind } from './transfer-kind.ts';
 import { type UserData, type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
@@ -51,6 +53,10 @@ export function register(program: Command): void {
     .option('--post <id>', 'post the pending transfer with this id')
     .option('--amount <amount>', 'with --post: how much of it (default: all)')
     .option('--void <id>', 'release the pending transfer with this id')
+    .option(
+      '--accounts <debit,credit>',
+      'with --post or --void, and --ledger: for a writer who may not look the transfer up',
+    )
     .option('--balancing-debit', 'book at most what the debit account has')
     .option('--balancing-credit', 'book at most what the credit account owes')
     .option('--closing-debit', 'with --pending: close the debit account')
@@ -76,8 +82,9 @@ async function run(args: Args, flags: Flags): Promise<void> {
     if (flags.amount !== undefined && flags.void !== undefined) {
       throw new MisuseError('--amount needs --post');
     }
-    await withClient(flags, (client) =>
-      resolve(client, transferId, kind.pendingId, userData, flags),
+    const find = pendingFinder(kind.pendingId, flags);
+    await withClient(flags, async (client) =>
+      resolve(client, transferId, await find(client), userData, flags),
     );
     return;
   }
@@ -121,35 +128,30 @@ async function book(
   await report(client, transfer, ledger, options);
 }
 
-/** With several units the request must name both accounts, so the pending transfer is looked up. */
 async function resolve(
   client: EvenkeelClient,
   transferId: bigint,
-  pendingId: bigint,
+  { pending, ledger }: FoundPending,
   userData: Partial<UserData>,
   options: Flags,
 ): Promise<void> {
-  const [pending] = await client.lookupTransfers([pendingId]);
-  if (pending === undefined) {
-    throw new FailedError(`there is no transfer ${formatId(pendingId)}`, {
-      code: 'transfer_not_found',
-      transferId: pendingId,
-    });
-  }
-  const ledgers = await client.ledgers();
-  const ledger = ledgers.find(({ number }) => number === pending.ledger);
-  if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
   const amount = options.amount === undefined ? AMOUNT_ALL : parseAmount(options.amount, ledger);
   const transfer =
     options.post === undefined
       ? voidOf(pending, { id: transferId })
       : post(pending, { id: transferId, amount });
-  await report(client, { ...transfer, ...userData }, ledger, options);
+  // A wrong --ledger would give the amount another scale, so the server is to compare it.
+  const claimed = options.ledger === undefined ? {} : { ledger: ledger.number };
+  await report(client, { ...transfer, ...userData, ...claimed }, ledger, options);
 }
 
-async function submit(client: EvenkeelClient, transfer: NewTransfer): Promise<TransferResult> {
+async function submit(
+  client: EvenkeelClient,
+  transfer: NewTransfer,
+  balances: boolean,
+): Promise<TransferResult> {
   try {
-    return await client.transfer(transfer, { balances: true });
+    return await client.transfer(transfer, { balances });
   } catch (error) {
     const unknown = error instanceof ClientError && error.code === 'outcome_unknown';
     if (!unknown) throw error;
@@ -160,16 +162,16 @@ async function submit(client: EvenkeelClient, transfer: NewTransfer): Promise<Tr
 
 /**
  * Gives the amount that was booked, reserved or released, and asks the ledger if that decides it.
- * Gives undefined if no server answers: the transfer is done, and must not look as if it had
- * failed.
+ * Gives undefined without a client that may read, or if no server answers: the transfer is done,
+ * and must not look as if it had failed.
  */
 export async function bookedAmount(
-  client: Pick<EvenkeelClient, 'lookupTransfers'>,
+  client: Pick<EvenkeelClient, 'lookupTransfers'> | null,
   { id: transferId, flags = 0, amount }: NewTransfer,
 ): Promise<bigint | undefined> {
   if ((flags & LEDGER_DECIDES) === 0) return amount;
   try {
-    return (await client.lookupTransfers([transferId]))[0]?.amount;
+    return (await client?.lookupTransfers([transferId]))?.[0]?.amount;
   } catch (error) {
     if (error instanceof ClientError) return undefined;
     throw error;
@@ -198,10 +200,13 @@ async function report(
   ledger: Ledger,
   options: Flags,
 ): Promise<void> {
-  const result = await submit(client, transfer);
+  const readable = await readableIn(client, ledger.number);
+  const result = await submit(client, transfer, readable === 'all');
   const { status, timestamp, debitAccount, creditAccount } = result;
   const transferId = formatId(transfer.id);
-  const amount = result.ok ? await bookedAmount(client, transfer) : undefined;
+  const amount = result.ok
+    ? await bookedAmount(readable === 'none' ? null : client, transfer)
+    : undefined;
   if (options.json) {
     const { debitAccountId, creditAccountId } = transfer;
     const accounts = { debitAccount, creditAccount, debitAccountId, creditAccountId };
@@ -220,6 +225,7 @@ async function report(
     const booked =
       amount === undefined ? '' : `, ${amountText({ ledgers: [ledger] }, ledger.number, amount)}`;
     console.log(`transfer ${transferId}: ${status}${booked}`);
+    if (readable === 'none') return;
     const { debitAccountId, creditAccountId } = transfer;
     const debit = debitAccount ?? (await balancesNow(client, debitAccountId));
     console.log(balanceText(debitAccountId, debit, ledger));

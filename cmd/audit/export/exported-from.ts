@@ -3,11 +3,13 @@ import type { Ledger } from '../../../client/index.ts';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { openStoppedCluster } from '../../../live/audit/stopped-cluster.ts';
 import { unsealedText } from '../../../live/audit/unsealed.ts';
+import { userChannels } from '../../../live/cluster/user-channel.ts';
 import { AuditCalls } from '../../../server/node/audit/calls.ts';
 import { exportBundle } from '../../../server/node/audit/export/bundle.ts';
 import type { OpenLogs } from '../../../server/node/audit/export/open-logs.ts';
 import { inPieces } from '../../../server/node/audit/export/pieces.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
+import { credentialsOf } from '../../cluster/credentials.ts';
 import { reaching } from '../../cluster/reach.ts';
 import { addressesOf } from '../../cluster/servers.ts';
 import { FailedError } from '../../terminal/exit.ts';
@@ -27,6 +29,7 @@ const RETRY_MS = 500;
 
 export function runningCluster(flags: ConnectionFlags): ExportSource {
   const addresses = addressesOf(flags);
+  const credentials = credentialsOf(flags);
   return {
     async ledgers() {
       let found: readonly Ledger[] = [];
@@ -36,9 +39,15 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
       return found;
     },
     async *pieces(request, interrupt) {
+      // grpc-js takes a server that isn't trusted for one that is away. The client tells at once.
+      if (credentials.tls !== undefined) {
+        await withClient(flags, async (client) => {
+          await client.topology({ signal: interrupt }).finally(() => interrupt.throwIfAborted());
+        });
+      }
       const ending = new AbortController();
       const signal = AbortSignal.any([interrupt, ending.signal]);
-      const calls = new AuditCalls();
+      const calls = new AuditCalls(userChannels(credentials));
       const untilMs = performance.now() + flags.wait.ms;
       const begin = async () => {
         for (let tried = 0; ; tried += 1) {

@@ -1,0 +1,72 @@
+import type { Command } from 'commander';
+import type { EvenkeelClient } from '../../client/index.ts';
+import { report } from '../cluster/change.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { asList, type ListFlags } from '../terminal/list.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import { toJson } from '../terminal/show.ts';
+import { register as grantAndRevoke } from './grant.ts';
+import { U32_MAX } from './grant-flags.ts';
+import { grantsText, identityText, inForceText } from './grant-text.ts';
+import { register as log } from './log.ts';
+
+interface EnableFlags extends ConnectionFlags {
+  readonly keepLocal?: true;
+  readonly fourEyes?: true;
+}
+
+export function register(program: Command): void {
+  const access = program.command('access').description('who may do what, and who did');
+  grantAndRevoke(access);
+  withConnection(
+    asList(access.command('list')).description('all grants, and requests that wait'),
+  ).action((flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)));
+  withConnection(access.command('whoami').description('your name and your grants')).action(
+    (flags: ConnectionFlags) => withClient(flags, (client) => whoami(client, flags)),
+  );
+  withConnection(
+    access
+      .command('enable')
+      .description('put rights in force, for good')
+      .option('--keep-local', "grant all roles to plaintext callers on the servers' machines")
+      .option(
+        '--four-eyes',
+        'changes of servers, audit keys, operators and administrators need two people, for good',
+      ),
+  ).action((flags: EnableFlags) => withClient(flags, (client) => enable(client, flags)));
+  withConnection(
+    access.command('approve <number>').description("carry out somebody else's request"),
+  ).action((number: string, flags: ConnectionFlags) => decide('approve', number, flags));
+  withConnection(access.command('reject <number>').description('drop a request that waits')).action(
+    (number: string, flags: ConnectionFlags) => decide('reject', number, flags),
+  );
+  log(access);
+}
+
+async function list(client: EvenkeelClient, flags: ConnectionFlags & ListFlags): Promise<void> {
+  const all = await client.grants();
+  if (flags.jsonl) for (const grant of all.grants) console.log(toJson(grant));
+  else report(flags, all, grantsText(all, await client.ledgers()));
+}
+
+async function whoami(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
+  const identity = await client.whoami();
+  // A server that is cut off answers this too.
+  const { ledgers } = await client.topology();
+  report(flags, identity, identityText(identity, ledgers));
+}
+
+async function enable(client: EvenkeelClient, flags: EnableFlags): Promise<void> {
+  const { keepLocal = false, fourEyes = false } = flags;
+  const { changed } = await client.enableRights({ keepLocal, fourEyes });
+  report(flags, { changed, ok: true }, `${inForceText(fourEyes)}${changed ? '' : ', as before'}`);
+}
+
+function decide(how: 'approve' | 'reject', given: string, flags: ConnectionFlags): Promise<void> {
+  const number = parseWhole('number', given, U32_MAX, 1);
+  return withClient(flags, async (client) => {
+    const { text } = await client[how](number);
+    const outcome = how === 'approve' ? 'carried out' : 'dropped';
+    report(flags, { number, text, ok: true }, `request ${number} is ${outcome}: ${text}`);
+  });
+}

@@ -1,0 +1,50 @@
+import type { CodeRange, Ledger, NewGrant } from '../../client/index.ts';
+import { CODE_MAX, nameProblem, ROLES } from '../../server/core/access/grant.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseLedger, parseWhole } from '../terminal/parse.ts';
+
+export const U32_MAX = 0xffff_ffff;
+
+export interface GrantFlags {
+  readonly ledger?: readonly string[];
+  readonly codes?: readonly string[];
+  readonly transfersPerSecond?: string;
+  readonly connections?: string;
+}
+
+export function holderOf(name: string, roleText: string, flags: GrantFlags): NewGrant {
+  const problem = nameProblem(name);
+  if (problem !== null) throw new MisuseError(problem);
+  const role = ROLES.find((known) => known === roleText);
+  if (role === undefined)
+    throw new MisuseError(`'${roleText}' is no role: take one of ${ROLES.join(', ')}`);
+  if ((flags.ledger ?? flags.codes) !== undefined && role !== 'reader' && role !== 'writer') {
+    throw new MisuseError(`--ledger and --codes limit readers and writers, and no ${role}`);
+  }
+  return { name, role };
+}
+
+export function limitsOf(flags: GrantFlags): Omit<NewGrant, 'name' | 'role'> {
+  const limit = (flag: string, text?: string) =>
+    text === undefined ? undefined : parseWhole(flag, text, U32_MAX, 1);
+  return {
+    codes: flags.codes?.flatMap((list) => list.split(',')).map(parseRange),
+    transfersPerSecond: limit('--transfers-per-second', flags.transfersPerSecond),
+    connections: limit('--connections', flags.connections),
+  };
+}
+
+export function ledgersOf({ ledger }: GrantFlags, known: readonly Ledger[]): number[] | undefined {
+  return ledger && [...new Set(ledger.map((text) => parseLedger(known, text).number))];
+}
+
+function parseRange(text: string): CodeRange {
+  const [, from, to] = /^(\d+)(?:-(\d+))?$/.exec(text.trim()) ?? [];
+  if (from === undefined)
+    throw new MisuseError(`--codes takes a list such as 1000-1999,4000, got '${text}'`);
+  const first = parseWhole('--codes', from, CODE_MAX, 1);
+  const last = parseWhole('--codes', to ?? from, CODE_MAX, 1);
+  if (first > last)
+    throw new MisuseError(`--codes ${text} is the wrong way round: write ${last}-${first}`);
+  return { first, last };
+}

@@ -1,0 +1,56 @@
+import type { Grant, Grants, Identity, Ledger } from '../../client/index.ts';
+import { unlimitedGrant } from '../../server/core/access/grant.ts';
+import { timeText } from '../../server/node/tls/certificate.ts';
+import { table } from '../terminal/show.ts';
+
+const NOT_IN_FORCE =
+  "rights are not in force: whoever is let in may do everything until 'evenkeel access enable'";
+
+/** Gives what `whoami` would tell that name. */
+export function identityIn(all: Grants, name: string): Identity {
+  const grants = all.grants.filter((grant) => grant.name === name);
+  const isGranted = grants.some(({ role }) => role === 'administrator');
+  if (!isGranted && all.configuredAdministrators.includes(name))
+    grants.push(unlimitedGrant(name, 'administrator'));
+  return { name, inForce: all.inForce, grants };
+}
+
+export function identityText(
+  { name, inForce, grants }: Identity,
+  ledgers: readonly Ledger[],
+): string {
+  const own =
+    grants.length === 0
+      ? `${name || 'a caller without a name'} has no role`
+      : grantTable(grants, ledgers);
+  return inForce ? own : `${own}\n${NOT_IN_FORCE}`;
+}
+
+export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
+  const waiting = all.waiting.map(({ number, askedBy, expiresTimestamp, text }) => {
+    const until = timeText(Number(expiresTimestamp / 1_000_000n));
+    return `request ${number} of ${askedBy} waits until ${until}: ${text}`;
+  });
+  return [
+    all.grants.length === 0 ? 'there are no grants' : grantTable(all.grants, ledgers),
+    `administrators by this server's configuration: ${all.configuredAdministrators.join(', ') || 'none'}`,
+    all.inForce ? inForceText(all.fourEyes) : NOT_IN_FORCE,
+    ...waiting,
+  ].join('\n');
+}
+
+export function inForceText(fourEyes: boolean): string {
+  return `rights are in force${fourEyes ? ', with four eyes' : ''}`;
+}
+
+function grantTable(grants: readonly Grant[], ledgers: readonly Ledger[]): string {
+  const rows = grants.map(({ name, role, ledger, codes, transfersPerSecond, connections }) => [
+    name,
+    role,
+    ledgers.find(({ number }) => number === ledger)?.currency ?? `${ledger || 'all'}`,
+    codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join() || 'all',
+    `${transfersPerSecond || '-'}`,
+    `${connections || '-'}`,
+  ]);
+  return table([['name', 'role', 'ledger', 'codes', 'transfers/s', 'connections'], ...rows]);
+}

@@ -1,0 +1,72 @@
+import type { Command } from 'commander';
+import type { EvenkeelClient, Ledger } from '../../client/index.ts';
+import { ROLES } from '../../server/core/access/grant.ts';
+import { report } from '../cluster/change.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { FailedError } from '../terminal/exit.ts';
+import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
+import { identityIn, identityText } from './grant-text.ts';
+
+type Flags = ConnectionFlags & GrantFlags;
+
+const repeated = (value: string, values: readonly string[] = []) => [...values, value];
+
+export function register(access: Command): void {
+  const change = (name: string, description: string) =>
+    access
+      .command(name)
+      .description(description)
+      .argument('<name>', 'cert:COMMON-NAME, token:SUBJECT or local')
+      .argument('<role>', ROLES.join(', '))
+      .option('--ledger <ledger>', 'only in this one, such as 978 or EUR; repeatable', repeated);
+  withConnection(
+    change('grant', 'give a name a role, in place of its grant with the same role and ledger')
+      .option('--codes <ranges>', 'only for accounts with these, such as 1000-1999,4000', repeated)
+      .option('--transfers-per-second <n>', 'at most so many on each server')
+      .option('--connections <n>', 'at most so many to each server'),
+  ).action(grant);
+  withConnection(change('revoke', 'take a role away, from open streams too')).action(revoke);
+}
+
+function grant(name: string, role: string, flags: Flags): Promise<void> {
+  const wanted = { ...holderOf(name, role, flags), ...limitsOf(flags) };
+  return withClient(flags, async (client) => {
+    const known = await client.ledgers();
+    const { changed } = await client.grant({ ...wanted, ledgers: ledgersOf(flags, known) });
+    await reportRights(client, name, changed, known, flags);
+  });
+}
+
+/** After a slip in the name the real holder keeps the role, so that must not look like success. */
+function revoke(name: string, role: string, flags: Flags): Promise<void> {
+  const holder = holderOf(name, role, flags);
+  return withClient(flags, async (client) => {
+    const known = await client.ledgers();
+    const ledgers = ledgersOf(flags, known);
+    // The answer alone can't tell: a try whose answer was lost may have taken the grant.
+    const had = (await client.grants()).grants.some(
+      (one) => one.name === name && one.role === role && (ledgers?.includes(one.ledger) ?? true),
+    );
+    const { changed } = await client.revoke({ ...holder, ledgers });
+    if (changed || had) return reportRights(client, name, true, known, flags);
+    const where = flags.ledger === undefined ? '' : ` in ${flags.ledger.join(', ')}`;
+    throw new FailedError(`${name} is no ${role}${where}, so nothing was revoked`, {
+      code: 'grant_not_found',
+      hint: "names are compared exactly: 'evenkeel access list' shows them",
+    });
+  });
+}
+
+async function reportRights(
+  client: EvenkeelClient,
+  name: string,
+  changed: boolean,
+  ledgers: readonly Ledger[],
+  flags: Flags,
+): Promise<void> {
+  // Administrators who have just given up the role may read only their own grants.
+  const own = await client.whoami();
+  const identity = own.name === name ? own : identityIn(await client.grants(), name);
+  const text = `${changed ? 'from now on' : 'as before'}:\n${identityText(identity, ledgers)}`;
+  report(flags, { ...identity, changed, ok: true }, text);
+}

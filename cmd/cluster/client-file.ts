@@ -1,0 +1,36 @@
+import { dirname, resolve } from 'node:path';
+import { z } from 'zod';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import { MisuseError } from '../terminal/exit.ts';
+
+/** Paths count from the file's own folder, so that it can be handed on with its certificates. */
+function schemaIn(folder: string) {
+  const file = z
+    .string()
+    .min(1)
+    .transform((path) => resolve(folder, path))
+    .optional();
+  const serverName = z.string().optional();
+  return z.strictObject({
+    servers: z.array(z.string()).min(1),
+    tls: z.strictObject({ caFile: file, certFile: file, keyFile: file, serverName }).optional(),
+    tokenFile: file,
+  });
+}
+
+/** What a client has to know of its cluster, in the file that EVENKEEL_CLIENT names. */
+export type ClientFile = z.infer<ReturnType<typeof schemaIn>>;
+
+export function readClientFile(file: string): ClientFile {
+  const wrong = (why: string, cause?: unknown) =>
+    new MisuseError(`EVENKEEL_CLIENT ${file}: ${why}`, { cause });
+  let value: unknown;
+  try {
+    value = JSON.parse(readTextFile(file));
+  } catch (error) {
+    throw wrong((error as Error).message, error);
+  }
+  const parsed = schemaIn(dirname(file)).safeParse(value);
+  if (!parsed.success) throw wrong(z.prettifyError(parsed.error));
+  return parsed.data;
+}

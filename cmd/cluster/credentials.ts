@@ -1,0 +1,66 @@
+import type { Command } from 'commander';
+import { ClientTls } from '../../client/connection/tls.ts';
+import type { UserCredentials } from '../../live/cluster/user-channel.ts';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { type ClientFile, readClientFile } from './client-file.ts';
+
+export interface CredentialFlags {
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsServerName?: string;
+  readonly tokenFile?: string;
+}
+
+export function withCredentials(command: Command): Command {
+  return command
+    .option('--tls-ca <file>', 'speak TLS, and trust servers that these CAs have signed')
+    .option('--tls-cert <file>', 'your certificate')
+    .option('--tls-key <file>', "its key (default: in the certificate's file)")
+    .option('--tls-server-name <name>', "in servers' certificates (default: the host dialled)")
+    .option('--token-file <file>', 'your JWT, read again when it has expired');
+}
+
+/**
+ * Takes the flags, and for the rest the file that EVENKEEL_CLIENT names. Any one of them means TLS.
+ * Throws `MisuseError` for files that can't be used.
+ */
+export function credentialsOf(
+  flags: CredentialFlags,
+  { EVENKEEL_CLIENT: path = '' }: Readonly<Record<string, string | undefined>> = process.env,
+): UserCredentials {
+  const file: Partial<ClientFile> = path === '' ? {} : readClientFile(path);
+  const given = { certFile: flags.tlsCert, keyFile: flags.tlsKey, tokenFile: flags.tokenFile };
+  // The file's token would otherwise name the caller in place of a certificate that was asked for.
+  const { certFile, keyFile, tokenFile } = hasAny(given)
+    ? given
+    : { ...file.tls, tokenFile: file.tokenFile };
+  const tls = {
+    caFile: flags.tlsCa ?? file.tls?.caFile,
+    serverName: flags.tlsServerName ?? file.tls?.serverName,
+    certFile,
+    keyFile: keyFile ?? certFile,
+  };
+  if (!hasAny(tls) && tokenFile === undefined && file.tls === undefined) return {};
+  const token = tokenFile === undefined ? undefined : () => readToken(tokenFile);
+  try {
+    new ClientTls(tls).context();
+    token?.();
+  } catch (cause) {
+    throw new MisuseError((cause as Error).message.replace(/^\[\w+\] /, ''), { cause });
+  }
+  return { tls, token };
+}
+
+function hasAny(values: object): boolean {
+  return Object.values(values).some((value) => value !== undefined);
+}
+
+function readToken(file: string): string {
+  const text = readTextFile(file).trim();
+  if (/^[\w.~+/=-]+$/.test(text)) return text;
+  throw new Error(
+    `${file} must hold one token and nothing else, and be a file that can be read again`,
+  );
+}

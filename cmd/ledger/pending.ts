@@ -1,0 +1,47 @@
+import {
+  ClientError,
+  type EvenkeelClient,
+  type Ledger,
+  type PendingTransfer,
+} from '../../client/index.ts';
+import { FailedError, MisuseError } from '../terminal/exit.ts';
+import { formatId, parseId, parseLedger } from '../terminal/parse.ts';
+import type { KindFlags } from './transfer-kind.ts';
+
+export interface FoundPending {
+  readonly pending: PendingTransfer;
+  readonly ledger: Ledger;
+}
+
+/**
+ * A post or void must name both accounts. They are looked up, unless the flags give them. Wrong
+ * flags throw before any server is asked.
+ */
+export function pendingFinder(
+  id: bigint,
+  { accounts, ledger }: KindFlags,
+): (client: EvenkeelClient) => Promise<FoundPending> {
+  if (accounts === undefined) return (client) => lookUp(client, id);
+  const ids = accounts.split(',').map((text) => parseId('--accounts', text.trim()));
+  if (ids.length !== 2) throw new MisuseError(`--accounts takes DEBIT,CREDIT, got '${accounts}'`);
+  if (ledger === undefined) throw new MisuseError('--accounts needs --ledger');
+  const pending = { id, debitAccountId: ids[0]!, creditAccountId: ids[1]! };
+  return async (client) => ({ pending, ledger: parseLedger(await client.ledgers(), ledger) });
+}
+
+async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending> {
+  const [pending] = await client.lookupTransfers([id]).catch((cause: unknown) => {
+    if (!(cause instanceof ClientError) || cause.code !== 'permission_denied') throw cause;
+    const hint = 'with --accounts DEBIT,CREDIT and --ledger nothing is looked up';
+    throw new FailedError(cause.message, { cause, hint });
+  });
+  if (pending === undefined) {
+    throw new FailedError(`there is no transfer ${formatId(id)}`, {
+      code: 'transfer_not_found',
+      transferId: id,
+    });
+  }
+  const ledger = (await client.ledgers()).find(({ number }) => number === pending.ledger);
+  if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
+  return { pending, ledger };
+}

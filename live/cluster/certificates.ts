@@ -1,0 +1,61 @@
+import { join, resolve } from 'node:path';
+import { endOf, type Pair, timeProblem } from '../../server/node/tls/certificate.ts';
+import {
+  issueCa,
+  issueClient,
+  issueServer,
+  LEAF_DAYS,
+  validFor,
+} from '../../server/node/tls/issue.ts';
+import { type PairFiles, readPair, writePair } from '../../server/node/tls/pem.ts';
+
+/** Whoever runs the cluster has its audit log sealed in this name. */
+export const SUPERVISOR = 'supervisor';
+
+export function certNameOf(server: number): string {
+  return `server-${server}`;
+}
+
+export function certsFolderOf(root: string): string {
+  return resolve(root, 'local-certs');
+}
+
+/** Names the files of one holder as `evenkeel cert` does. */
+export function tlsFilesIn(folder: string, name: string): PairFiles & { readonly caFile: string } {
+  return {
+    certFile: join(folder, `${name}.crt`),
+    keyFile: join(folder, `${name}.key`),
+    caFile: join(folder, 'ca.crt'),
+  };
+}
+
+/**
+ * Gives these servers and clients new pairs. They last as long as the CA, for nobody renews them
+ * while the cluster runs.
+ */
+export async function writeCertificates(
+  folder: string,
+  servers: readonly string[],
+  clients: readonly string[],
+): Promise<void> {
+  const ca = await caIn(folder);
+  const validity = { ...validFor(LEAF_DAYS), untilMs: endOf(ca.chain) };
+  for (const name of servers) {
+    writePair(
+      issueServer(ca, [name, 'localhost', '127.0.0.1'], validity),
+      tlsFilesIn(folder, name),
+    );
+  }
+  for (const name of clients) writePair(issueClient(ca, name, validity), tlsFilesIn(folder, name));
+}
+
+/** Keeps a CA that serves for another year, since programs may have certificates of it. */
+async function caIn(folder: string): Promise<Pair> {
+  const files = tlsFilesIn(folder, 'ca');
+  const found = await readPair(files.certFile, files.keyFile).catch(() => null);
+  const times = [Date.now(), validFor(LEAF_DAYS).untilMs];
+  if (found !== null && times.every((ms) => timeProblem(found.chain, ms) === null)) return found;
+  const ca = issueCa('Evenkeel CA of a local cluster');
+  writePair(ca, files);
+  return ca;
+}
