@@ -95,7 +95,7 @@ export class User {
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });
-    const guarded = guard('kill -9 -- "-$1"', String(child.pid));
+    const guarded = guard('kill -s KILL -- "-$1"', String(child.pid));
     onTestFinished(() => {
       if (groupMembers(child.pid!).length > 0) process.kill(-child.pid!, 'SIGKILL');
       guarded.release();
