@@ -51,8 +51,10 @@ export class User {
 
   /** Gives the user these versions in place of the machine's own. */
   async gets({ node, npm }: { readonly node: string; readonly npm?: string }): Promise<void> {
-    const packages = `node-linux-${process.arch}@${node} ${npm === undefined ? '' : `npm@${npm}`}`;
-    await this.runs(`npm install -g --prefix ${this.#tools} ${packages}`);
+    const install = `npm install -g --prefix ${this.#tools}`;
+    // Node comes first, for npm refuses to install an npm that the running Node is too old for.
+    await this.runs(`${install} node-linux-${process.arch}@${node}`);
+    if (npm !== undefined) await this.runs(`${install} npm@${npm}`);
     expect(await this.runs('node --version')).toContain(`v${node}.`);
   }
 
