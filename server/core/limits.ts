@@ -51,6 +51,16 @@ export const ADMISSION_HELD_MS_MAX = 1_000;
 /** While others wait, a client may begin this much in its turn. */
 export const WRITES_QUANTUM_BYTES = 32 << 10;
 export const READS_QUANTUM = 1;
+/** Others leave room for a caller for this long after it has asked. */
+export const CALLER_PRESENT_MS = 1_000;
+/** A small caller has at most `each` unanswered. All of them share a `reserve` of room. */
+export const WRITES_SMALL_BYTES = { each: 2 << 10, reserve: 16 << 10 } as const;
+export const READS_SMALL = { each: 2, reserve: 4 } as const;
+/**
+ * Beside a small caller, another begins no write while it has this much under way. So full
+ * requests go one at a time.
+ */
+export const WRITES_BESIDE_SMALL_BYTES = 256 << 10;
 /**
  * One sub-batch sends at most this many open crossings to a far unit, except for chains, which go
  * whole. Its bytes stay well under ENTRY_BYTES_FULL.

@@ -170,7 +170,8 @@ export class ServedGateway implements Gateway {
       if (cancelled) return;
       asked(events);
       if (door === null || caller === null) begin(null);
-      else place = door.enter(caller.peer, bytes, begin, refuse);
+      else
+        place = door.enter({ caller: caller.peer, connection: caller.peer }, bytes, begin, refuse);
     };
     if (reader === null) read();
     else reader.come(read);

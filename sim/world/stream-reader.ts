@@ -1,3 +1,4 @@
+import type { Asker } from '../../server/core/gateway/admission.ts';
 import type { Door } from '../../server/core/gateway/doors.ts';
 
 /**
@@ -11,7 +12,7 @@ const WAITING_MAX = 256;
  * server/node/services.
  */
 export class StreamReader {
-  readonly #peer: string;
+  readonly #asker: Asker;
   readonly #door: Door;
   /** The function runs in a later round. */
   readonly #later: (run: () => void) => void;
@@ -19,7 +20,7 @@ export class StreamReader {
   #willRead = false;
 
   constructor(peer: string, door: Door, later: (run: () => void) => void) {
-    this.#peer = peer;
+    this.#asker = { caller: peer, connection: peer };
     this.#door = door;
     this.#later = later;
   }
@@ -45,12 +46,12 @@ export class StreamReader {
       count += 1;
     }
     this.#unread.splice(0, count);
-    if (!this.#door.hasRoom) this.#door.onRoom(this.#readOn);
+    if (!this.#door.hasRoomFor(this.#asker)) this.#door.onRoom(this.#readOn);
   }
 
   readonly #readOn = (): void => this.begun();
 
   get #hasRoom(): boolean {
-    return this.#door.hasRoom && this.#door.waitingOf(this.#peer) < WAITING_MAX;
+    return this.#door.hasRoomFor(this.#asker) && this.#door.waitingOf(this.#asker) < WAITING_MAX;
   }
 }

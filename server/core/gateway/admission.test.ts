@@ -2,6 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { ADMISSION_HELD_MS_MAX } from '../limits.ts';
 import { Admission, type AdmissionTicket } from './admission.ts';
 
+/** The first letter names the caller. */
+const asker = (connection: string) => ({ caller: connection[0]!, connection });
+
 /** This admission always lets `atOnce` requests begin. */
 function setUp(atOnce: number, quantum = 1) {
   const clock = { nowMs: 0 };
@@ -10,13 +13,15 @@ function setUp(atOnce: number, quantum = 1) {
     answerMsMax: 100,
     underWay: { min: atOnce, start: atOnce, max: atOnce },
     quantum,
+    waitingMax: 100,
+    small: { each: 0, reserve: 0 },
   });
   const begun: string[] = [];
   const places = new Map<string, AdmissionTicket>();
   const refused: string[] = [];
   const enter = (client: string, name: string, cost = 1, waitsOn = false) => {
     const place = admission.enter(
-      client,
+      asker(client),
       cost,
       (own) => {
         begun.push(name);
@@ -44,6 +49,14 @@ describe('requests at a server that has more to do than it can', () => {
     expect(begun).toEqual(['a1', 'a2', 'b1', 'c1', 'a3', 'b2', 'a4', 'b3']);
   });
 
+  it('take turns by caller, and within its turns by connection', () => {
+    const { begun, enter, answer } = setUp(1);
+    enter('x', 'x');
+    for (const line of ['a1', 'a2', 'a3', 'b1']) for (const n of 'wxyz') enter(line, line + n);
+    for (let i = 0; i < 8; i += 1) answer(begun[i]!);
+    expect(begun.join(' ')).toBe('x a1w b1w a2w b1x a3w b1y a1x b1z');
+  });
+
   it('take turns by what they cost, not by their number', () => {
     const { begun, enter, answer } = setUp(1, 4);
     enter('x', 'x');
@@ -58,7 +71,7 @@ describe('requests at a server that has more to do than it can', () => {
     const { clock, admission, begun, refused, enter, answer } = setUp(1);
     enter('a', 'under way');
     const call = () => begun.push('call');
-    admission.enter('a', 1, call, ({ code }) => refused.push(code), 1_000);
+    admission.enter(asker('a'), 1, call, ({ code }) => refused.push(code), 1_000);
     enter('a', 'on a stream', 1, true);
     clock.nowMs = 499;
     admission.step();
@@ -79,7 +92,7 @@ describe('requests at a server that has more to do than it can', () => {
         ended += 1;
         place.leave(false);
       };
-      admission.enter('b', 1, begin, () => {});
+      admission.enter(asker('b'), 1, begin, () => {});
     }
     expect(admission.waitingCost).toBe(20_000);
     answer('under way');
@@ -104,7 +117,7 @@ describe('requests at a server that has more to do than it can', () => {
   it('make room when they are given up, whether or not they had begun', () => {
     const { admission, begun, enter, answer } = setUp(1);
     for (const name of ['1', '2', '3', '4']) enter('a', name);
-    expect(admission.waitingOf('a')).toBe(3);
+    expect(admission.waitingOf(asker('a'))).toBe(3);
     answer('2', '1');
     expect(begun).toEqual(['1', '3']);
     answer('3', '3', '4');

@@ -1,6 +1,7 @@
 import { Pace, type PaceOptions } from '../../../patience/pace.ts';
 import { EvenkeelError } from '../error.ts';
-import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX } from '../limits.ts';
+import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
+import { Turns, type TurnTaker } from './turns.ts';
 
 export interface AdmissionOptions {
   nowMs(): number;
@@ -8,8 +9,21 @@ export interface AdmissionOptions {
   readonly answerMsMax: number;
   /** The bounds for the cost of what is under way (Pace). */
   readonly underWay: Pick<PaceOptions, 'min' | 'start' | 'max'>;
-  /** A client may begin requests of this cost in its turn. */
+  /** The cost of all that may wait. */
+  readonly waitingMax: number;
+  /** A caller may begin requests of this cost in its turn. */
   readonly quantum: number;
+  /**
+   * A caller is small while its requests cost no more than `each` together. Such callers have a
+   * `reserve` of their own, because one large request may fill all other room.
+   */
+  readonly small: { readonly each: number; readonly reserve: number };
+}
+
+/** Room is shared among callers, and a caller's share among its connections. */
+export interface Asker {
+  readonly caller: string;
+  readonly connection: string;
 }
 
 /** A request's place in the queue, from its arrival to its end. */
@@ -22,47 +36,65 @@ export interface AdmissionTicket {
 }
 
 interface Entry extends AdmissionTicket {
-  readonly client: Client;
-  cost: number;
+  readonly share: Share;
+  readonly cost: number;
   readonly begin: (place: AdmissionTicket) => void;
   readonly refuse: ((error: EvenkeelError) => void) | null;
   /** The request is refused if it still waits at this time. */
   readonly untilMs: number;
-  state: 'waiting' | 'underWay' | 'left';
+  /** This is null if the request has never waited. */
+  queue: Queue | null;
+  /** A request that is overdue has been under way for so long that it takes no room any more. */
+  state: 'waiting' | 'underWay' | 'inReserve' | 'overdue' | 'left';
   begunMs: number;
 }
 
-interface Client {
-  readonly key: unknown;
-  waiting: Entry[];
-  /** Requests of this cost may begin before others have their turn. */
-  credit: number;
+/** What one connection has waiting. */
+interface Queue extends TurnTaker {
+  entries: Entry[];
+}
+
+/** What one caller holds. */
+interface Share extends TurnTaker {
+  readonly caller: string;
+  readonly queues: Map<string, Queue>;
+  readonly turns: Turns<Queue>;
+  /** The cost of all its requests that have not left, whatever their state. */
+  cost: number;
+  waitingCost: number;
+  costUnderWay: number;
+  askedMs: number;
+  /** At this time the caller last asked for more than a small one does. */
+  largeMs: number;
 }
 
 /**
  * Lets requests begin so that answers come soon, however much is asked: the limit for what is under
- * way follows the recent answer times. The rest waits here in a queue for each client, and clients
- * take turns. A client with few requests goes before those that always have more. A request that
- * has waited too long is refused, and nothing of it was begun.
+ * way follows the recent answer times. A caller that is alone has all of it. While others ask too,
+ * it begins nothing once it holds as much as is left free.
+ *
+ * The rest waits here. Callers take turns, and so do the connections of each. A request that has
+ * waited too long is refused, and nothing of it was begun.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
-  readonly #clients = new Map<unknown, Client>();
-  /**
-   * Clients with requests to begin: first those that have just come, then those that have had their
-   * turn.
-   */
-  #fresh: Client[] = [];
-  #served: Client[] = [];
+  /** Callers are here while they have requests, and for CALLER_PRESENT_MS after they asked. */
+  readonly #shares = new Map<string, Share>();
+  readonly #turns: Turns<Share>;
   #costUnderWay = 0;
+  #costInReserve = 0;
   /** Requests are in the order in which they began. */
   readonly #begun = new Set<Entry>();
+  #waiting = 0;
   #waitingCost = 0;
   #isLettingIn = false;
   readonly #pace: Pace;
+  /** All but this caller begin nothing while they have `underWayMax` under way. */
+  spared: { readonly caller: string; readonly underWayMax: number } | null = null;
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
+    this.#turns = new Turns(options.quantum);
     this.#pace = new Pace({ ...options.underWay, answerMsMax: options.answerMsMax });
   }
 
@@ -72,25 +104,31 @@ export class Admission {
    * client will still wait: it must be told in time that nothing was begun.
    */
   enter(
-    key: unknown,
+    { caller, connection }: Asker,
     cost: number,
     begin: (place: AdmissionTicket) => void,
     refuse: ((error: EvenkeelError) => void) | null,
     leftMs = Number.POSITIVE_INFINITY,
   ): AdmissionTicket {
-    const client = this.#clients.get(key) ?? { key, waiting: [], credit: 0 };
+    const nowMs = this.#options.nowMs();
+    const share = this.#shareOf(caller);
+    share.askedMs = nowMs;
+    share.cost += cost;
+    if (share.cost > this.#options.small.each) share.largeMs = nowMs;
     const entry: Entry = {
-      client,
+      share,
       cost,
       begin,
       refuse,
-      untilMs: this.#options.nowMs() + Math.min(ADMISSION_WAIT_MS_MAX, leftMs / 2),
+      untilMs: nowMs + Math.min(ADMISSION_WAIT_MS_MAX, leftMs / 2),
+      queue: null,
       state: 'waiting',
       begunMs: 0,
       leave: (answered) => this.#leave(entry, answered),
     };
-    if (this.#clients.size === 0 && this.#hasRoom) this.#begin(entry);
-    else this.#queue(entry);
+    if (this.#needsNoTurn(entry)) this.#begin(entry, 'underWay', nowMs);
+    else if (this.#fitsReserve(entry)) this.#begin(entry, 'inReserve', nowMs);
+    else this.#queue(entry, connection);
     return entry;
   }
 
@@ -99,9 +137,32 @@ export class Admission {
     return this.#waitingCost;
   }
 
-  /** Counts the client's requests that wait for their turn. */
-  waitingOf(key: unknown): number {
-    return this.#clients.get(key)?.waiting.length ?? 0;
+  get callers(): Iterable<string> {
+    return this.#shares.keys();
+  }
+
+  /** Counts the connection's requests that wait for their turn. */
+  waitingOf({ caller, connection }: Asker): number {
+    return this.#shares.get(caller)?.queues.get(connection)?.waiting ?? 0;
+  }
+
+  /** Whoever asks this is present from then on, so that others make room for its next try. */
+  mayWait(caller: string): boolean {
+    const { waitingCost } = this.#shareOf(caller);
+    return this.#isWithinShare(waitingCost, this.#options.waitingMax - this.#waitingCost);
+  }
+
+  /** True if others ask too, and the caller would be small even with `cost` more. */
+  isSmallBesideOthers(caller: string, cost: number): boolean {
+    return this.#shareOf(caller).cost + cost <= this.#options.small.each && this.#shares.size > 1;
+  }
+
+  /** True if the caller holds more than a small one, or has of late. */
+  isLarge(caller: string): boolean {
+    const share = this.#shares.get(caller);
+    if (share === undefined) return false;
+    if (share.cost > this.#options.small.each) return true;
+    return this.#options.nowMs() - share.largeMs < CALLER_PRESENT_MS;
   }
 
   /**
@@ -115,60 +176,139 @@ export class Admission {
     for (const entry of this.#begun) {
       if (nowMs - entry.begunMs < ADMISSION_HELD_MS_MAX) break;
       this.#release(entry);
+      entry.state = 'overdue';
     }
-    for (const client of this.#clients.values()) {
-      const late = client.waiting.filter((entry) => entry.refuse && entry.untilMs <= nowMs);
-      if (late.length === 0) continue;
-      client.waiting = client.waiting.filter((entry) => !late.includes(entry));
-      for (const entry of late) {
-        entry.state = 'left';
-        this.#waitingCost -= entry.cost;
-        entry.refuse!(overloaded());
+    for (const share of this.#shares.values()) {
+      for (const [connection, queue] of share.queues) {
+        if (queue.isInLine) this.#refuseLate(queue, nowMs);
+        else share.queues.delete(connection);
       }
+      if (share.waiting > 0) continue;
+      // This takes connections out of the line that have nothing waiting.
+      share.turns.current();
+      const hasGone = share.cost === 0 && nowMs - share.askedMs >= CALLER_PRESENT_MS;
+      if (hasGone) this.#shares.delete(share.caller);
     }
     this.#next();
   }
 
-  get #hasRoom(): boolean {
-    return this.#costUnderWay < this.#pace.limit;
+  #refuseLate(queue: Queue, nowMs: number): void {
+    const isLate = (entry: Entry) => entry.refuse !== null && entry.untilMs <= nowMs;
+    const late = queue.entries.filter(isLate);
+    if (late.length === 0) return;
+    queue.entries = queue.entries.filter((entry) => !isLate(entry));
+    for (const entry of late) {
+      this.#countWaiting(entry, -1);
+      entry.share.cost -= entry.cost;
+      entry.state = 'left';
+    }
+    for (const entry of late) entry.refuse!(overloaded());
   }
 
-  #queue(entry: Entry): void {
-    const { client } = entry;
-    client.waiting.push(entry);
-    this.#waitingCost += entry.cost;
-    if (this.#clients.has(client.key)) return;
-    client.credit = this.#options.quantum;
-    this.#clients.set(client.key, client);
-    this.#fresh.push(client);
+  #shareOf(caller: string): Share {
+    const known = this.#shares.get(caller);
+    if (known !== undefined) return known;
+    const share: Share = {
+      caller,
+      queues: new Map(),
+      turns: new Turns(this.#options.quantum),
+      waiting: 0,
+      credit: 0,
+      isInLine: false,
+      cost: 0,
+      waitingCost: 0,
+      costUnderWay: 0,
+      askedMs: this.#options.nowMs(),
+      largeMs: Number.NEGATIVE_INFINITY,
+    };
+    this.#shares.set(caller, share);
+    return share;
   }
 
-  #begin(entry: Entry): void {
-    entry.state = 'underWay';
-    entry.begunMs = this.#options.nowMs();
-    this.#costUnderWay += entry.cost;
+  get #free(): number {
+    return this.#pace.limit - this.#costUnderWay;
+  }
+
+  #isWithinShare(held: number, free: number): boolean {
+    return free > (this.#shares.size > 1 ? held : 0);
+  }
+
+  /** The size of the next request doesn't count here, or a large one might never begin. */
+  #mayBegin({ caller, costUnderWay }: Share): boolean {
+    const { spared } = this;
+    if (spared !== null && costUnderWay >= spared.underWayMax && caller !== spared.caller)
+      return false;
+    return this.#isWithinShare(costUnderWay, this.#free);
+  }
+
+  /** A request passes those of others only if all of it lies within its caller's share. */
+  #needsNoTurn({ share, cost }: Entry): boolean {
+    if (share.waiting > 0 || !this.#mayBegin(share)) return false;
+    return this.#waiting === 0 || share.costUnderWay + cost <= this.#free - cost;
+  }
+
+  #fitsReserve({ share, cost }: Entry): boolean {
+    if (share.waiting > 0 || !this.isSmallBesideOthers(share.caller, 0)) return false;
+    return this.#costInReserve + cost <= this.#options.small.reserve;
+  }
+
+  #queue(entry: Entry, connection: string): void {
+    const { share } = entry;
+    let queue = share.queues.get(connection);
+    if (queue === undefined) {
+      queue = { entries: [], waiting: 0, credit: 0, isInLine: false };
+      share.queues.set(connection, queue);
+    }
+    entry.queue = queue;
+    queue.entries.push(entry);
+    this.#countWaiting(entry, 1);
+    share.turns.join(queue);
+    this.#turns.join(share);
+  }
+
+  #countWaiting({ share, queue, cost }: Entry, change: 1 | -1): void {
+    queue!.waiting += change;
+    share.waiting += change;
+    share.waitingCost += change * cost;
+    this.#waiting += change;
+    this.#waitingCost += change * cost;
+  }
+
+  #begin(entry: Entry, state: 'underWay' | 'inReserve', nowMs: number): void {
+    entry.state = state;
+    entry.begunMs = nowMs;
+    this.#countBegun(entry, entry.cost);
     this.#begun.add(entry);
     entry.begin(entry);
   }
 
-  #leave(entry: Entry, answered: boolean): void {
-    const { state, client } = entry;
-    entry.state = 'left';
-    if (state === 'waiting') {
-      client.waiting = client.waiting.filter((other) => other !== entry);
-      this.#waitingCost -= entry.cost;
-    }
-    if (state !== 'underWay') return;
-    const now = this.#options.nowMs();
-    if (answered) this.#pace.answered(entry.cost, this.#costUnderWay, now - entry.begunMs, now);
-    this.#release(entry);
-    this.#next();
+  #release(entry: Entry): void {
+    if (this.#begun.delete(entry)) this.#countBegun(entry, -entry.cost);
   }
 
-  #release(entry: Entry): void {
-    this.#begun.delete(entry);
-    this.#costUnderWay -= entry.cost;
-    entry.cost = 0;
+  #countBegun({ state, share }: Entry, cost: number): void {
+    if (state === 'inReserve') this.#costInReserve += cost;
+    else {
+      this.#costUnderWay += cost;
+      share.costUnderWay += cost;
+    }
+  }
+
+  #leave(entry: Entry, answered: boolean): void {
+    const { state, queue, cost } = entry;
+    if (state === 'left') return;
+    entry.share.cost -= cost;
+    if (state === 'waiting') {
+      queue!.entries = queue!.entries.filter((other) => other !== entry);
+      this.#countWaiting(entry, -1);
+    } else if (answered && state !== 'inReserve') {
+      const nowMs = this.#options.nowMs();
+      const used = state === 'overdue' ? 0 : cost;
+      this.#pace.answered(used, this.#costUnderWay, nowMs - entry.begunMs, nowMs);
+    }
+    this.#release(entry);
+    entry.state = 'left';
+    if (state !== 'waiting') this.#next();
   }
 
   /**
@@ -185,33 +325,25 @@ export class Admission {
     }
   }
 
-  /** Clients take turns, and each begins as much as its credit allows. */
+  /**
+   * A caller keeps its turn while its share is full. If it were passed over, whoever sends the
+   * largest requests would get the most.
+   */
   #letIn(): void {
-    while (this.#hasRoom) {
-      const from = this.#fresh.length > 0 ? this.#fresh : this.#served;
-      const [client] = from;
-      if (client === undefined) return;
-      const [entry] = client.waiting;
-      if (entry === undefined) {
-        from.shift();
-        // A client that has just come must wait for the others once, or it would always be first.
-        if (from === this.#fresh) this.#served.push(client);
-        else this.#clients.delete(client.key);
-      } else if (client.credit <= 0) {
-        client.credit += this.#options.quantum;
-        from.shift();
-        this.#served.push(client);
-      } else {
-        client.waiting.shift();
-        client.credit -= entry.cost;
-        this.#waitingCost -= entry.cost;
-        this.#begin(entry);
-      }
+    while (this.#free > 0) {
+      const share = this.#turns.current();
+      if (share === undefined || !this.#mayBegin(share)) return;
+      const queue = share.turns.current()!;
+      const entry = queue.entries.shift()!;
+      share.credit -= entry.cost;
+      queue.credit -= entry.cost;
+      this.#countWaiting(entry, -1);
+      this.#begin(entry, 'underWay', this.#options.nowMs());
     }
   }
 }
 
-export function overloaded(): EvenkeelError {
-  const text = `overloaded: this server has more to do than it can; nothing of this request was begun. Try again later, with the same ids`;
+export function overloaded(why = 'this server has more to do than it can'): EvenkeelError {
+  const text = `overloaded: ${why}; nothing of this request was begun. Try again later, with the same ids`;
   return new EvenkeelError('overloaded', text, { nothingDone: true });
 }

@@ -4,20 +4,22 @@ import {
   GATEWAY_REQUESTS_MAX,
   READS_ANSWER_MS_MAX,
   READS_QUANTUM,
+  READS_SMALL,
   READS_UNDER_WAY,
   WRITES_ANSWER_MS_MAX,
+  WRITES_BESIDE_SMALL_BYTES,
   WRITES_QUANTUM_BYTES,
+  WRITES_SMALL_BYTES,
   WRITES_UNDER_WAY_BYTES,
 } from '../limits.ts';
-import { Admission, type AdmissionTicket, overloaded } from './admission.ts';
+import { Admission, type AdmissionTicket, type Asker, overloaded } from './admission.ts';
 import type { Gateway } from './api.ts';
 
-/** All requests of one sort come in here. Each client is known by its connection. */
+/** All requests of one sort come in here. */
 export class Door {
   readonly #gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>;
   readonly #admission: Admission;
   readonly #costOf: (bytes: number) => number;
-  readonly #waitingMax: number;
   readonly #waitingForRoom = new Set<() => void>();
   #askedForRoom = false;
 
@@ -25,41 +27,43 @@ export class Door {
     gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>,
     admission: Admission,
     costOf: (bytes: number) => number,
-    waitingMax: number,
   ) {
     this.#gateway = gateway;
     this.#admission = admission;
     this.#costOf = costOf;
-    this.#waitingMax = waitingMax;
   }
 
   /** Asks for admission, and refuses at once if there is no room (Admission.enter). */
   enter(
-    peer: string,
+    asker: Asker,
     bytes: number,
     begin: (place: AdmissionTicket) => void,
     refuse: ((error: EvenkeelError) => void) | null,
     leftMs?: number,
   ): AdmissionTicket | null {
-    if (refuse === null || this.hasRoom)
-      return this.#admission.enter(peer, this.#costOf(bytes), begin, refuse, leftMs);
+    if (refuse === null || this.hasRoomFor(asker, bytes))
+      return this.#admission.enter(asker, this.#costOf(bytes), begin, refuse, leftMs);
     refuse(overloaded());
     return null;
   }
 
-  waitingOf(peer: string): number {
-    return this.#admission.waitingOf(peer);
+  waitingOf(asker: Asker): number {
+    return this.#admission.waitingOf(asker);
   }
 
-  /** False while the gateway holds as much as it may, or as much again waits for its turn. */
-  get hasRoom(): boolean {
-    return this.#gateway.hasRoom && this.#admission.waitingCost < this.#waitingMax;
+  /**
+   * False while the gateway holds as much as it may, or the caller has its share of what may wait.
+   * What others hold never shuts a small caller out.
+   */
+  hasRoomFor({ caller }: Asker, bytes = 0): boolean {
+    if (this.#admission.mayWait(caller) && this.#gateway.hasRoom) return true;
+    return this.#admission.isSmallBesideOthers(caller, this.#costOf(bytes));
   }
 
   /** Call this every LATE_LOOK_MS. */
   step(): void {
     this.#admission.step();
-    if (this.hasRoom) this.#callWaiting();
+    this.#callWaiting();
   }
 
   #callWaiting(): void {
@@ -68,7 +72,10 @@ export class Door {
     for (const waiter of callbacks) waiter();
   }
 
-  /** `callback` is called once. Any number of streams wait with one callback of the gateway. */
+  /**
+   * `callback` is called once, when there may be room. Any number of streams wait with one callback
+   * of the gateway.
+   */
   onRoom(callback: () => void): void {
     this.#waitingForRoom.add(callback);
     // If only the queue is full, `step` notices when there is room again.
@@ -92,27 +99,45 @@ export class Door {
 export class Doors {
   readonly writes: Door;
   readonly reads: Door;
+  readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
 
   constructor(gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>, nowMs: () => number) {
     const writes = new Admission({
       nowMs,
       answerMsMax: WRITES_ANSWER_MS_MAX,
       underWay: WRITES_UNDER_WAY_BYTES,
+      waitingMax: GATEWAY_BYTES_MAX,
       quantum: WRITES_QUANTUM_BYTES,
+      small: WRITES_SMALL_BYTES,
     });
     const reads = new Admission({
       nowMs,
       answerMsMax: READS_ANSWER_MS_MAX,
       underWay: READS_UNDER_WAY,
+      waitingMax: GATEWAY_REQUESTS_MAX,
       quantum: READS_QUANTUM,
+      small: READS_SMALL,
     });
-    this.writes = new Door(gateway, writes, (bytes) => bytes, GATEWAY_BYTES_MAX);
-    this.reads = new Door(gateway, reads, () => 1, GATEWAY_REQUESTS_MAX);
+    this.writes = new Door(gateway, writes, (bytes) => bytes);
+    this.reads = new Door(gateway, reads, () => 1);
+    this.#admissions = { writes, reads };
   }
 
   /** Call this every LATE_LOOK_MS. It refuses requests that have waited too long. */
   step(): void {
+    this.#spareSmallCallers();
     this.writes.step();
     this.reads.step();
+  }
+
+  /**
+   * Behind the doors nothing overtakes: even a read waits for the writes before it. So fewer writes
+   * are under way while somebody asks who writes little or nothing.
+   */
+  #spareSmallCallers(): void {
+    const { writes, reads } = this.#admissions;
+    const caller = [...writes.callers, ...reads.callers].find((one) => !writes.isLarge(one));
+    writes.spared =
+      caller === undefined ? null : { caller, underWayMax: WRITES_BESIDE_SMALL_BYTES };
   }
 }

@@ -8,3 +8,5 @@ export const TOKEN_CLOCK_SECONDS = 60;
 export const TOKENS_KEPT = 4_096;
 /** Further calls with new tokens are refused as overloaded while this many wait. */
 export const TOKEN_CHECKS_WAITING_MAX = 1_024;
+/** Streams that are over their name's transfers a second are looked at this often. */
+export const ALLOWANCE_LOOK_MS = 10;

@@ -1,7 +1,11 @@
 import { performance } from 'node:perf_hooks';
+import { LOCAL } from '../../core/access/grant.ts';
+import { ALL_RIGHTS } from '../../core/access/rights.ts';
+import type { Asker } from '../../core/gateway/admission.ts';
 import type { Gateway } from '../../core/gateway/api.ts';
 import { Doors } from '../../core/gateway/doors.ts';
 import { LATE_LOOK_MS } from '../../core/limits.ts';
+import type { Caller } from '../access/caller.ts';
 
 export type { Door, Doors } from '../../core/gateway/doors.ts';
 
@@ -9,4 +13,15 @@ export function openDoors(gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>): Doors {
   const doors = new Doors(gateway, () => performance.now());
   setInterval(() => doors.step(), LATE_LOOK_MS).unref();
   return doors;
+}
+
+/**
+ * A caller is its name, so that more connections win it nothing. Until rights are in force, nothing
+ * but their connections tells programs without a certificate apart. Ask as soon as the gate has let
+ * the call through, for this throws once the caller is refused.
+ */
+export function askerOf(caller: Caller): Asker {
+  const { name, line } = caller;
+  const isUnnamed = name === '' || (name === LOCAL && caller.rights() === ALL_RIGHTS);
+  return { caller: isUnnamed ? line.address : name, connection: line.address };
 }

@@ -91,6 +91,7 @@ export class Front {
   readonly #connections = new Map<ServerHttp2Session, Connection>();
   /** Connections without a call are here, that which has been idle for longest first. */
   readonly #idle = new Set<Connection>();
+  readonly #openLines = new Set<Line>();
   #calls = 0;
   /**
    * grpc-js runs its interceptors while HTTP/2 tells it of a stream. This front is told of the same
@@ -115,6 +116,8 @@ export class Front {
     if (this.#arrivingLine === null) throw new Error('no call is being set up');
     return this.#arrivingLine;
   }
+
+  readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
 
   get connections(): number {
     return this.#connections.size;
@@ -180,7 +183,9 @@ export class Front {
     });
     this.#connections.set(session, connection);
     this.#idle.add(connection);
+    this.#openLines.add(line);
     socket.once('close', () => {
+      this.#openLines.delete(line);
       this.#connections.delete(session);
       this.#idle.delete(connection);
     });

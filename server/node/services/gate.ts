@@ -5,12 +5,16 @@ import {
   type ServerInterceptor,
   status,
 } from '@grpc/grpc-js';
+import type { EvenkeelError } from '../../core/error.ts';
+import { overloaded } from '../../core/gateway/admission.ts';
 import type { AccessParts } from '../access/access.ts';
 import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
 import { RECHECK_MS } from '../access/limits.ts';
+import { ConnectionLimits, Places } from '../access/places.ts';
 import { ruleOf } from '../access/rules.ts';
 import type { Front } from './front.ts';
+import { CALLS_MAX } from './limits.ts';
 import { toCallStatus } from './status.ts';
 
 /** An interceptor shares nothing with the handler of its call but the object of its headers. */
@@ -28,12 +32,22 @@ export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller 
  * the request is whole, for a client may hold that back, and regularly while a stream is open.
  */
 export function gate(front: Front, access: AccessParts): ServerInterceptor {
+  const room: Room = {
+    calls: new Places(CALLS_MAX),
+    connections: new ConnectionLimits(front.isOpen),
+  };
   return (method, call) => {
     const rule = ruleOf(method.path);
     if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
     const caller = new Caller(access, front.arrivingLine, rule);
-    return new GatedCall(method, call, caller, new CallRecord(access, caller)).intercepting;
+    return new GatedCall(method, call, caller, new CallRecord(access, caller), room).intercepting;
   };
+}
+
+/** The front shares calls among connections. Names are known only here. */
+interface Room {
+  readonly calls: Places<GatedCall>;
+  readonly connections: ConnectionLimits;
 }
 
 interface Streams {
@@ -46,6 +60,7 @@ class GatedCall {
   readonly #streams: Streams;
   readonly #caller: Caller;
   readonly #record: CallRecord;
+  readonly #room: Room;
   #request: Buffer | null = null;
   #timer: NodeJS.Timeout | undefined;
   #hasEnded = false;
@@ -55,10 +70,12 @@ class GatedCall {
     call: ServerInterceptingCallInterface,
     caller: Caller,
     record: CallRecord,
+    room: Room,
   ) {
     this.#streams = streams;
     this.#caller = caller;
     this.#record = record;
+    this.#room = room;
     caller.onRefused = this.#refuse;
     const oneRequest = {
       onReceiveMessage: (request: Buffer, pass: (request: Buffer) => void) => {
@@ -85,7 +102,7 @@ class GatedCall {
   #headersCame(headers: Metadata, pass: () => void): void {
     callers.set(headers, this.#caller);
     const letIn = () => {
-      if (!this.#admits()) return;
+      if (!this.#admits() || !this.#takesPlace()) return;
       if (this.#streams.responseStream)
         this.#timer = setInterval(this.#recheck, RECHECK_MS).unref();
       pass();
@@ -101,14 +118,33 @@ class GatedCall {
     else this.#record.begin(this.#request).then(() => this.#admits() && pass(), this.#refuse);
   }
 
+  #takesPlace(): boolean {
+    const { name } = this.#caller;
+    const { calls } = this.#room;
+    if (calls.hasOneFor(name)) calls.take(name, this);
+    else {
+      const share = `its share of this server's ${CALLS_MAX} open calls`;
+      this.#refuse(overloaded(`${name || 'this caller'} has ${share}`));
+    }
+    return !this.#hasEnded;
+  }
+
+  #judge(): EvenkeelError | null {
+    const caller = this.#caller;
+    const { connections } = this.#room;
+    return (
+      caller.judge() ?? connections.admit(caller.name, caller.line, caller.rights().connections)
+    );
+  }
+
   #admits(): boolean {
-    const refusal = this.#caller.judge();
+    const refusal = this.#judge();
     if (refusal !== null) this.#refuse(refusal);
     return !this.#hasEnded;
   }
 
   readonly #recheck = (): void => {
-    const refusal = this.#caller.judge();
+    const refusal = this.#judge();
     if (refusal === null) return;
     clearInterval(this.#timer);
     this.#caller.onRefused(refusal);
@@ -120,6 +156,7 @@ class GatedCall {
 
   #end(code: status, details: string): void {
     this.#hasEnded = true;
+    this.#room.calls.giveBack(this.#caller.name, this);
     clearInterval(this.#timer);
     this.#record.end(code, details);
   }

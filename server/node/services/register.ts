@@ -11,6 +11,7 @@ import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
 import type { AccessParts } from '../access/access.ts';
+import { Allowances } from '../access/allowance.ts';
 import type { Audit } from '../audit/audit.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
@@ -74,12 +75,13 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
   const doors = openDoors(gateway);
+  const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, onDefect);
 
   server.addService(definitionOf(Ledger), {
-    ...unaryHandlers(doors, slab, onDefect),
+    ...unaryHandlers(doors, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
-      new SubmitStream(call, { slab, door: doors.writes, report: onDefect });
+      new SubmitStream(call, { slab, door: doors.writes, allowances, report: onDefect });
     },
     WatchEvents: watches.open,
   });

@@ -4,12 +4,13 @@ import { Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { AdmissionTicket } from '../../core/gateway/admission.ts';
+import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
 import type { RequestHandle } from '../../core/gateway/api.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
-import type { Door } from './doors.ts';
+import { askerOf, type Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
 import { callerOf } from './gate.ts';
 import { STREAM_RECORD_BYTES_MAX, STREAM_REQUESTS_MAX, STREAM_WAITING_MAX } from './limits.ts';
@@ -31,6 +32,7 @@ interface Pending {
 export interface SubmitDeps {
   readonly slab: Slab;
   readonly door: Door;
+  readonly allowances: Allowances;
   readonly report: Report;
 }
 
@@ -45,7 +47,7 @@ export interface SubmitDeps {
 export class SubmitStream {
   readonly #call: Call;
   readonly #deps: SubmitDeps;
-  readonly #peer: string;
+  readonly #asker: Asker;
   readonly #caller: Caller;
   /** Messages wait here in order of arrival, until their answers are written. */
   readonly #waiting = new Set<Pending>();
@@ -60,12 +62,14 @@ export class SubmitStream {
   #inputEnded = false;
   #closed = false;
   #refusal: EvenkeelError | null = null;
+  /** While a message waits for the caller's allowance, this gives up its turn. */
+  #leaveAllowance: (() => void) | null = null;
 
   constructor(call: Call, deps: SubmitDeps) {
     this.#call = call;
     this.#deps = deps;
-    this.#peer = call.getPeer();
     this.#caller = callerOf(call);
+    this.#asker = askerOf(this.#caller);
     this.#caller.onRefused = (error) => this.#refuse(error);
     call.on('data', (bytes: Buffer) => this.#receive(bytes));
     call.on('end', () => this.#finishInput());
@@ -79,6 +83,10 @@ export class SubmitStream {
     try {
       this.#submit(number, bytes);
     } catch (error) {
+      if (isRefusal(error)) {
+        this.#refuse(error);
+        return;
+      }
       const refused = {
         number,
         recordBytes: 0,
@@ -95,7 +103,8 @@ export class SubmitStream {
   }
 
   #submit(number: number, bytes: Buffer): void {
-    const { slab, door } = this.#deps;
+    const { slab, door, allowances } = this.#deps;
+    const allowance = allowances.of(this.#caller);
     const { records, count, balances, anyOrder } = decodeCreateTransfers(bytes, slab);
     const recordBytes = count * RECORD_BYTES;
     const unanswered = { handle: null, place: null, response: null, error: null };
@@ -132,11 +141,29 @@ export class SubmitStream {
       }
       if (this.#call.isPaused()) this.#regulate();
     };
-    pending.place = door.enter(this.#peer, bytes.length, begin, null);
+    const cost = bytes.length;
+    if (allowance === null) pending.place = door.enter(this.#asker, cost, begin, null);
+    else {
+      this.#whenAllowed(allowance, count, () => {
+        pending.place = door.enter(this.#asker, cost, begin, null);
+      });
+    }
+  }
+
+  /** Nothing more is read meanwhile, so no message overtakes this one. */
+  #whenAllowed(allowance: Allowance, transfers: number, enter: () => void): void {
+    const go = () => {
+      this.#leaveAllowance = null;
+      enter();
+      this.#regulate();
+    };
+    this.#leaveAllowance = () => allowance.forget(go);
+    allowance.takeInTurn(transfers, go);
   }
 
   #refuse(error: EvenkeelError): void {
     this.#refusal ??= error;
+    this.#leaveAllowance?.();
     this.#finishInput();
     for (const pending of this.#waiting) if (isUnbegun(pending)) pending.place?.leave(false);
   }
@@ -222,6 +249,7 @@ export class SubmitStream {
   #abandon(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#leaveAllowance?.();
     this.#deps.door.forget(this.#regulate);
     for (const { handle, place } of this.#waiting) {
       handle?.cancel();
@@ -236,9 +264,9 @@ export class SubmitStream {
     const unanswered = this.#waiting.size + this.#sending.length;
     const full = unanswered >= STREAM_REQUESTS_MAX || this.#recordBytes >= STREAM_RECORD_BYTES_MAX;
     const { door } = this.#deps;
-    if (full || door.waitingOf(this.#peer) >= STREAM_WAITING_MAX) {
+    if (full || this.#leaveAllowance !== null) {
       this.#call.pause();
-    } else if (!door.hasRoom) {
+    } else if (door.waitingOf(this.#asker) >= STREAM_WAITING_MAX || !door.hasRoomFor(this.#asker)) {
       this.#call.pause();
       door.onRoom(this.#regulate);
     } else if (this.#call.isPaused()) {

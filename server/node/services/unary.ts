@@ -23,8 +23,9 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import type { Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Door, Doors } from './doors.ts';
+import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
@@ -36,7 +37,7 @@ type Reply = (error: EvenkeelError | null, encode?: () => Buffer) => void;
 /** Decodes a request and starts it. Throws EvenkeelError if it is malformed or refused. */
 type Start = (request: Buffer, reply: Reply, caller: Caller) => RequestHandle;
 
-export function unaryHandlers(doors: Doors, slab: Slab, report: Report) {
+export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, report: Report) {
   return {
     CreateAccounts: handler(doors.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
@@ -45,7 +46,10 @@ export function unaryHandlers(doors: Doors, slab: Slab, report: Report) {
         .createAccounts(records, count, answerWith(reply, encodeAccountResults));
     }),
     CreateTransfers: handler(doors.writes, report, (request, reply, caller) => {
+      const allowance = allowances.of(caller);
+      allowance?.check();
       const { records, count, balances } = decodeCreateTransfers(request, slab);
+      allowance?.take(count);
       const encode = (words: Uint32Array) => encodeTransferResults(words, balances);
       return caller.gateway().createTransfers(records, count, balances, answerWith(reply, encode));
     }),
@@ -157,7 +161,7 @@ export function handler(
     if (door === null) begin(null);
     else {
       const leftMs = Number(call.getDeadline()) - Date.now();
-      place = door.enter(call.getPeer(), call.request.length, begin, finish, leftMs);
+      place = door.enter(askerOf(callerOf(call)), call.request.length, begin, finish, leftMs);
     }
   };
 }

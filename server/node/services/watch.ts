@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor, type FeedPosition } from '../../core/feed/cursor.ts';
 import type { FeedEvent } from '../../core/feed/event.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
+import { Places } from '../access/places.ts';
 import { callerOf } from './gate.ts';
 import { WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
@@ -52,6 +53,7 @@ export class WatchStreams {
   readonly #feeds: Feeds;
   readonly #report: Report;
   readonly #streams = new Set<WatchStream>();
+  readonly #places = new Places<WatchStream>(WATCH_STREAMS_MAX);
   readonly #turns = new OneATurn();
   #timer: NodeJS.Timeout | null = null;
 
@@ -62,12 +64,14 @@ export class WatchStreams {
 
   readonly open = (call: Call): void => {
     try {
-      const stream = new WatchStream(call, this.#openFeed(call.request), {
-        onEnd: () => this.#ended(stream),
+      const { name } = callerOf(call);
+      const stream = new WatchStream(call, this.#openFeed(name, call.request), {
+        onEnd: () => this.#ended(name, stream),
         turns: this.#turns,
         report: this.#report,
       });
       this.#streams.add(stream);
+      this.#places.take(name, stream);
       this.#timer ??= setInterval(() => this.#lookAll(), WATCH_LOOK_MS);
       stream.look();
     } catch (error) {
@@ -79,7 +83,7 @@ export class WatchStreams {
     return this.#streams.size;
   }
 
-  #openFeed(request: Buffer): EventFeed {
+  #openFeed(name: string, request: Buffer): EventFeed {
     const { unit, afterTimestamp, cursor } = decodeWatch(request);
     const { units } = this.#feeds;
     if (unit > units) {
@@ -89,13 +93,22 @@ export class WatchStreams {
       cursor.length === 0
         ? { account: afterTimestamp, row: afterTimestamp }
         : decodeCursor(unit, cursor);
-    if (this.#streams.size >= WATCH_STREAMS_MAX) {
-      throw new EvenkeelError(
-        'overloaded',
-        `this server has ${WATCH_STREAMS_MAX} event streams open, as many as it may; ask another one`,
-      );
-    }
+    if (!this.#places.hasOneFor(name)) this.#makeRoomFor(name);
     return this.#feeds.open(unit, after);
+  }
+
+  /** Streams never end by themselves, so one that took all while it was alone must give some up. */
+  #makeRoomFor(name: string): void {
+    const yielding = this.#places.yieldingTo(name);
+    if (yielding !== undefined) {
+      yielding.giveWay();
+      return;
+    }
+    const why =
+      this.count < WATCH_STREAMS_MAX
+        ? `${name || 'this caller'} has its share of this server's ${WATCH_STREAMS_MAX} event streams`
+        : `this server has ${WATCH_STREAMS_MAX} event streams open, as many as it may`;
+    throw new EvenkeelError('overloaded', `${why}; ask another one`);
   }
 
   #lookAll(): void {
@@ -106,7 +119,8 @@ export class WatchStreams {
     }
   }
 
-  #ended(stream: WatchStream): void {
+  #ended(name: string, stream: WatchStream): void {
+    this.#places.giveBack(name, stream);
     this.#streams.delete(stream);
     if (this.#streams.size > 0 || this.#timer === null) return;
     clearInterval(this.#timer);
@@ -172,6 +186,12 @@ class WatchStream {
     if (this.#state !== 'idle') return;
     const text = 'this server reaches no other zone; go on at another after the last event';
     this.#fail(new EvenkeelError('unavailable', text));
+  }
+
+  giveWay(): void {
+    const name = callerOf(this.#call).name || 'this caller';
+    const text = `${name} has more than its share of this server's ${WATCH_STREAMS_MAX} event streams; go on at another after the last event`;
+    this.#fail(new EvenkeelError('overloaded', text));
   }
 
   #fail(error: unknown): void {

@@ -1,0 +1,51 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Allowance } from './allowance.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function call(allowance: Allowance, transfers: number): boolean {
+  try {
+    allowance.check();
+  } catch {
+    return false;
+  }
+  allowance.take(transfers);
+  return true;
+}
+
+describe('an allowance of 100 transfers a second', () => {
+  it('saves up one second, and no more', () => {
+    const allowance = new Allowance('cert:a', () => 100);
+    const burst = () => Array.from({ length: 500 }).filter(() => call(allowance, 1)).length;
+    expect(burst()).toBe(100);
+    vi.advanceTimersByTime(250);
+    expect(burst()).toBe(25);
+    vi.advanceTimersByTime(60_000);
+    expect(burst()).toBe(100);
+  });
+
+  it('lets a larger request begin, and the next when that is earned', () => {
+    const allowance = new Allowance('cert:a', () => 100);
+    expect(call(allowance, 1_000)).toBe(true);
+    vi.advanceTimersByTime(9_000);
+    expect(call(allowance, 1)).toBe(false);
+    vi.advanceTimersByTime(10);
+    expect(call(allowance, 1_000)).toBe(true);
+  });
+
+  it('serves streams in their order beside a flood of calls, but none that has left', () => {
+    const allowance = new Allowance('cert:a', () => 100);
+    call(allowance, 100);
+    const gone: string[] = [];
+    const streams = ['a', 'b', 'c'].map((name) => () => gone.push(name));
+    for (const go of streams) allowance.takeInTurn(200, go);
+    allowance.forget(streams[1]!);
+    const flood = setInterval(() => call(allowance, 1), 1);
+    vi.advanceTimersByTime(1_900);
+    expect(gone).toEqual(['a']);
+    vi.advanceTimersByTime(200);
+    expect(gone).toEqual(['a', 'c']);
+    clearInterval(flood);
+  });
+});

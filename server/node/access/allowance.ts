@@ -1,0 +1,95 @@
+import { overloaded } from '../../core/gateway/admission.ts';
+import type { Authority } from './authority.ts';
+import type { Caller } from './caller.ts';
+import { ALLOWANCE_LOOK_MS } from './limits.ts';
+
+/** Holds each name to the transfers a second that its grants allow on this server. */
+export class Allowances {
+  readonly #authority: Pick<Authority, 'rightsOf'>;
+  /** Only names that an administrator has given a limit get here. */
+  readonly #byName = new Map<string, Allowance>();
+
+  constructor(authority: Pick<Authority, 'rightsOf'>) {
+    this.#authority = authority;
+  }
+
+  /** Gives null for a caller without a limit. Throws if the caller is refused by now. */
+  of(caller: Caller): Allowance | null {
+    if (caller.rights().transfersPerSecond === 0) return null;
+    const { name } = caller;
+    let allowance = this.#byName.get(name);
+    if (allowance === undefined) {
+      allowance = new Allowance(name, () => this.#authority.rightsOf(name).transfersPerSecond);
+      this.#byName.set(name, allowance);
+    }
+    return allowance;
+  }
+}
+
+/**
+ * A token bucket that holds one second's transfers. While anything is left, a request of any size
+ * may begin, and what it overdraws must be earned before the next. So large ones never starve.
+ */
+export class Allowance {
+  readonly #name: string;
+  /** Gives 0 once the limit is lifted. */
+  readonly #perSecond: () => number;
+  #left = Number.POSITIVE_INFINITY;
+  #filledMs = performance.now();
+  /** Each stream has at most one message here, with the count of its transfers. */
+  readonly #waiting = new Map<() => void, number>();
+  /** Calls don't wait, and would take all before a waiting stream is looked at. */
+  #isTurnOfStreams = false;
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(name: string, perSecond: () => number) {
+    this.#name = name;
+    this.#perSecond = perSecond;
+  }
+
+  /** Throws `overloaded` unless a single call may `take` now. */
+  check(): void {
+    if (this.#hasSome() && !(this.#isTurnOfStreams && this.#waiting.size > 0)) return;
+    const limit = `its grant's limit of ${this.#perSecond()} transfers a second on this server`;
+    throw overloaded(`${this.#name} is over ${limit}`);
+  }
+
+  take(transfers: number): void {
+    this.#left -= transfers;
+    this.#isTurnOfStreams = true;
+  }
+
+  /** Takes for a stream's message, and then calls `go`: at once, or later in its turn. */
+  takeInTurn(transfers: number, go: () => void): void {
+    this.#waiting.set(go, transfers);
+    if (this.#waiting.size === 1) this.#letGo();
+  }
+
+  forget(go: () => void): void {
+    this.#waiting.delete(go);
+  }
+
+  #letGo(): void {
+    for (const [go, transfers] of this.#waiting) {
+      if (!this.#hasSome()) break;
+      this.#waiting.delete(go);
+      this.#left -= transfers;
+      this.#isTurnOfStreams = false;
+      go();
+    }
+    if (this.#waiting.size === 0) return;
+    this.#timer ??= setTimeout(() => {
+      this.#timer = null;
+      this.#letGo();
+    }, ALLOWANCE_LOOK_MS).unref();
+  }
+
+  #hasSome(): boolean {
+    const perSecond = this.#perSecond();
+    if (perSecond === 0) return true;
+    const nowMs = performance.now();
+    this.#left = Math.min(perSecond, this.#left + (perSecond * (nowMs - this.#filledMs)) / 1_000);
+    this.#filledMs = nowMs;
+    return this.#left >= 1;
+  }
+}
