@@ -21,8 +21,11 @@ export interface LoadResult {
 }
 
 /** Books as much as the servers take: every answer is followed by the next request. */
-export async function loadFully(options: LoadOptions): Promise<LoadResult> {
-  const { clients, batch, seconds } = options;
+export async function loadFully(
+  options: LoadOptions,
+  inFlight = options.batch === 1 ? IN_FLIGHT_SINGLE : IN_FLIGHT_BATCHES,
+): Promise<LoadResult> {
+  const { clients, seconds } = options;
   const startMs = performance.now();
   const endMs = startMs + seconds * 1_000;
   let answered = 0;
@@ -32,9 +35,8 @@ export async function loadFully(options: LoadOptions): Promise<LoadResult> {
       answered += count; // The sum must not be read before the await, for others count meanwhile.
     }
   };
-  const workers = batch === 1 ? IN_FLIGHT_SINGLE : IN_FLIGHT_BATCHES;
   await Promise.all(
-    Array.from({ length: workers }, (_, i) => worker(clients[i % clients.length]!)),
+    Array.from({ length: inFlight }, (_, i) => worker(clients[i % clients.length]!)),
   );
   return { answered, seconds: (performance.now() - startMs) / 1_000 };
 }

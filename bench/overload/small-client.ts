@@ -1,12 +1,13 @@
 import { Worker } from 'node:worker_threads';
 import { SMALL_CLIENT_WORKER } from '../../package/files.ts';
 
-/** A transfer of the small client. */
+/** A request of the small client. */
 export interface Asked {
-  /** The time when the transfer fell due, in ms since 1970. */
+  readonly kind: 'transfer' | 'lookup';
+  /** The time when the request fell due, in ms since 1970. */
   readonly dueMs: number;
   readonly tookMs: number;
-  /** Null if the transfer was booked. */
+  /** Null if the transfer was booked, or the account found. */
   readonly failure: string | null;
 }
 
@@ -14,6 +15,8 @@ export interface SmallClientTask {
   readonly addresses: readonly string[];
   readonly accounts: number;
   readonly perSecond: number;
+  /** The client also looks an account up between each two transfers. */
+  readonly looksUp?: boolean;
 }
 
 /**

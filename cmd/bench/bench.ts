@@ -19,6 +19,7 @@ import {
   withFolder,
   withLoad,
 } from './run-bench.ts';
+import { register as registerShares } from './shares.ts';
 
 interface Flags extends LoadFlags, FolderFlags {
   readonly zones: string;
@@ -61,6 +62,7 @@ export function register(program: Command): void {
   registerFailover(command);
   registerMachine(command);
   registerOverload(command);
+  registerShares(command);
 }
 
 async function bench(flags: Flags, signal: AbortSignal): Promise<void> {

@@ -77,8 +77,8 @@ export class Allowance {
       this.#isTurnOfStreams = false;
       go();
     }
-    if (this.#waiting.size === 0) return;
-    this.#timer ??= setTimeout(() => {
+    if (this.#waiting.size === 0 || this.#timer !== null) return;
+    this.#timer = setTimeout(() => {
       this.#timer = null;
       this.#letGo();
     }, ALLOWANCE_LOOK_MS).unref();
