@@ -34,7 +34,7 @@ export class Command {
     });
     this.#child = child;
     this.pid = child.pid!;
-    const guarded = guard('kill -9 -- "-$1"', String(this.pid));
+    const guarded = guard('kill -s KILL -- "-$1"', String(this.pid));
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.stdout += text;
     });
