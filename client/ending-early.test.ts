@@ -140,7 +140,6 @@ it('holds for each page, and for a watch without a server', async () => {
 });
 
 it.each([
-  { timeout: 5 } as CallOptions,
   { timeoutMs: 0 },
   { timeoutMs: 2 ** 31 },
   { timeoutMs: '5' as never },

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EvenkeelClient } from './client.ts';
 
 const ADDRESSES = ['127.0.0.1:7401'];
@@ -60,16 +60,18 @@ describe('the constructor', () => {
     for (const value of right) expect(refusalOf({ [name]: value })).toBe(null);
   });
 
-  it('refuses a name with another case or unit, and lets other names be', () => {
+  it('warns once of a name with another case or unit, and lets other names be', () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
     for (const [name, meant] of [
       ['retryWindow', 'retryWindowMs'],
       ['stalltimeoutms', 'stallTimeoutMs'],
       ['maxInflight', 'maxInFlight'],
     ]) {
-      expect(refusalOf({ [name!]: 5 })).toBe(
-        `[invalid_argument] ${name}: unknown, the name is ${meant}`,
-      );
+      expect(refusalOf({ [name!]: 5 })).toBe(null);
+      expect(warn.mock.lastCall![0]).toBe(`the option ${name} does nothing: the name is ${meant}`);
     }
-    expect(refusalOf({ retry: 3, ledger: 978 })).toBe(null);
+    expect(refusalOf({ retry: 3, ledger: 978, retryWindow: 5 })).toBe(null);
+    expect(warn).toHaveBeenCalledTimes(3);
   });
 });

@@ -132,31 +132,35 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
       'token: needs tls, for anybody could read it otherwise',
     );
   }
-  refuseMisspelt(options, Object.keys(checked));
+  warnOfMisspelt(options, Object.keys(checked));
   return checked;
 }
 
+const warned = new Set<string>();
 const CALL_OPTIONS = ['onSent', 'signal', 'timeoutMs', 'balances', 'acceptRisk'];
 
 /**
- * Refuses a name that differs from a known one only by its case or its unit, such as `timeout`. It
- * would do nothing, and nobody would notice. Programs may pass objects with any other names.
+ * Warns once of a name that differs from a known one only by its case or its unit, such as
+ * `timeout`, and so does nothing. It is not refused: programs may pass their whole configuration.
  */
-function refuseMisspelt(options: object, known: readonly string[]): void {
-  const bare = (name: string) => name.toLowerCase().replace(/ms$/, '');
-  for (const name of Object.keys(options)) {
+function warnOfMisspelt(options: object, known: readonly string[]): void {
+  for (const name in options) {
     if (known.includes(name)) continue;
     const meant = known.find((other) => bare(other) === bare(name));
-    if (meant !== undefined) {
-      throw new ClientError('invalid_argument', `${name}: unknown, the name is ${meant}`);
-    }
+    if (meant === undefined || warned.has(name)) continue;
+    warned.add(name);
+    process.emitWarning(`the option ${name} does nothing: the name is ${meant}`, 'EvenkeelWarning');
   }
+}
+
+function bare(name: string): string {
+  return name.toLowerCase().replace(/ms$/, '');
 }
 
 /** Throws `invalid_argument` for options of a call that are not valid. */
 export function checkCallOptions(options: CallOptions): void {
   const { signal, timeoutMs, onSent } = options;
-  refuseMisspelt(options, CALL_OPTIONS);
+  warnOfMisspelt(options, CALL_OPTIONS);
   if (timeoutMs !== undefined) inRange('timeoutMs', timeoutMs, 1);
   if (onSent) checkedListener('onSent', onSent);
   if (signal !== undefined && !(signal instanceof AbortSignal)) {
