@@ -25,7 +25,7 @@ import { HotWord } from '../state/account-store.ts';
 import { finishedThrough } from '../state/channels.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
-import { readSafeU64, readU64, writeSafeU64 } from '../words.ts';
+import { readU64, writeSafeU64 } from '../words.ts';
 import { applyEntry } from './apply.ts';
 
 export type { LookUpResult, Missing } from '../ids/look-up.ts';
@@ -316,10 +316,7 @@ export class Machine {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
     if (channel === undefined) return null;
-    const place = channels.findOpen(
-      channel,
-      readSafeU64(Uint32Array.of(sequenceLo, sequenceHi), 0),
-    );
+    const place = channels.findOpen(channel, sequenceHi * 2 ** 32 + sequenceLo);
     return place < 0 ? null : channels.pool.copyOf(place);
   }
 

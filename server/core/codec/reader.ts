@@ -142,7 +142,9 @@ export class Reader {
     words[offset + 1] = 0;
     words[offset + 2] = 0;
     words[offset + 3] = 0;
-    for (let i = 0; i < length; i += 1) {
+    let i = 0;
+    for (; i + 4 <= length; i += 4) words[offset + (i >> 2)] = word(bytes, end - 4 - i);
+    for (; i < length; i += 1) {
       words[offset + (i >> 2)]! |= bytes[end - 1 - i]! << ((i & 3) << 3);
     }
   }

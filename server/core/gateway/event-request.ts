@@ -12,6 +12,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { InternalStatus, TransferStatus } from '../../../ledger/status.ts';
+import { copyRecord, copyWords } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import { IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN, IN_FLIGHT_WAITED_SHARE } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
@@ -83,13 +84,15 @@ export class EventRequest implements RequestHandle {
       (balances ? SubBatchFlag.balances : 0) |
       ((firstFlags & IMPORTED[kind]) !== 0 ? SubBatchFlag.imported : 0);
     this.#done = done;
-    this.#results = new Uint32Array(count * this.#stride);
+    this.#results = context.slab.take(count * this.#stride);
     this.#unsettled = count;
   }
 
   start(): void {
     if (this.#ended) return;
-    this.#send(Array.from({ length: this.#count }, (_, i) => i));
+    const events: number[] = [];
+    for (let event = 0; event < this.#count; event += 1) events.push(event);
+    this.#send(events);
   }
 
   cancel(): void {
@@ -209,8 +212,7 @@ export class EventRequest implements RequestHandle {
     words[SubBatchWord.bodyWords] = events.length * RECORD_WORDS;
     let at = SUB_BATCH_HEADER_WORDS;
     for (const event of events) {
-      const from = event * RECORD_WORDS;
-      words.set(this.#records.subarray(from, from + RECORD_WORDS), at);
+      copyRecord(this.#records, event * RECORD_WORDS, words, at);
       at += RECORD_WORDS;
     }
     return words;
@@ -278,7 +280,7 @@ export class EventRequest implements RequestHandle {
     const stride = this.#stride;
     for (let i = from; i < to; i += 1) {
       const at = events[i]! * stride;
-      this.#results.set(results.subarray(i * stride, (i + 1) * stride), at);
+      copyWords(results, i * stride, this.#results, at, stride);
       // Only the unit knows that its rules are too old for this crossing. That may last for hours,
       // and waiting for it would hold up everything that comes after it on a stream.
       if (this.#results[at + ResultWord.status] === InternalStatus.not_across_units) {

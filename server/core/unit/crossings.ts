@@ -9,7 +9,6 @@ import {
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
-  RECORD_WORDS,
   RESULT_WORDS,
   ResultFlag,
   ResultWord,
@@ -22,11 +21,12 @@ import {
 } from '../../../ledger/layout.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
 import { InternalStatus } from '../../../ledger/status.ts';
+import { copyRecord } from '../../../ledger/words.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
 import { safeIntegerAt } from '../words.ts';
-import type { Proposals } from './proposals.ts';
+import { crossingKey, type Proposals } from './proposals.ts';
 
 const CODE_AND_FLAGS = OpenRowWord.record + TransferWord.codeAndFlags;
 const LINKED = TransferFlag.linked << 16;
@@ -64,7 +64,7 @@ export class Crossings {
    * These credit balances came with decisions that are yet to be completed. The map is only looked
    * up by key.
    */
-  #creditBalances = new Map<string, Uint32Array>();
+  #creditBalances = new Map<number, Uint32Array>();
   #driving = false;
   /** The far unit itself waits for an answer of ours before it can decide these. */
   #askAgain: Uint32Array[] = [];
@@ -166,10 +166,10 @@ export class Crossings {
     if (words[at + ResultWord.status] === InternalStatus.already_complete) return;
     const farUnit = words[at + ResultWord.unit]!;
     const sequence = safeIntegerAt(words, at + ResultWord.sequence);
-    const key = `${farUnit}/${sequence}`;
+    const key = crossingKey(farUnit, sequence);
     const credit = this.#creditBalances.get(key) ?? null;
     this.#creditBalances.delete(key);
-    this.#proposals.crossingDone(farUnit, sequence, words.slice(at, at + stride), credit);
+    this.#proposals.crossingDone(farUnit, sequence, words.subarray(at, at + stride), credit);
   }
 
   #queue(row: Uint32Array): void {
@@ -231,8 +231,7 @@ export class Crossings {
       words[at + DecideItemWord.sequence] = row[OpenRowWord.sequence]!;
       words[at + DecideItemWord.sequence + 1] = row[OpenRowWord.sequence + 1]!;
       words[at + DecideItemWord.kind] = kindOf(row);
-      const record = row.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
-      words.set(record, at + DecideItemWord.record);
+      copyRecord(row, OpenRowWord.record, words, at + DecideItemWord.record);
       at += DECIDE_ITEM_WORDS;
     }
     return words;
@@ -262,12 +261,14 @@ export class Crossings {
       const epoch = results[at + ResultWord.epoch]!;
       const item = { sequenceLo, sequenceHi, status, epoch };
       const tellsAmount = (results[at + ResultWord.flags]! & ResultFlag.amount) !== 0;
-      const amount = results.subarray(at + ResultWord.amount, at + ResultWord.amount + 4);
-      items.push(tellsAmount ? { ...item, amount } : item);
+      const amountAt = at + ResultWord.amount;
+      items.push(
+        tellsAmount ? { ...item, amount: results.subarray(amountAt, amountAt + 4) } : item,
+      );
       if ((results[at + ResultWord.flags]! & ResultFlag.creditBalances) === 0) continue;
       const from = at + RESULT_WORDS + BALANCES_WORDS;
       this.#creditBalances.set(
-        `${farUnit}/${safeIntegerAt(row, OpenRowWord.sequence)}`,
+        crossingKey(farUnit, safeIntegerAt(row, OpenRowWord.sequence)),
         results.slice(from, from + BALANCES_WORDS),
       );
     }

@@ -12,6 +12,7 @@ import {
 } from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
 import { InternalStatus } from '../../../ledger/status.ts';
+import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { safeIntegerAt } from '../words.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
@@ -194,7 +195,7 @@ export class Proposals {
     this.#crossings.delete(key);
     const { partial, event } = waiter;
     const at = event * partial.stride;
-    partial.words.set(complete.subarray(0, RESULT_WORDS), at);
+    copyWords(complete, 0, partial.words, at, RESULT_WORDS);
     if (partial.stride === RESULT_WITH_BALANCES_WORDS) {
       partial.words.set(
         complete.subarray(RESULT_WORDS, RESULT_WITH_BALANCES_WORDS),
@@ -251,6 +252,6 @@ function endOf({ subBatches }: Results): number {
 }
 
 /** A sequence stays far below 2^37 and a unit below 2^16, so both fit into one safe integer. */
-function crossingKey(farUnit: number, sequence: number): number {
+export function crossingKey(farUnit: number, sequence: number): number {
   return sequence * 0x1_0000 + farUnit;
 }
