@@ -4,6 +4,7 @@ import type { Account, AccountResult, Balances, Transfer, TransferResult } from 
 
 const PENDING_STATES = ['none', 'pending', 'posted', 'voided', 'expired'] as const;
 const CREATED = 0xffff_ffff;
+const PLAIN_CREATED_BYTES = 22;
 const ACCOUNT_EXISTS = 21;
 const TRANSFER_EXISTS = 46;
 
@@ -23,24 +24,46 @@ export function decodeAccountResults(bytes: Uint8Array): AccountResult[] {
 }
 
 export function decodeTransferResults(bytes: Uint8Array): TransferResult[] {
-  return list(bytes, transferResult);
+  return decodeStreamAnswer(bytes).results;
 }
 
-/** Reads the answer to one transfer on a stream. `message` says which message it answers. */
+/** Reads an answer on a stream. `messages` says which message each result is for. */
 export function decodeStreamAnswer(bytes: Uint8Array): {
-  readonly message: number;
-  readonly result: TransferResult | null;
+  readonly messages: readonly number[];
+  readonly results: TransferResult[];
 } {
   const reader = new BinaryReader(bytes);
-  let message = 0;
-  let result: TransferResult | null = null;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const results: TransferResult[] = [];
+  const messages: number[] = [];
   while (reader.pos < reader.len) {
+    if (isPlainCreated(view, reader.pos)) {
+      reader.pos += PLAIN_CREATED_BYTES;
+      results.push({
+        status: 'created',
+        ok: true,
+        timestamp: view.getBigUint64(reader.pos - 8, true),
+      });
+      continue;
+    }
     const tag = reader.uint32();
-    if (tag === 0x0a) result = transferResult(reader, endOf(reader));
-    else if (tag === 0x10) message = reader.uint32();
-    else reader.skip(tag & 7);
+    if (tag === 0x0a) results.push(transferResult(reader, endOf(reader)));
+    else if (tag === 0x10 || tag === 0x18) messages.push(reader.uint32());
+    else if (tag !== 0x1a) reader.skip(tag & 7);
+    else for (const end = endOf(reader); reader.pos < end; ) messages.push(reader.uint32());
   }
-  return { message, result };
+  return { messages: messages.length === 0 ? [0] : messages, results };
+}
+
+/** Nearly every result is the same 14 bytes, which say `created`, and then its timestamp. */
+function isPlainCreated(view: DataView, at: number): boolean {
+  return (
+    at + PLAIN_CREATED_BYTES <= view.byteLength &&
+    view.getInt32(at) === 0x0a14_08ff &&
+    view.getInt32(at + 4) === -1 &&
+    view.getInt32(at + 8) === -1 &&
+    view.getUint16(at + 12) === 0x0111
+  );
 }
 
 function transferResult(reader: BinaryReader, end: number): TransferResult {

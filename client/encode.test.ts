@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DrainZoneRequestSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { encodeAddServer, encodeLedger, encodeZone } from './cluster-changes.ts';
 import { encodeAccounts, encodeIds, encodeTransfer, encodeTransfers } from './encode.ts';
+import { streamMessages } from './stream-messages.ts';
 
 import { decode, type Plain } from './testing/schema.ts';
 import { type NewTransfer, TransferFlag } from './types.ts';
@@ -60,7 +61,10 @@ describe('requests that protobufjs decodes', () => {
           transfers: transfers.map(plain),
           balances: true,
         });
-        const single = encodeTransfer(transfers[0]!, false, 5).subarray(5);
+        const single = streamMessages(
+          [{ encoded: encodeTransfer(transfers[0]!), balances: false }],
+          true,
+        ).subarray(5);
         expect(decode('CreateTransfersRequest', single)).toEqual({
           transfers: [plain(transfers[0]!)],
           anyOrder: true,

@@ -5,10 +5,12 @@ import { type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 const EVENTS_MAX = 8_190;
 /** The longest event has a tag and a length, six u128, two u64, three u32 and two u16. */
 const EVENT_BYTES_MAX = 3 + 6 * 18 + 2 * 9 + 3 * 6 + 2 * 4;
-/** Each of two flags has a tag and a 1. */
-const FLAGS_BYTES = 2 * 2;
+/** A flag has a tag and a 1. */
+const FLAG_BYTES = 2;
 const BALANCES_TAG = 0x10;
-const ANY_ORDER_TAG = 0x18;
+/** Single transfers share chunks of this size, for a buffer each would cost more than encoding. */
+const CHUNK_BYTES = 8 << 10;
+let chunk: Encoder | null = null;
 
 /**
  * JavaScript programs may forget a value, and what isn't sent means 0: so these are refused if they
@@ -29,27 +31,29 @@ const VOID_NEEDS = ['id', 'pendingId'] as const;
 const U64_MAX = 2n ** 64n - 1n;
 const U128_MAX = 2n ** 128n - 1n;
 
-/**
- * Writes a message of one transfer for a SubmitTransfers stream, after `headerBytes` that the
- * caller fills.
- */
-export function encodeTransfer(
-  transfer: NewTransfer,
-  balances: boolean,
-  headerBytes: number,
-): Buffer {
-  const encoder = new Encoder(headerBytes + EVENT_BYTES_MAX + FLAGS_BYTES);
-  encoder.pos = headerBytes;
+/** Writes one transfer as an element of a request's list. */
+export function encodeTransfer(transfer: NewTransfer): Buffer {
+  // A getter of the caller's object may book another transfer meanwhile, which gets another chunk.
+  const encoder =
+    chunk !== null && chunk.pos <= CHUNK_BYTES - EVENT_BYTES_MAX ? chunk : new Encoder(CHUNK_BYTES);
+  chunk = null;
+  const start = encoder.pos;
   encoder.transfer(transfer, 'transfer');
-  if (balances) encoder.u32(BALANCES_TAG, 1, '');
-  encoder.u32(ANY_ORDER_TAG, 1, '');
-  return encoder.finish();
+  chunk = encoder;
+  return encoder.finish(start);
 }
 
 export function encodeTransfers(transfers: readonly NewTransfer[], balances: boolean): Buffer {
   const count = countOf('transfers', transfers);
-  const encoder = new Encoder(count * EVENT_BYTES_MAX + FLAGS_BYTES);
-  for (let i = 0; i < count; i += 1) encoder.transfer(transfers[i]!, `transfers[${i}]`);
+  const encoder = new Encoder(count * EVENT_BYTES_MAX + FLAG_BYTES);
+  let i = 0;
+  try {
+    for (; i < count; i += 1) encoder.transfer(transfers[i]!, 'transfers');
+  } catch (error) {
+    // Only a transfer that is refused is worth the text that names it.
+    new Encoder(EVENT_BYTES_MAX).transfer(transfers[i]!, `transfers[${i}]`);
+    throw error;
+  }
   if (balances) encoder.u32(BALANCES_TAG, 1, '');
   return encoder.finish();
 }
@@ -74,6 +78,19 @@ function countOf(what: string, events: readonly unknown[] | undefined): number {
   throw new ClientError('invalid_argument', `${what}: ${count}, must be 1 .. ${EVENTS_MAX}`);
 }
 
+/** Nearly all transfers pass this test, which is much faster than going through a list of names. */
+function hasUsualFields(transfer: Partial<NewTransfer>): boolean {
+  return (
+    needsOf(transfer.flags) === TRANSFER_NEEDS &&
+    transfer.id !== undefined &&
+    transfer.debitAccountId !== undefined &&
+    transfer.creditAccountId !== undefined &&
+    transfer.amount !== undefined &&
+    transfer.ledger !== undefined &&
+    transfer.code !== undefined
+  );
+}
+
 function needsOf(flags: unknown): readonly (keyof NewTransfer)[] {
   if (typeof flags !== 'number') return TRANSFER_NEEDS;
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return POST_NEEDS;
@@ -84,24 +101,24 @@ function checkGiven<Event>(event: Event, needs: readonly (keyof Event & string)[
   for (const name of needs) if (event[name] === undefined) refuse(path, name, undefined, 'given');
 }
 
-const scratch = new DataView(new ArrayBuffer(16));
-const scratchBytes = new Uint8Array(scratch.buffer);
-
 class Encoder {
   pos = 0;
   readonly #bytes: Buffer;
+  /** A DataView writes the low 64 bits of a BigInt several times as fast as a Buffer does. */
+  readonly #view: DataView;
 
   constructor(capacityBytes: number) {
     this.#bytes = Buffer.allocUnsafe(capacityBytes);
+    this.#view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, capacityBytes);
   }
 
-  finish(): Buffer {
-    return this.#bytes.subarray(0, this.pos);
+  finish(start = 0): Buffer {
+    return this.#bytes.subarray(start, this.pos);
   }
 
   transfer(transfer: NewTransfer, path: string): void {
     checkObject(transfer, path);
-    checkGiven(transfer, needsOf(transfer.flags), path);
+    if (!hasUsualFields(transfer)) checkGiven(transfer, needsOf(transfer.flags), path);
     const start = this.#open();
     this.u128(0x0a, transfer.id, path, 'id');
     this.u128(0x12, transfer.debitAccountId, path, 'debitAccountId');
@@ -146,31 +163,21 @@ class Encoder {
    * enough.
    */
   element(tag: number, value: bigint, path: string, name?: string): void {
-    bigintOf(value, 128, path, name);
-    // A DataView writes the low 64 bits of a BigInt several times as fast as a Buffer does.
-    scratch.setBigUint64(8, value);
-    let from = 8;
-    if (value > U64_MAX) {
-      scratch.setBigUint64(0, value >> 64n);
-      from = 0;
-    }
-    const bytes = this.#bytes;
-    let { pos } = this;
-    bytes[pos] = tag;
-    bytes[pos + 1] = 16 - from;
-    pos += 2;
-    for (; from < 16; from += 1) {
-      bytes[pos] = scratchBytes[from]!;
-      pos += 1;
-    }
-    this.pos = pos;
+    const { pos } = this;
+    const isNarrow = typeof value === 'bigint' && value >= 0n && value <= U64_MAX;
+    if (!isNarrow) this.#view.setBigUint64(pos + 2, bigintOf(value, 128, path, name) >> 64n);
+    const length = isNarrow ? 8 : 16;
+    this.#bytes[pos] = tag;
+    this.#bytes[pos + 1] = length;
+    this.pos = pos + 2 + length;
+    this.#view.setBigUint64(this.pos - 8, value);
   }
 
   /** Writes nothing for 0. */
   u64(tag: number, value: bigint | undefined, path: string, name: string): void {
     if (value === undefined || value === 0n) return;
     this.#bytes[this.pos] = tag;
-    this.#bytes.writeBigUInt64LE(bigintOf(value, 64, path, name), this.pos + 1);
+    this.#view.setBigUint64(this.pos + 1, bigintOf(value, 64, path, name), true);
     this.pos += 9;
   }
 

@@ -1,9 +1,9 @@
 import { Pace, STREAM_PACE } from '../patience/pace.ts';
+import { BUNDLES_HEADER } from '../proto/trailers.ts';
 import { onAbort } from './abort.ts';
 import type { Call } from './connection/call.ts';
 import { type CallEnd, GrpcStatus, isOwnRefusal } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
-import { HEADER_BYTES, writeHeader } from './connection/frames.ts';
 import { decodeStreamAnswer } from './decode.ts';
 import { encodeTransfer } from './encode.ts';
 import {
@@ -20,11 +20,12 @@ import {
 } from './error.ts';
 import { type CallOptions, checkCallOptions } from './options.ts';
 import type { Servers } from './servers.ts';
+import { type StreamTransfer, streamMessages } from './stream-messages.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 
 const PATH = '/evenkeel.v1.Ledger/SubmitTransfers';
-/** Messages of one turn are written in pieces of about this size. */
-const WRITE_BYTES = 64 << 10;
+/** The transfers of one turn are written in pieces of at most this many. */
+const WRITE_TRANSFERS_MAX = 4_096;
 /** Sent entries are removed from the queue in groups of this size. */
 const COMPACT_AT = 4_096;
 /** A message is not sent more often than this if servers answer it with a defect. */
@@ -43,10 +44,8 @@ export interface SubmitterOptions {
   readonly maxInFlight: number;
 }
 
-interface Entry {
+interface Entry extends StreamTransfer {
   readonly promise: Promise<TransferResult>;
-  /** The message after its header. Every try sends the same bytes. */
-  readonly framed: Buffer;
   readonly resolve: (result: TransferResult) => void;
   readonly reject: (error: Error) => void;
   readonly deadlineMs: number;
@@ -131,18 +130,18 @@ export class Submitter {
     });
     const { resolve, reject } = settle;
     const { retryWindowMs } = this.#options;
-    let framed: Buffer;
+    let encoded: Buffer;
     try {
       checkCallOptions(options);
-      framed = encodeTransfer(transfer, balances, HEADER_BYTES);
+      encoded = encodeTransfer(transfer);
     } catch (error) {
       reject(error as Error);
       return promise;
     }
-    writeHeader(framed);
     const entry: Entry = {
       promise,
-      framed,
+      encoded,
+      balances,
       resolve,
       reject,
       deadlineMs: performance.now() + Math.min(retryWindowMs, options.timeoutMs ?? Infinity),
@@ -247,9 +246,8 @@ export class Submitter {
     let room = Math.floor(this.#window.limit) - stream.unanswered.size;
     const toTell: Entry[] = [];
     while (room > 0 && this.#head < this.#queue.length) {
-      const frames: Buffer[] = [];
-      let bytes = 0;
-      while (room > 0 && this.#head < this.#queue.length && bytes < WRITE_BYTES) {
+      const piece: Entry[] = [];
+      while (room > 0 && this.#head < this.#queue.length && piece.length < WRITE_TRANSFERS_MAX) {
         const entry = this.#queue[this.#head]!;
         this.#head += 1;
         if (entry.settled) continue;
@@ -259,11 +257,10 @@ export class Submitter {
         entry.isSent = true;
         entry.sentMs = nowMs;
         if (entry.onSent !== undefined) toTell.push(entry);
-        frames.push(entry.framed);
-        bytes += entry.framed.length;
+        piece.push(entry);
       }
-      if (frames.length === 0) break;
-      stream.call.write(frames.length === 1 ? frames[0]! : Buffer.concat(frames, bytes));
+      if (piece.length === 0) break;
+      stream.call.write(streamMessages(piece, stream.call.headers[BUNDLES_HEADER] !== undefined));
     }
     stream.call.isWaiting = stream.unanswered.size > 0;
     if (this.#head >= COMPACT_AT || this.#head === this.#queue.length) {
@@ -328,22 +325,26 @@ export class Submitter {
 
   #answered(message: Buffer, stream: Stream): void {
     if (this.#stream !== stream) return;
-    const { message: number, result } = decodeStreamAnswer(message);
-    const entry = stream.unanswered.get(number);
-    if (entry === undefined) throw new Error('answer to no message');
-    if (result === null) throw new Error('answer without a result');
-    stream.unanswered.delete(number);
-    if (stream.unanswered.size === 0) stream.call.isWaiting = false;
-    stream.progressMs = performance.now();
-    stream.answeredSentMs = Math.max(stream.answeredSentMs, entry.sentMs);
-    const inFlight = stream.unanswered.size + 1;
-    this.#window.answered(1, inFlight, stream.progressMs - entry.sentMs, stream.progressMs);
+    const { messages, results } = decodeStreamAnswer(message);
+    if (results.length < messages.length) throw new Error('answer without a result');
+    const { unanswered } = stream;
+    if (!messages.every((number) => unanswered.has(number)))
+      throw new Error('answer to no message');
     if (!stream.answered) {
       stream.answered = true;
       this.#failures = 0;
       this.#start = this.#options.servers.succeeded(stream.connection.address);
     }
-    if (!entry.settled) entry.resolve(result);
+    const nowMs = performance.now();
+    messages.forEach((number, i) => {
+      const entry = unanswered.get(number)!;
+      this.#window.answered(1, unanswered.size, nowMs - entry.sentMs, nowMs);
+      unanswered.delete(number);
+      stream.answeredSentMs = Math.max(stream.answeredSentMs, entry.sentMs);
+      if (!entry.settled) entry.resolve(results[i]!);
+    });
+    if (unanswered.size === 0) stream.call.isWaiting = false;
+    stream.progressMs = nowMs;
     if (this.#head < this.#queue.length) this.#scheduleFlush();
   }
 

@@ -7,3 +7,6 @@ export const Trailer = {
   nothingDone: 'evenkeel-nothing-done',
   otherDisk: 'evenkeel-other-disk',
 } as const;
+
+/** A SubmitTransfers stream that takes bundles has this among its response headers. */
+export const BUNDLES_HEADER = 'evenkeel-bundles';

@@ -26,6 +26,8 @@ export interface CallConnection {
 
 /** One gRPC call. Nothing here throws: every fault ends the call instead. */
 export class Call {
+  /** The server's headers, once they have come. */
+  headers: http2.IncomingHttpHeaders = {};
   readonly #stream: ClientHttp2Stream | null;
   readonly #events: CallEvents;
   readonly #connection: CallConnection;
@@ -51,7 +53,10 @@ export class Call {
       process.nextTick(() => this.#end(end));
       return null;
     }
-    stream.on('response', (headers) => this.#onHeaders(headers));
+    stream.on('response', (headers) => {
+      this.headers = headers;
+      this.#onHeaders(headers);
+    });
     stream.on('trailers', (trailers) => this.#onHeaders(trailers));
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('end', () => {

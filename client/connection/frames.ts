@@ -4,21 +4,27 @@ const MESSAGE_BYTES_MAX = 16 << 20;
 
 /** Cuts a stream of bytes into messages. */
 export class FrameReader {
-  #rest: Buffer = Buffer.alloc(0);
+  /** The chunks of a long message are put together only once all have come. */
+  #chunks: Buffer[] = [];
+  #missingBytes = 0;
 
   push(chunk: Buffer, onMessage: (message: Buffer) => void): void {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    this.#chunks.push(chunk);
+    this.#missingBytes -= chunk.length;
+    if (this.#missingBytes > 0) return;
+    const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     let at = 0;
     while (bytes.length - at >= HEADER_BYTES) {
       if (bytes[at] !== 0) throw new Error('compressed message');
       const length = bytes.readUInt32BE(at + 1);
       if (length > MESSAGE_BYTES_MAX) throw new Error(`message of ${length} bytes`);
       const end = at + HEADER_BYTES + length;
-      if (end > bytes.length) break;
+      this.#missingBytes = end - bytes.length;
+      if (this.#missingBytes > 0) break;
       onMessage(bytes.subarray(at + HEADER_BYTES, end));
       at = end;
     }
-    this.#rest = bytes.subarray(at);
+    this.#chunks = at === bytes.length ? [] : [bytes.subarray(at)];
   }
 }
 

@@ -200,7 +200,7 @@ describe('malformed requests are refused by field and event', () => {
     [hex('0a'), 'transfers: truncated'],
     [hex('0a 05 00'), 'transfers: truncated: 5 bytes announced, 1 left'],
     [hex('0a 00 10'), 'balances: truncated'],
-    [hex('0a 00 20 00'), `unknown field 4${newer}`],
+    [hex('0a 00 28 00'), `unknown field 5${newer}`],
     [hex('12 00'), 'balances: wire type 2, expected 0'],
     [hex('08 00'), 'transfers: wire type 0, expected 2'],
     [hex(''), 'transfers: none, at least 1'],

@@ -29,6 +29,8 @@ export interface DecodedTransfers {
   readonly balances: boolean;
   /** The answer may overtake those to earlier messages. */
   readonly anyOrder: boolean;
+  /** Each transfer counts as a message of its own. */
+  readonly isBundle: boolean;
 }
 
 export interface DecodedAccounts {
@@ -55,7 +57,8 @@ const TRANSFER_WIRE_TYPES = TRANSFER.wireTypes
 const EVENTS_TAG = 0x0a;
 const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
-const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG];
+const BUNDLE_TAG = 0x20;
+const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
 
 export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): DecodedTransfers {
   const reader = new Reader(bytes, CREATE_TRANSFERS.names);
@@ -63,12 +66,14 @@ export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): Dec
   const records = slab.take(count * RECORD_WORDS);
   let balances = false;
   let anyOrder = false;
+  let isBundle = false;
   let index = 0;
   while (reader.pos < reader.end) {
     const tag = reader.tag();
     if (tag !== EVENTS_TAG) {
       if (tag === BALANCES_TAG) balances = reader.bool();
       else if (tag === ANY_ORDER_TAG) anyOrder = reader.bool();
+      else if (tag === BUNDLE_TAG) isBundle = reader.bool();
       else reader.skipUnknown(CREATE_TRANSFERS.wireTypes);
       continue;
     }
@@ -77,7 +82,7 @@ export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): Dec
     reader.leaveEvent(CREATE_TRANSFERS.names);
     index += 1;
   }
-  return { records, count, balances, anyOrder };
+  return { records, count, balances, anyOrder, isBundle };
 }
 
 export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {

@@ -40,6 +40,7 @@ describe('responses that protobufjs decodes', () => {
         expect(encodeAccountResults(words)).toEqual(bytes);
         expect(decode('CreateTransfersResponse', bytes)).toEqual({
           message: 0,
+          messages: [],
           results: results.map((item) => ({
             status: item.status | 0,
             timestamp: item.timestamp.toString(),
@@ -53,30 +54,37 @@ describe('responses that protobufjs decodes', () => {
 
   it('hold the balances of the sides that are known', () => {
     fc.assert(
-      fc.property(fc.array(result, { minLength: 1, maxLength: 5 }), message, (results, message) => {
-        const words = new Uint32Array(results.length * RESULT_WITH_BALANCES_WORDS);
-        results.forEach((item, i) => {
-          const base = i * RESULT_WITH_BALANCES_WORDS;
-          words[base + ResultWord.status] = item.status;
-          putBig(words, base + ResultWord.timestamp, item.timestamp, 2);
-          words[base + ResultWord.flags] = item.sides;
-          item.balances.forEach((value, n) => {
-            putBig(words, base + RESULT_WORDS + 4 * n, value, 4);
+      fc.property(
+        fc.array(result, { minLength: 1, maxLength: 5 }),
+        fc.array(message, { minLength: 1, maxLength: 3 }),
+        (results, messages) => {
+          const words = new Uint32Array(results.length * RESULT_WITH_BALANCES_WORDS);
+          results.forEach((item, i) => {
+            const base = i * RESULT_WITH_BALANCES_WORDS;
+            words[base + ResultWord.status] = item.status;
+            putBig(words, base + ResultWord.timestamp, item.timestamp, 2);
+            words[base + ResultWord.flags] = item.sides;
+            item.balances.forEach((value, n) => {
+              putBig(words, base + RESULT_WORDS + 4 * n, value, 4);
+            });
           });
-        });
-        expect(BALANCES_WORDS).toBe(16);
-        const bytes = encodeTransferResults(words, true, message);
-        expect(decode('CreateTransfersResponse', bytes)).toEqual({
-          message,
-          results: results.map((item) => ({
-            status: item.status | 0,
-            timestamp: item.timestamp.toString(),
-            debitAccount: item.sides & ResultFlag.debitBalances ? balances(item.balances, 0) : null,
-            creditAccount:
-              item.sides & ResultFlag.creditBalances ? balances(item.balances, 4) : null,
-          })),
-        });
-      }),
+          expect(BALANCES_WORDS).toBe(16);
+          const bytes = encodeTransferResults(words, true, messages);
+          expect(decode('CreateTransfersResponse', bytes)).toEqual({
+            ...(messages.length === 1
+              ? { message: messages[0], messages: [] }
+              : { message: 0, messages }),
+            results: results.map((item) => ({
+              status: item.status | 0,
+              timestamp: item.timestamp.toString(),
+              debitAccount:
+                item.sides & ResultFlag.debitBalances ? balances(item.balances, 0) : null,
+              creditAccount:
+                item.sides & ResultFlag.creditBalances ? balances(item.balances, 4) : null,
+            })),
+          });
+        },
+      ),
     );
   });
 });

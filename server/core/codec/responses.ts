@@ -16,6 +16,7 @@ const RESULT_WITH_BALANCES_BYTES_MAX = RESULT_BYTES_MAX + 2 * BALANCES_BYTES_MAX
 /** The number of a message has 32 bits, and a tag. */
 const MESSAGE_BYTES_MAX = 6;
 const MESSAGE_TAG = 0x10;
+const MESSAGES_TAG = 0x1a;
 const ResultTag = { status: 0x08, timestamp: 0x11, debitAccount: 0x1a, creditAccount: 0x22 };
 
 /** Writes a CreateAccountsResponse of results that have RESULT_WORDS each. */
@@ -25,31 +26,33 @@ export function encodeAccountResults(results: Uint32Array): Buffer {
 
 /**
  * Writes a CreateTransfersResponse of results that have RESULT_WORDS each, or
- * RESULT_WITH_BALANCES_WORDS. `message` says which message of a stream it answers.
+ * RESULT_WITH_BALANCES_WORDS. `messages` says which messages of a stream it answers.
  */
 export function encodeTransferResults(
   results: Uint32Array,
   balances: boolean,
-  message = 0,
+  messages: readonly number[] = [],
 ): Buffer {
-  return balances ? encodeResultsWithBalances(results, message) : encodeResults(results, message);
+  return balances ? encodeResultsWithBalances(results, messages) : encodeResults(results, messages);
 }
 
-function encodeResults(results: Uint32Array, message = 0): Buffer {
+function encodeResults(results: Uint32Array, messages: readonly number[] = []): Buffer {
   const count = results.length / RESULT_WORDS;
-  const writer = new Writer(count * RESULT_BYTES_MAX + MESSAGE_BYTES_MAX);
+  const writer = new Writer(count * RESULT_BYTES_MAX + (messages.length + 1) * MESSAGE_BYTES_MAX);
   for (let base = 0; base < results.length; base += RESULT_WORDS) {
     const start = writer.open(LIST_TAG);
     writeOutcome(writer, results, base);
     writer.close(start);
   }
-  writer.uint32(MESSAGE_TAG, message);
+  writeMessages(writer, messages);
   return writer.finish();
 }
 
-function encodeResultsWithBalances(results: Uint32Array, message: number): Buffer {
+function encodeResultsWithBalances(results: Uint32Array, messages: readonly number[]): Buffer {
   const count = results.length / RESULT_WITH_BALANCES_WORDS;
-  const writer = new Writer(count * RESULT_WITH_BALANCES_BYTES_MAX + MESSAGE_BYTES_MAX);
+  const writer = new Writer(
+    count * RESULT_WITH_BALANCES_BYTES_MAX + (messages.length + 1) * MESSAGE_BYTES_MAX,
+  );
   for (let base = 0; base < results.length; base += RESULT_WITH_BALANCES_WORDS) {
     const start = writer.open(LIST_TAG);
     writeOutcome(writer, results, base);
@@ -63,8 +66,19 @@ function encodeResultsWithBalances(results: Uint32Array, message: number): Buffe
     }
     writer.close(start);
   }
-  writer.uint32(MESSAGE_TAG, message);
+  writeMessages(writer, messages);
   return writer.finish();
+}
+
+function writeMessages(writer: Writer, messages: readonly number[]): void {
+  if (messages.length <= 1) {
+    writer.uint32(MESSAGE_TAG, (messages[0] ?? 0) >>> 0);
+    return;
+  }
+  let bytes = 0;
+  for (const message of messages) bytes += Math.ceil((32 - Math.clz32(message | 1)) / 7);
+  writer.uint32(MESSAGES_TAG, bytes);
+  for (const message of messages) writer.varint(message >>> 0);
 }
 
 function writeOutcome(writer: Writer, results: Uint32Array, base: number): void {

@@ -10,6 +10,7 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
+import { slotOwners } from '../../core/topology.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
 import type { Audit } from '../audit/audit.ts';
@@ -74,6 +75,7 @@ export interface ServicesHandle {
 export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
+  const owners = slotOwners(feeds.units);
   const doors = openDoors(gateway);
   const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, onDefect);
@@ -81,7 +83,13 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   server.addService(definitionOf(Ledger), {
     ...unaryHandlers(doors, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
-      new SubmitStream(call, { slab, door: doors.writes, allowances, report: onDefect });
+      new SubmitStream(call, {
+        slab,
+        slotOwners: owners,
+        door: doors.writes,
+        allowances,
+        report: onDefect,
+      });
     },
     WatchEvents: watches.open,
   });

@@ -1,11 +1,12 @@
-import type { ServerDuplexStream } from '@grpc/grpc-js';
-import { RECORD_BYTES } from '../../../ledger/layout.ts';
-import { Trailer } from '../../../proto/trailers.ts';
+import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
+import { RECORD_WORDS } from '../../../ledger/layout.ts';
+import { BUNDLES_HEADER, Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
-import type { RequestHandle } from '../../core/gateway/api.ts';
+import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import { type BundlePart, splitBundle } from '../../core/gateway/bundle.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
@@ -19,9 +20,15 @@ import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
-interface Pending {
-  readonly number: number;
-  readonly recordBytes: number;
+const NO_WORDS = new Uint32Array(0);
+const TAKES_BUNDLES = new Metadata();
+TAKES_BUNDLES.set(BUNDLES_HEADER, '1');
+
+/** A whole message has one number, however many transfers it has. */
+interface Pending extends BundlePart {
+  /** The request has taken this many bytes on the wire. */
+  readonly cost: number;
+  readonly balances: boolean;
   readonly anyOrder: boolean;
   handle: RequestHandle | null;
   place: AdmissionTicket | null;
@@ -31,6 +38,7 @@ interface Pending {
 
 export interface SubmitDeps {
   readonly slab: Slab;
+  readonly slotOwners: Uint16Array;
   readonly door: Door;
   readonly allowances: Allowances;
   readonly report: Report;
@@ -57,6 +65,8 @@ export class SubmitStream {
   #sending: readonly Pending[] = [];
   #recordBytes = 0;
   #received = 0;
+  #offersBundles = false;
+  #hasAnswered = false;
   #flushScheduled = false;
   /** The stream takes no further message: the client has finished, or sent a malformed one. */
   #inputEnded = false;
@@ -79,7 +89,6 @@ export class SubmitStream {
   #receive(bytes: Buffer): void {
     if (this.#inputEnded || this.#closed) return;
     const number = this.#received;
-    this.#received += 1;
     try {
       this.#submit(number, bytes);
     } catch (error) {
@@ -87,67 +96,115 @@ export class SubmitStream {
         this.#refuse(error);
         return;
       }
-      const refused = {
-        number,
-        recordBytes: 0,
-        anyOrder: false,
-        handle: null,
-        place: null,
-        response: null,
-      };
-      this.#waiting.add({ ...refused, error });
+      this.#add({ records: NO_WORDS, numbers: [number] }, false, false, 0).error = error;
       this.#finishInput();
-      this.#scheduleFlush();
     }
     this.#regulate();
   }
 
   #submit(number: number, bytes: Buffer): void {
-    const { slab, door, allowances } = this.#deps;
+    const { slab, allowances, slotOwners } = this.#deps;
     const allowance = allowances.of(this.#caller);
-    const { records, count, balances, anyOrder } = decodeCreateTransfers(bytes, slab);
-    const recordBytes = count * RECORD_BYTES;
-    const unanswered = { handle: null, place: null, response: null, error: null };
-    const pending: Pending = { number, recordBytes, anyOrder, ...unanswered };
+    const { records, count, balances, anyOrder, isBundle } = decodeCreateTransfers(bytes, slab);
+    this.#received += isBundle ? count : 1;
+    // A limited rate is met more evenly one by one.
+    this.#offersBundles = allowance === null;
+    const parts = isBundle
+      ? splitBundle(records, number, slotOwners, slab)
+      : [{ records, numbers: [number] }];
+    const requests = parts.map((part) => {
+      const cost = Math.ceil((bytes.length * part.records.length) / records.length);
+      return this.#add(part, balances, anyOrder || isBundle, cost);
+    });
+    if (allowance === null) this.#enter(requests);
+    else this.#whenAllowed(allowance, count, () => this.#enter(requests));
+  }
+
+  #add(
+    { records, numbers }: BundlePart,
+    balances: boolean,
+    anyOrder: boolean,
+    cost: number,
+  ): Pending {
+    const pending = {
+      records,
+      numbers,
+      balances,
+      anyOrder,
+      cost,
+      handle: null,
+      place: null,
+      response: null,
+      error: null,
+    };
     this.#waiting.add(pending);
-    this.#recordBytes += recordBytes;
-    const answered = (error: EvenkeelError | null, words: Uint32Array) => {
-      if (this.#closed) return;
-      pending.handle = null;
-      if (isRefusal(error)) {
-        pending.error = error;
-        this.#refuse(error);
-        return;
-      }
-      pending.place?.leave(true);
-      const message = anyOrder ? number >>> 0 : 0;
-      try {
-        if (error === null) pending.response = encodeTransferResults(words, balances, message);
-        else pending.error = error;
-      } catch (cause) {
-        pending.error = cause;
-      }
-      if (anyOrder) this.#ahead.push(pending);
-      this.#scheduleFlush();
-    };
-    const begin = (place: AdmissionTicket) => {
-      pending.place = place;
+    this.#recordBytes += records.byteLength;
+    return pending;
+  }
+
+  #enter(requests: readonly Pending[]): void {
+    for (const pending of requests) {
       if (this.#refusal !== null) return;
-      try {
-        pending.handle = this.#caller.gateway().createTransfers(records, count, balances, answered);
-      } catch (error) {
-        if (!isRefusal(error)) throw error;
-        this.#refuse(error);
-      }
-      if (this.#call.isPaused()) this.#regulate();
-    };
-    const cost = bytes.length;
-    if (allowance === null) pending.place = door.enter(this.#asker, cost, begin, null);
-    else {
-      this.#whenAllowed(allowance, count, () => {
-        pending.place = door.enter(this.#asker, cost, begin, null);
-      });
+      const begin = (place: AdmissionTicket) => this.#begin(pending, place);
+      pending.place = this.#deps.door.enter(this.#asker, pending.cost, begin, null);
     }
+  }
+
+  #begin(pending: Pending, place: AdmissionTicket): void {
+    pending.place = place;
+    if (this.#refusal !== null) return;
+    const { records, balances } = pending;
+    const count = records.length / RECORD_WORDS;
+    const answered: GatewayDone = (error, words) => this.#answered(pending, error, words);
+    try {
+      pending.handle = this.#caller.gateway().createTransfers(records, count, balances, answered);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      this.#refuse(error);
+    }
+    if (this.#call.isPaused()) this.#regulate();
+  }
+
+  #answered(pending: Pending, error: EvenkeelError | null, words: Uint32Array): void {
+    if (this.#closed) return;
+    const { numbers, balances, anyOrder } = pending;
+    pending.handle = null;
+    this.#scheduleFlush();
+    if (numbers.length > 1 && (error?.code === 'unknown_ledger' || isRefusal(error))) {
+      this.#tryOneByOne(pending);
+      return;
+    }
+    pending.error = error;
+    if (isRefusal(error)) {
+      this.#refuse(error);
+      return;
+    }
+    try {
+      if (error === null)
+        pending.response = encodeTransferResults(words, balances, anyOrder ? numbers : []);
+    } catch (cause) {
+      pending.error = cause;
+    }
+    if (anyOrder) this.#ahead.push(pending);
+    pending.place?.leave(true);
+  }
+
+  /** Nothing was begun of a part of a bundle for the sake of one transfer, which must fail alone. */
+  #tryOneByOne(pending: Pending): void {
+    const { records, numbers, balances, cost } = pending;
+    this.#waiting.delete(pending);
+    this.#recordBytes -= records.byteLength;
+    const singles = numbers.map((number, i) => {
+      const own = records.subarray(i * RECORD_WORDS, (i + 1) * RECORD_WORDS);
+      return this.#add(
+        { records: own, numbers: [number] },
+        balances,
+        true,
+        Math.ceil(cost / numbers.length),
+      );
+    });
+    pending.place?.leave(false);
+    this.#enter(singles);
   }
 
   /** Nothing more is read meanwhile, so no message overtakes this one. */
@@ -195,6 +252,8 @@ export class SubmitStream {
       this.#waiting.delete(pending);
     }
     if (ready.length > 0) {
+      if (this.#offersBundles && !this.#hasAnswered) this.#call.sendMetadata(TAKES_BUNDLES);
+      this.#hasAnswered = true;
       this.#sending = ready;
       this.#call.write(joinMessages(ready.map(({ response }) => response!)), () => this.#sent());
       return;
@@ -211,7 +270,7 @@ export class SubmitStream {
 
   #sent(): void {
     if (this.#closed) return;
-    for (const { recordBytes } of this.#sending) this.#recordBytes -= recordBytes;
+    for (const { records } of this.#sending) this.#recordBytes -= records.byteLength;
     this.#sending = [];
     this.#flush();
     this.#regulate();
@@ -238,7 +297,7 @@ export class SubmitStream {
       this.#call.end();
       return;
     }
-    const { number } = failed;
+    const [number] = failed.numbers;
     const callStatus = toReportedStatus(failed.error, this.#deps.report);
     // Clients of 0.1.0 find the message's number in the text alone.
     const named = { ...callStatus, details: `message ${number}: ${callStatus.details}` };

@@ -1,0 +1,45 @@
+import { HEADER_BYTES, writeHeader } from './connection/frames.ts';
+
+const BALANCES_TAG = 0x10;
+const ANY_ORDER_TAG = 0x18;
+const BUNDLE_TAG = 0x20;
+/** A message ends with at most two flags, each a tag and a 1. */
+const FLAGS_BYTES_MAX = 2 * 2;
+
+export interface StreamTransfer {
+  /** The transfer as `encodeTransfer` has written it. Every try sends the same bytes. */
+  readonly encoded: Buffer;
+  readonly balances: boolean;
+}
+
+/**
+ * Writes transfers for a SubmitTransfers stream, each message after its header. With `bundles`,
+ * neighbours that ask for the same share a message. The server numbers them alike in both ways.
+ */
+export function streamMessages(transfers: readonly StreamTransfer[], bundles: boolean): Buffer {
+  let bytesMax = transfers.length * (HEADER_BYTES + FLAGS_BYTES_MAX);
+  for (const { encoded } of transfers) bytesMax += encoded.length;
+  const bytes = Buffer.allocUnsafe(bytesMax);
+  let at = 0;
+  for (let next = 0; next < transfers.length; ) {
+    const [start, first] = [at, next];
+    const { balances } = transfers[first]!;
+    at += HEADER_BYTES;
+    do {
+      const { encoded } = transfers[next]!;
+      bytes.set(encoded, at);
+      at += encoded.length;
+      next += 1;
+    } while (bundles && next < transfers.length && transfers[next]!.balances === balances);
+    if (balances) at = writeFlag(bytes, at, BALANCES_TAG);
+    at = writeFlag(bytes, at, next - first > 1 ? BUNDLE_TAG : ANY_ORDER_TAG);
+    writeHeader(bytes.subarray(start, at));
+  }
+  return bytes.subarray(0, at);
+}
+
+function writeFlag(bytes: Buffer, at: number, tag: number): number {
+  bytes[at] = tag;
+  bytes[at + 1] = 1;
+  return at + 2;
+}
