@@ -16,7 +16,11 @@ export function encodeLedger(ledger: Ledger): Buffer {
 
 export function encodeAddServer(server: ClusterServer): Buffer {
   checkId(server.id);
-  return encodeRequest(AddServerRequestSchema, { server }, ['zone', 'address', 'peerAddress']);
+  return encodeRequest(AddServerRequestSchema, { server, certName: server.certName }, [
+    'zone',
+    'address',
+    'peerAddress',
+  ]);
 }
 
 export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean): Buffer {

@@ -61,8 +61,8 @@ export function clusterHandlers(deps: ServiceDeps) {
         }),
       );
     }),
-    AddServer: change(method.addServer, ({ server }) => {
-      const { id = 0, zone = '', address = '', peerAddress = '', certName = '' } = server ?? {};
+    AddServer: change(method.addServer, ({ server, certName }) => {
+      const { id = 0, zone = '', address = '', peerAddress = '' } = server ?? {};
       // Only this server's view has all addresses: the registry lacks those of the first servers.
       const taken = topology().servers.find(
         (one) => one.id !== id && one.peerAddress === peerAddress,
