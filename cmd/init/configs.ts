@@ -1,12 +1,14 @@
 import { join } from 'node:path';
+import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { PORT_MAX } from '../../server/core/address.ts';
-import { isLoopback } from '../../server/node/config/checks.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
+/** Each machine has its own pair under this name. */
+export const SERVER_PAIR = 'server';
 
 const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
 const METRICS_PORT_OFFSET = 30;
@@ -17,7 +19,7 @@ export interface LayoutFlags {
   readonly units: string;
   readonly configDir: string;
   readonly dataDir: string;
-  readonly allowNonLoopback?: true;
+  readonly administrator: readonly string[];
 }
 
 interface Place {
@@ -31,10 +33,9 @@ interface Place {
 /** Gives the configuration of each server, checked as that server will check it. */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
   const places = flags.server.map(parsePlace);
-  checkAddresses(places, flags);
+  checkAddresses(places);
   const shared = {
     dataDir: flags.dataDir,
-    allowNonLoopback: flags.allowNonLoopback === true,
     units: parseWhole('--units', flags.units, 256, 1),
     zones: zonesOf(places),
     servers: places.map(({ zone, address, peerAddress }, i) => ({
@@ -42,8 +43,11 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
       zone,
       address,
       peerAddress,
+      certName: certNameOf(i + 1),
     })),
     audit: { secretFile: join(flags.configDir, SECRET_FILE) },
+    tls: tlsFilesIn(flags.configDir, SERVER_PAIR),
+    access: { administrators: flags.administrator.map((name) => `cert:${name}`) },
   };
   const configs = places.map(({ metricsListen }, i) => ({
     clusterId,
@@ -79,15 +83,10 @@ function parsePlace(text: string): Place {
   };
 }
 
-function checkAddresses(places: readonly Place[], { allowNonLoopback }: LayoutFlags): void {
+function checkAddresses(places: readonly Place[]): void {
   const all = places.flatMap((place) => [place.address, place.peerAddress, place.metricsListen]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);
-  const open = all.find((address) => !isLoopback(address));
-  if (open === undefined || allowNonLoopback) return;
-  throw new MisuseError(
-    `these files set no TLS, so whoever reaches ${open} can read and book: give --allow-non-loopback if you trust that network`,
-  );
 }
 
 /** Only one city leads, so that a commit need not wait for a far zone. */

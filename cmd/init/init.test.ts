@@ -55,7 +55,6 @@ it.each([
   ['localhost', '[CITY/]ZONE=HOST'],
   ['a=localhost:65500', 'the port'],
   ['a=0.0.0.0', 'at which others reach'],
-  ['a=db.example', '--allow-non-loopback'],
   ['..=localhost', 'must be a-z'],
   ['a=localhost b=localhost:7402', 'take three zones'],
   ['a=localhost a=localhost:7431', 'two servers would listen at localhost:7431'],

@@ -28,6 +28,7 @@ test('the files of `init` make a cluster that books, is audited, and outlives a 
   expect(await (await fetch(`http://127.0.0.1:${port + 30}/metrics`)).text()).toContain(
     'evenkeel_',
   );
+  for (const role of ['writer', 'auditor']) await evenkeel(`access grant cert:admin ${role}`);
   const [policy, bundle] = [join(root, 'policy.txt'), join(root, 'bundle')];
   writeFileSync(policy, await evenkeel('audit policy'));
   for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`);
