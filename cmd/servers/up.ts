@@ -1,8 +1,11 @@
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { certsFolderOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
+import { writeWhole } from '../../server/node/files/whole-file.ts';
+import { addAdministrator } from '../access/administrators.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -18,6 +21,8 @@ interface Flags {
   readonly data: string;
   readonly units: string;
   readonly drill?: true;
+  readonly tls: boolean;
+  readonly administrator?: readonly string[];
 }
 
 /** Adds `up`, which runs three zones on this machine until Ctrl-C. */
@@ -29,6 +34,17 @@ export function register(program: Command): void {
     .option('--units <n>', 'shards of the books, fixed when the folder is first used', '4')
     .option('--port <n>', 'the first gRPC port; others lie up to 32 above it', `${DEFAULT_PORT}`)
     .option('--drill', 'open control sockets, so that links can be cut and slowed')
+    .option(
+      '--administrator <name>',
+      'make a certificate that may grant; a new cluster then has rights in force; repeatable',
+      addAdministrator,
+    )
+    .addOption(
+      new Option(
+        '--no-tls',
+        'plaintext between servers, so that some without certificates can join',
+      ).conflicts('administrator'),
+    )
     .action(up);
 }
 
@@ -43,6 +59,8 @@ async function up(flags: Flags): Promise<void> {
     zones: 3,
     firstPort,
     drill: flags.drill === true,
+    tls: flags.tls,
+    administrators: flags.administrator ?? [],
     command: SERVER_COMMAND,
     log,
     onWait: (text) => progress.update(text),
@@ -59,6 +77,11 @@ async function up(flags: Flags): Promise<void> {
     console.log(`data in ${flags.data}; Ctrl-C stops all three`);
     if (firstPort !== DEFAULT_PORT) {
       console.log(`for other commands: export EVENKEEL_SERVERS=${cluster.addresses.join()}`);
+    }
+    for (const name of flags.administrator ?? []) {
+      const certs = certsFolderOf(flags.data);
+      writeWhole(certs, `${name}.json`, { servers: cluster.addresses, tls: tlsFilesIn('.', name) });
+      console.log(`to be cert:${name}: export EVENKEEL_CLIENT=${join(certs, `${name}.json`)}`);
     }
     await ended.promise;
   } finally {

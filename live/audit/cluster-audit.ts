@@ -1,5 +1,5 @@
 import { unwatchFile, watchFile } from 'node:fs';
-import { AuditCalls } from '../../server/node/audit/calls.ts';
+import type { AuditCalls } from '../../server/node/audit/calls.ts';
 import { writePolicy } from './policy-file.ts';
 import { sealEverywhere } from './seal-everywhere.ts';
 
@@ -16,14 +16,20 @@ const SECRET_LOOK_MS = 1_000;
  * request.
  */
 export class ClusterAudit {
-  readonly #calls = new AuditCalls();
+  readonly #calls: AuditCalls;
   readonly #policyFile: string;
   readonly #secretFile: string;
   /** Gives the addresses of the servers that answer now. */
   readonly #addresses: () => string[];
   #isStopping = false;
 
-  constructor(policyFile: string, secretFile: string, addresses: () => string[]) {
+  constructor(
+    calls: AuditCalls,
+    policyFile: string,
+    secretFile: string,
+    addresses: () => string[],
+  ) {
+    this.#calls = calls;
     this.#policyFile = policyFile;
     this.#secretFile = secretFile;
     this.#addresses = addresses;

@@ -6,6 +6,13 @@ import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
 import { cityLinks } from '../../server/node/peers/emulation.ts';
 import {
+  certNameOf,
+  certsFolderOf,
+  SUPERVISOR,
+  tlsFilesIn,
+  writeCertificates,
+} from './certificates.ts';
+import {
   clusterIn,
   secretFileOf,
   serverFolderOf,
@@ -43,6 +50,13 @@ export interface LocalClusterPlanOptions {
    */
   readonly drill?: boolean;
   /**
+   * Whether servers speak TLS to each other, by a CA in the cluster's folder. Programs may speak
+   * plaintext either way. @default true
+   */
+  readonly tls?: boolean;
+  /** These common names get certificates and administer. A new cluster then has rights in force. */
+  readonly administrators?: readonly string[];
+  /**
    * These settings replace the defaults on all servers. The default links are those of two near
    * zones and a far one.
    */
@@ -68,8 +82,9 @@ export interface ServerPlan {
  * ports `port_in_use` or `data_folder_locked`; nothing was changed then.
  */
 export async function planCluster(options: LocalClusterPlanOptions): Promise<ServerPlan[]> {
-  const { units, firstPort, drill = false } = options;
+  const { units, firstPort, drill = false, tls = true, administrators = [] } = options;
   const root = resolve(options.dataDir);
+  const certs = certsFolderOf(root);
   const zones = ZONES.slice(0, options.zones).map((zone, i) => ({
     ...zone,
     leaderWeight: options.leaderWeights?.[i] ?? zone.leaderWeight,
@@ -84,6 +99,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     zone,
     address: `127.0.0.1:${ports.client[i]}`,
     peerAddress: `127.0.0.1:${ports.peer[i]}`,
+    ...(tls && { certName: certNameOf(i + 1) }),
   }));
   const plans = rows.map(({ id, zone, address }, i): ServerPlan => {
     const folder = serverFolderOf(root, zone, id);
@@ -97,6 +113,10 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       servers: rows,
       units,
       links: cityLinks(zones),
+      ...(tls && { tls: { ...tlsFilesIn(certs, certNameOf(id)), plaintext: 'loopback' } }),
+      ...(administrators.length > 0 && {
+        access: { administrators: administrators.map((name) => `cert:${name}`) },
+      }),
       ...options.overrides,
       audit: { secretFile: secretFileOf(root), ...options.overrides?.audit },
       ...(metricsPort === undefined ? {} : { metricsListen: `127.0.0.1:${metricsPort}` }),
@@ -117,6 +137,8 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     for (const plan of plans) checkUnlocked(plan);
   }
   writeCluster(root, cluster);
+  const certNames = rows.map(({ id }) => certNameOf(id));
+  if (tls) await writeCertificates(certs, certNames, [SUPERVISOR, ...administrators]);
   for (const { folder, config } of plans) writeConfig(folder, config);
   return plans;
 }

@@ -1,11 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
+import { EvenkeelClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
+import { AuditCalls } from '../../server/node/audit/calls.ts';
 import type { LinkRule } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { ClusterAudit } from '../audit/cluster-audit.ts';
+import { certsFolderOf, SUPERVISOR, tlsFilesIn } from './certificates.ts';
 import {
   checkPorts,
   type LocalClusterPlanOptions,
@@ -13,6 +16,7 @@ import {
   type ServerPlan,
 } from './cluster-plan.ts';
 import { LocalServer, type LocalServerEvents } from './local-server.ts';
+import { userChannels } from './user-channel.ts';
 
 export interface LocalClusterOptions extends LocalClusterPlanOptions {
   /**
@@ -66,6 +70,8 @@ const SEAL_UNIT_MS_MAX = 200;
 export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   readonly units: number;
   readonly servers: readonly LocalServer[];
+  readonly #certs: string;
+  readonly #administrator: string | undefined;
   readonly #log: LogLine;
   readonly #onWait: (text: string) => void;
   /** Null if the servers keep no audit log. */
@@ -85,6 +91,8 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     super();
     const { units, command, drill = false, log = () => {}, onWait = () => {} } = options;
     this.units = units;
+    this.#certs = certsFolderOf(options.dataDir);
+    this.#administrator = options.administrators?.[0];
     this.#log = log;
     this.#onWait = onWait;
     const stopMsMax = STOP_MS_MAX + STOP_UNIT_MS_MAX * units;
@@ -104,7 +112,9 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     const secretFile = plans[0]?.config.audit?.secretFile;
     if (options.overrides?.audit?.enabled === false || secretFile === undefined) return null;
     const policyFile = join(options.dataDir, 'policy.txt');
-    return new ClusterAudit(policyFile, secretFile, () =>
+    const tls = options.tls === false ? undefined : tlsFilesIn(this.#certs, SUPERVISOR);
+    const calls = new AuditCalls(userChannels({ tls }));
+    return new ClusterAudit(calls, policyFile, secretFile, () =>
       this.#answering.map(({ address }) => address),
     );
   }
@@ -151,7 +161,19 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     this.#phase = 'running';
     // A server may have died between its own readiness and the last one's.
     for (const server of this.servers) server.restarts = 'after any end';
+    if (this.#administrator !== undefined) await this.#becomeAuditor(this.#administrator);
     await this.#audit?.start();
+  }
+
+  /** Only an auditor may have the audit log sealed once rights are in force. */
+  async #becomeAuditor(administrator: string): Promise<void> {
+    const tls = tlsFilesIn(this.#certs, administrator);
+    await using client = new EvenkeelClient({ addresses: this.addresses, tls });
+    this.once('stopping', () => client.close());
+    const name = `cert:${SUPERVISOR}`;
+    await client.grant({ name, role: 'auditor' }).catch((error: unknown) => {
+      this.#log('warn', `${name} could not be made an auditor`, { error: String(error) });
+    });
   }
 
   /** Waits for all servers that can start. Throws as soon as too few are left for a majority. */

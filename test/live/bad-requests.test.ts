@@ -3,6 +3,8 @@ import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ClientTls } from '../../client/connection/tls.ts';
+import type { TlsOptions } from '../../client/index.ts';
 import { accountId, chain, type EvenkeelClient, id, isChainDone } from '../../client/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
@@ -268,9 +270,13 @@ function sendRaw(
   address: string,
   method: string,
   body: Buffer,
+  tls?: TlsOptions,
 ): Promise<{ code: string; message: string; answer: Buffer }> {
   return new Promise((resolve) => {
-    const session = connectHttp2(`http://${address}`);
+    const session =
+      tls === undefined
+        ? connectHttp2(`http://${address}`)
+        : connectHttp2(`https://${address}`, new ClientTls(tls).optionsFor('localhost'));
     onTestFinished(() => session.destroy());
     const stream = session.request({
       ':method': 'POST',
@@ -417,10 +423,10 @@ describe('a hello to a server, by a caller that only speaks HTTP/2,', () => {
       const { peerAddress } = servers.find(({ id: each }) => each === 1)!;
       // hello 1: cluster_id 1, server_id 2, zone 3, protocol_version 4, epoch 5, lane 6,
       // protocol_version_max 10
-      const say = (version: number) => {
+      const say = (from: number, version: number) => {
         const hello = Buffer.concat([
           bytesField(1, Buffer.from(clusterId)),
-          varintField(2, 9),
+          varintField(2, from),
           bytesField(3, Buffer.from('hz2')),
           varintField(4, version),
           varintField(5, 1),
@@ -430,17 +436,18 @@ describe('a hello to a server, by a caller that only speaks HTTP/2,', () => {
         const body = bytesField(1, hello);
         const prefix = Buffer.alloc(5);
         prefix.writeUInt32BE(body.length, 1);
-        return sendRaw(peerAddress, 'Peers/Lane', Buffer.concat([prefix, body]));
+        const { caFile, certFile, keyFile } = cluster.server(2).plan.config.tls!;
+        const tls = { caFile, certFile, keyFile };
+        return sendRaw(peerAddress, 'Peers/Lane', Buffer.concat([prefix, body]), tls);
       };
-      const refused = await say(protocolVersion + 1);
+      const refused = await say(2, protocolVersion + 1);
       const { min, max } = RELEASE.protocol;
       const why = `other protocol version: this server speaks ${min} to ${max}, the caller ${max + 1}`;
       expect(refused).toMatchObject({ code: '9', message: expect.stringContaining(why) });
       const log = readFileSync(join(server.folder, 'server.log'), 'utf8');
       const line = log.split('\n').find((each) => each.includes(why));
       expect(line).toContain('hello refused');
-      // In the right one it is only a stranger.
-      const stranger = await say(protocolVersion);
+      const stranger = await say(9, protocolVersion);
       expect(stranger).toMatchObject({
         code: '9',
         message: expect.stringContaining('unknown server: 9'),

@@ -56,6 +56,8 @@ async function copy(): Promise<{ root: string; config: Config }> {
   cpSync(original, root, { recursive: true });
   const config = JSON.parse(readFileSync(join(root, 'hz1-1', 'config.json'), 'utf8')) as Config;
   config.dataDir = join(root, 'hz1-1', 'data');
+  // A wrong id would be found in the certificate first, and any address would be allowed.
+  delete config.tls;
   const ports = await freePorts(6);
   config.servers.forEach((server, i) => {
     server.address = `127.0.0.1:${ports[2 * i]}`;

@@ -88,7 +88,13 @@ describe('a started cluster', () => {
     ]);
     expect(cluster.servers.every(({ pid }) => isAlive(pid!))).toBe(true);
     const shared = ['audit-secret.txt', 'cluster.json'];
-    expect(readdirSync(dataDir).sort()).toEqual([...shared, 'hz1-1', 'hz2-2', 'sh1-3']);
+    expect(readdirSync(dataDir).sort()).toEqual([
+      ...shared,
+      'hz1-1',
+      'hz2-2',
+      'local-certs',
+      'sh1-3',
+    ]);
     const config = loadConfig(join(dataDir, 'hz2-2', 'config.json'), {}, {});
     expect(config).toMatchObject({
       server: 2,

@@ -215,7 +215,14 @@ test(
   'a server of another cluster is refused, by it and by the others',
   async () => {
     const { folder, cluster } = await start();
-    const { file } = await fourth(folder, { clusterId: '0123456789abcdef0123456789abcdef' });
+    const [port, peerPort] = await freePorts(2);
+    // Only a caller that proves a member's name is told why it is refused.
+    const { file } = await fourth(folder, {
+      clusterId: '0123456789abcdef0123456789abcdef',
+      server: 1,
+      listen: `127.0.0.1:${port}`,
+      peerListen: `127.0.0.1:${peerPort}`,
+    });
     const server = new Command(onTestFinished, ['server', '--config', file]);
     await server.says('stderr', /other cluster/, 20_000);
     expect(cluster.servers).toHaveLength(3);
