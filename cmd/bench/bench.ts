@@ -3,6 +3,7 @@ import { type BenchReport, benchTransfers } from '../../bench/transfers.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { parseShare, parseWhole } from '../terminal/parse.ts';
+import { register as registerAccess } from './access.ts';
 import { register as registerAudit } from './audit.ts';
 import { register as registerCalibrate } from './calibrate.ts';
 import { register as registerCatchUp } from './catch-up.ts';
@@ -54,6 +55,7 @@ export function register(program: Command): void {
         'on',
       ),
   ).action((flags: Flags) => interruptible((signal) => bench(flags, signal)));
+  registerAccess(command);
   registerAudit(command);
   registerCalibrate(command);
   registerCatchUp(command);
