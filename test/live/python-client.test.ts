@@ -6,21 +6,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { startCluster } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
+import { findPython } from './support/python.ts';
 
 const BUDGET_MS = 90_000;
-
-/** A Python that has gRPC and its compiler: Debian's, or the one on the PATH. */
-function findPython(): string {
-  const candidates = [process.env.PYTHON, '/usr/bin/python3', 'python3'];
-  const found = candidates.find(
-    (python) =>
-      python !== undefined && spawnSync(python, ['-c', 'import grpc, grpc_tools']).status === 0,
-  );
-  if (found === undefined) {
-    throw new Error('no Python with gRPC: install python3-grpcio and python3-grpc-tools');
-  }
-  return found;
-}
 
 test(
   'a Python client made from the .proto files is served by every zone',

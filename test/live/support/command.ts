@@ -6,6 +6,8 @@ import { guard } from './guard.ts';
 import { groupMembers } from './processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../../cmd/main.ts', import.meta.url));
+/** This checkout's command. A test may run another release, or on another machine. */
+export const EVENKEEL: readonly string[] = [process.execPath, MAIN];
 
 export interface CommandEnd {
   readonly code: number | null;
@@ -25,8 +27,9 @@ export class Command {
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
     cwd?: string,
+    [file, ...before] = EVENKEEL,
   ) {
-    const child = spawn(process.execPath, [MAIN, ...args], {
+    const child = spawn(file!, [...before, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...withoutOurs(), ...env },
       cwd,
