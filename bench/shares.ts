@@ -1,6 +1,7 @@
 import { setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EvenkeelClient } from '../client/index.ts';
+import { EvenkeelClient } from '../client/index.ts';
+import { certsFolderOf, tlsFilesIn } from '../live/cluster/certificates.ts';
 import { BenchAccounts } from './accounts.ts';
 import { type Latency, latencyOf } from './latency.ts';
 import { loadFully } from './load.ts';
@@ -11,6 +12,8 @@ export interface SharesOptions extends OnClusterOptions {
   readonly accounts: number;
   /** Each request of the greedy client has so many transfers. */
   readonly batch: number;
+  /** The greedy client's grant allows so many transfers a second; 0 is no limit. */
+  readonly rate: number;
   readonly rounds: number;
   /** Each half of a round takes this long. */
   readonly seconds: number;
@@ -28,6 +31,7 @@ export interface Comparison {
 /** The `--json` line holds exactly this. */
 export interface SharesReport {
   readonly batch: number;
+  readonly granted_per_second: number | null;
   readonly lookups: Comparison;
   readonly transfers: Comparison;
   readonly greedy_alone_per_second: number;
@@ -40,7 +44,11 @@ interface Span {
   readonly toMs: number;
 }
 
+const GREEDY = 'greedy';
+const GREEDY_GRANT = { name: `cert:${GREEDY}`, role: 'writer' } as const;
 const GREEDY_IN_FLIGHT = 24;
+/** Under a low limit the last of the greedy client's requests waits for minutes. */
+const GREEDY_PATIENCE_MS = 3_600_000;
 const SMALL_PER_SECOND = 20;
 /** Servers get this long to write into their books what the greedy client has left. */
 const SETTLE_MS = 3_000;
@@ -49,9 +57,16 @@ const NICENESS = 10;
 
 /** Measures a small client alone and beside a greedy one, in turns. Both ask the same server. */
 export function benchShares(options: SharesOptions): Promise<SharesReport> {
-  return onCluster(options, { zones: 3 }, (cluster, [greedy]) =>
-    measure(options, greedy!, cluster.addresses),
-  );
+  return onCluster(options, { zones: 3, administrators: [GREEDY] }, async (cluster) => {
+    const addresses = cluster.addresses.slice(0, 1);
+    const tls = tlsFilesIn(certsFolderOf(options.dataDir), GREEDY);
+    const greedy = new EvenkeelClient({ addresses, tls, retryWindowMs: GREEDY_PATIENCE_MS });
+    cluster.once('stopping', () => greedy.close());
+    await greedy.grant(GREEDY_GRANT);
+    await greedy.grant({ name: 'local', role: 'reader' });
+    await greedy.grant({ name: 'local', role: 'writer' });
+    return measure(options, greedy, addresses);
+  });
 }
 
 async function measure(
@@ -62,6 +77,7 @@ async function measure(
   const { batch, seconds, progress } = options;
   progress(`opening ${options.accounts} accounts`);
   const accounts = await BenchAccounts.create(greedy, options.accounts);
+  await greedy.grant({ ...GREEDY_GRANT, transfersPerSecond: options.rate });
   const load = async () => {
     const asked = { clients: [greedy], accounts, batch, seconds, crossings: 0.1 };
     const result = await loadFully(asked, GREEDY_IN_FLIGHT);
@@ -82,6 +98,7 @@ async function measure(
     const of = (kind: Asked['kind']) => all.filter((asked) => asked.kind === kind);
     return {
       batch,
+      granted_per_second: options.rate || null,
       lookups: compare(of('lookup'), alone, beside),
       transfers: compare(of('transfer'), alone, beside),
       greedy_alone_per_second: mean([before, after]),

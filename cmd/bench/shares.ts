@@ -14,6 +14,7 @@ import {
 
 interface Flags extends LoadFlags, FolderFlags {
   readonly batch: string;
+  readonly rate?: string;
   readonly rounds: string;
   readonly seconds: string;
 }
@@ -25,6 +26,7 @@ export function register(bench: Command): void {
         .command('shares')
         .description("a small client's latency alone, and beside one with 24 requests in flight")
         .option('--batch <n>', 'transfers a request of the greedy client', '8190')
+        .option('--rate <n>', "transfers a second that the greedy client's grant allows")
         .option('--rounds <n>', 'how often both are measured in turn', '3')
         .option('--seconds <n>', 'how long each measurement takes', '10'),
     ),
@@ -34,6 +36,7 @@ export function register(bench: Command): void {
 async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   const options = {
     batch: parseWhole('--batch', flags.batch, 8_190, 1),
+    rate: flags.rate === undefined ? 0 : parseWhole('--rate', flags.rate, 10_000_000, 100),
     rounds: parseWhole('--rounds', flags.rounds, 100, 1),
     seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
     ...loadOf(flags),
