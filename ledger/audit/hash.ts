@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { HASH_BYTES } from '../audit-layout.ts';
 
 // This file makes hashes of RFC 6962 trees, one at a time. Many at once are for hasher.ts.
 
@@ -15,6 +16,22 @@ export function leafHash(entry: Uint8Array): Uint8Array {
 
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
   return sha256(NODE, left, right);
+}
+
+/**
+ * Returns the root over a power of two of hashes. Each checkpoint takes hundreds of nodes, and a
+ * buffer for each would cost several times as much as its hash, so they come as text.
+ */
+export function rootOfAll(hashes: Uint8Array): Uint8Array {
+  const row = Buffer.from(hashes);
+  const message = Buffer.concat([NODE], 1 + 2 * HASH_BYTES);
+  for (let bytes = row.length; bytes > HASH_BYTES; bytes /= 2) {
+    for (let at = 0; at < bytes; at += 2 * HASH_BYTES) {
+      row.copy(message, 1, at, at + 2 * HASH_BYTES);
+      row.write(hash('sha256', message, 'binary'), at / 2, 'binary');
+    }
+  }
+  return new Uint8Array(row.subarray(0, HASH_BYTES));
 }
 
 export function emptyRoot(): Uint8Array {

@@ -1,6 +1,6 @@
 import { HASH_BYTES } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
-import { emptyRoot, nodeHash } from './hash.ts';
+import { emptyRoot, nodeHash, rootOfAll } from './hash.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 
 // This file has RFC 6962 trees over stored hashes. Names in brackets are those of its section 2.1.
@@ -29,7 +29,7 @@ export function addHashes(
   const end = Math.floor((index + hashes.length / HASH_BYTES) / TILE_HASHES);
   const roots = new Uint8Array((end - first) * HASH_BYTES);
   for (let tile = first; tile < end; tile += 1) {
-    const root = fold(store.read(level, tile * TILE_HASHES, TILE_HASHES));
+    const root = rootOfAll(store.read(level, tile * TILE_HASHES, TILE_HASHES));
     roots.set(root, (tile - first) * HASH_BYTES);
   }
   addHashes(store, level + 1, first, roots);
@@ -149,21 +149,6 @@ function rootOf(store: HashStore, from: number, to: number): Uint8Array {
   }
   const count = Math.floor((to - from) / tile);
   const whole = powerOfTwoUpTo(count) * tile;
-  if (whole === to - from) return fold(store.read(level, from / tile, count));
+  if (whole === to - from) return rootOfAll(store.read(level, from / tile, count));
   return nodeHash(rootOf(store, from, from + whole), rootOf(store, from + whole, to));
-}
-
-/** Returns the root over a power of two of hashes. */
-function fold(hashes: Uint8Array): Uint8Array {
-  let row = hashes.slice();
-  while (row.length > HASH_BYTES) {
-    const above = new Uint8Array(row.length / 2);
-    for (let at = 0; at < row.length; at += 2 * HASH_BYTES) {
-      const middle = at + HASH_BYTES;
-      const root = nodeHash(row.subarray(at, middle), row.subarray(middle, middle + HASH_BYTES));
-      above.set(root, at / 2);
-    }
-    row = above;
-  }
-  return row;
 }
