@@ -10,15 +10,15 @@ const PAGE_STATES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_STATES - 1;
 const UNIT_SHIFT = 16;
 
-/** Each account has marks. */
-const CHANGED = 1 << 0;
-const CHAINING = 1 << 1;
+/** The lowest bit of an account's mark tells that it has changed. The others number its chain. */
+const CHANGED = 1;
+const CHAIN_SHIFT = 1;
 
 /** A unit's accounts are numbered, and each has a state. */
 export class AccountStates {
   readonly #index: IdIndex;
   readonly #pages: Uint32Array[] = [];
-  readonly #marks: Uint8Array[] = [];
+  readonly #marks: Uint16Array[] = [];
   #changedCount = 0;
   #count = 0;
 
@@ -50,7 +50,7 @@ export class AccountStates {
   }
 
   get bytes(): number {
-    const pageBytes = PAGE_STATES * (STATE_WORDS * 4 + 1);
+    const pageBytes = PAGE_STATES * (STATE_WORDS * 4 + 2);
     return this.#index.bytes + this.#pages.length * pageBytes;
   }
 
@@ -80,16 +80,17 @@ export class AccountStates {
     return page[at]! ^ page[at + StateWord.head]!;
   }
 
-  /** The account has a new posting, which its head does not know of yet. */
-  markPosted(account: number): void {
+  /** The account has new postings, which its head does not know of yet. `chain` is 1 to 32,767. */
+  markPosted(account: number, chain: number): void {
     const marks = this.#marks[account >>> PAGE_SHIFT]!;
     const at = account & PAGE_MASK;
     if ((marks[at]! & CHANGED) === 0) this.#changedCount += 1;
-    marks[at] = CHANGED | CHAINING;
+    marks[at] = CHANGED | (chain << CHAIN_SHIFT);
   }
 
-  isChaining(account: number): boolean {
-    return (this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK]! & CHAINING) !== 0;
+  /** Returns the chain that `markPosted` was given, or 0 if the head knows of all postings. */
+  chainOf(account: number): number {
+    return this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK]! >>> CHAIN_SHIFT;
   }
 
   markChained(account: number): void {
@@ -148,7 +149,7 @@ export class AccountStates {
     const account = this.#count;
     if (account >>> PAGE_SHIFT === this.#pages.length) {
       this.#pages.push(new Uint32Array(PAGE_STATES * STATE_WORDS));
-      this.#marks.push(new Uint8Array(PAGE_STATES));
+      this.#marks.push(new Uint16Array(PAGE_STATES));
     }
     this.#index.add(this.#index.hashOf(id, at), account + 1);
     this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK] = CHANGED;

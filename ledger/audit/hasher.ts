@@ -1,4 +1,5 @@
-import { roundConstants, sha256Module } from './sha256-code.ts';
+import { hasherModule, RESERVED_BYTES } from './hasher-code.ts';
+import { writeTables } from './sha256-code.ts';
 
 /**
  * Only this little of WebAssembly is used. The language's types don't have it without those of
@@ -7,22 +8,19 @@ import { roundConstants, sha256Module } from './sha256-code.ts';
 declare const WebAssembly: {
   readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer };
   readonly Module: new (code: Uint8Array<ArrayBuffer>) => object;
-  readonly Instance: new (
-    module: object,
-    imports: object,
-  ) => { readonly exports: { readonly run: Run } };
+  readonly Instance: new (module: object, imports: object) => { readonly exports: Procedures };
 };
 
-type Run = (prefix: number, length: number, from: number, to: number, count: number) => void;
+type Procedures = Pick<Hasher, 'hash' | 'hashEntries' | 'link'>;
 
-const MEMORY_PAGES = 2;
-/** A hasher's memory is free from this byte on. Its constants lie before it. */
-export const HASHER_START = 1_024;
+const MEMORY_PAGES = 16;
+/** A hasher's memory is free from this byte on. Its tables lie before it. */
+export const HASHER_START = RESERVED_BYTES;
 /**
  * This many bytes are free. Beyond them messages may be read, and hashes written, that nobody has
  * asked for.
  */
-export const HASHER_BYTES = 128_000;
+export const HASHER_BYTES = 960_000;
 
 /**
  * A hasher hashes many short messages at once, in memory of its own: four at a time in the vector
@@ -33,15 +31,15 @@ export class Hasher {
   /** HASHER_BYTES from byte HASHER_START on are free for messages and hashes. */
   readonly words: Uint32Array;
   readonly bytes: Uint8Array;
-  readonly #run: Run;
+  readonly #run: Procedures;
 
   constructor() {
     const memory = new WebAssembly.Memory({ initial: MEMORY_PAGES });
-    const module = new WebAssembly.Module(sha256Module());
-    this.#run = new WebAssembly.Instance(module, { env: { memory } }).exports.run;
+    const module = new WebAssembly.Module(hasherModule());
+    this.#run = new WebAssembly.Instance(module, { env: { memory } }).exports;
     this.words = new Uint32Array(memory.buffer);
     this.bytes = new Uint8Array(memory.buffer);
-    this.words.set(roundConstants());
+    writeTables(this.words);
   }
 
   /**
@@ -51,6 +49,20 @@ export class Hasher {
    * written over with anything.
    */
   hash(prefix: number, length: number, from: number, to: number, count: number): void {
-    if (count > 0) this.#run(prefix << 24, length, from, to, count);
+    if (count > 0) this.#run.hash(prefix << 24, length, from, to, count);
+  }
+
+  /** Does as `hash` for entries of the log, whose salts lie in one row and records in another. */
+  hashEntries(prefix: number, salts: number, records: number, to: number, count: number): void {
+    if (count > 0) this.#run.hashEntries(prefix << 24, salts, records, to, count);
+  }
+
+  /**
+   * Takes steps of four links each (LinkWord), which lie from byte `links` on. A link replaces its
+   * head by SHA-256 of `prefix`, the head and the added hash. It sees what earlier steps have made,
+   * but not what its own step makes.
+   */
+  link(prefix: number, links: number, steps: number): void {
+    if (steps > 0) this.#run.link(prefix << 24, links, steps);
   }
 }

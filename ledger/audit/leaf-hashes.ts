@@ -4,18 +4,22 @@ import { HASHER_START, type Hasher } from './hasher.ts';
 import { bytesOf } from './sum-node.ts';
 import { addHashes } from './tree.ts';
 
-const SALT_WORDS = SALT_BYTES / 4;
-const ENTRY_WORDS = ENTRY_BYTES / 4;
 const HASH_WORDS = HASH_BYTES / 4;
 const LEAF = 0;
 const NODE = 1;
+
+// The hasher's memory has the hashes of a tile, then its salts and its records.
+const SALTS = HASHER_START + TILE_HASHES * HASH_BYTES;
+const RECORDS = SALTS + TILE_HASHES * SALT_BYTES;
+/** Adding leaves changes nothing in the hasher's memory from this byte on. */
+export const LEAF_HASHES_END = SALTS + TILE_HASHES * ENTRY_BYTES;
 
 export class LeafHashes {
   readonly #hasher: Hasher;
   readonly #store: HashStore;
   /** These are the hashes of the tile that the log is at, until the next one begins. */
-  readonly tile = new Uint32Array(TILE_HASHES * HASH_WORDS);
-  readonly #tileBytes = bytesOf(this.tile);
+  readonly #tile = new Uint32Array(TILE_HASHES * HASH_WORDS);
+  readonly #tileBytes = bytesOf(this.#tile);
   #size: number;
 
   /** Goes on from the first `size` leaves of the store. */
@@ -38,28 +42,21 @@ export class LeafHashes {
 
   /**
    * Adds `count` records from number `first` on, with their salts. They must fit into the tile.
-   * Returns at which of its words their hashes begin.
+   * Returns their hashes, which are good until the next call.
    */
-  add(records: Uint32Array, first: number, count: number, salts: Uint32Array): number {
+  add(records: Uint32Array, first: number, count: number, salts: Uint8Array): Uint32Array {
     const { words, bytes } = this.#hasher;
-    for (let i = 0; i < count; i += 1) {
-      const entry = HASHER_START / 4 + i * ENTRY_WORDS;
-      const salt = (first + i) * SALT_WORDS;
-      for (let word = 0; word < SALT_WORDS; word += 1) words[entry + word] = salts[salt + word]!;
-      const record = (first + i) * AUDIT_RECORD_WORDS;
-      const copy = entry + SALT_WORDS;
-      for (let word = 0; word < AUDIT_RECORD_WORDS; word += 1) {
-        words[copy + word] = records[record + word]!;
-      }
-    }
-    this.#hasher.hash(LEAF, ENTRY_BYTES, HASHER_START, HASHER_START, count);
+    const end = first + count;
+    bytes.set(salts.subarray(first * SALT_BYTES, end * SALT_BYTES), SALTS);
+    words.set(records.subarray(first * AUDIT_RECORD_WORDS, end * AUDIT_RECORD_WORDS), RECORDS / 4);
+    this.#hasher.hashEntries(LEAF, SALTS, RECORDS, HASHER_START, count);
     const hashes = bytes.subarray(HASHER_START, HASHER_START + count * HASH_BYTES);
     const inTile = this.#size % TILE_HASHES;
     this.#tileBytes.set(hashes, inTile * HASH_BYTES);
     this.#store.write(0, this.#size, hashes);
     this.#size += count;
     if (inTile + count === TILE_HASHES) this.#closeTile();
-    return inTile * HASH_WORDS;
+    return this.#tile.subarray(inTile * HASH_WORDS, (inTile + count) * HASH_WORDS);
   }
 
   #closeTile(): void {

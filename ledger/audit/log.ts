@@ -3,7 +3,6 @@ import {
   AuditRecordWord,
   HASH_BYTES,
   RECORD_KIND,
-  SALT_BYTES,
   SealBodyWord,
   STATE_WORDS,
 } from '../audit-layout.ts';
@@ -119,14 +118,14 @@ export class AuditLog {
    * Records are added a tile at a time, so that what is in hand fits into the processor's cache.
    */
   #add(records: Uint32Array, count: number): void {
-    const salts = new Uint32Array((count * SALT_BYTES) / 4);
-    bytesOf(salts).set(saltsFrom(this.#saltKey, this.size, count));
+    const salts = saltsFrom(this.#saltKey, this.size, count);
     for (let first = 0; first < count; ) {
       const added = Math.min(this.#leaves.free, count - first);
-      const hash = this.#leaves.add(records, first, added, salts);
-      this.#postings.add(records, first, added, this.#leaves.tile, hash);
+      const hashes = this.#leaves.add(records, first, added, salts);
+      this.#postings.add(records, first, added, hashes);
       first += added;
     }
+    this.#postings.finish();
   }
 
   #seal(record: Uint32Array, content: Uint32Array): SealFold {

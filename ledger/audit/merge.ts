@@ -18,6 +18,7 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../layout.ts';
+import { copy } from '../u128.ts';
 import { copyRecord, readSafeU64, readU64 } from '../words.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 
@@ -36,36 +37,44 @@ export interface BookedAfter {
 
 const HEAD_OF_TRANSFER = (RECORD_KIND.transfer << 8) | AUDIT_VERSION;
 const W = AuditRecordWord;
+const ROW_WORDS: typeof AUDIT_RECORD_WORDS = TRANSFER_ROW_WORDS;
+const ZERO = new Uint32Array(4);
 
 /**
  * Returns the records of a unit's log after the cursor, at most `limit`, and none after a seal. An
- * event comes after the transfer row whose time it has, before the next one.
+ * event comes after the transfer row whose time it has, before the next one. The records are
+ * written into `room` if it is given, which must hold `limit` of them.
  */
 export function mergeRecords(
   after: AuditCursor,
   { rows, requested, events }: BookedAfter,
   limit: number,
+  room?: Uint32Array,
 ): AuditBatch {
   const most = (rows.length + events.length) / AUDIT_RECORD_WORDS;
-  const records = new Uint32Array(Math.min(limit, most) * AUDIT_RECORD_WORDS);
+  const words = Math.min(limit, most) * AUDIT_RECORD_WORDS;
+  const records = room?.subarray(0, words) ?? new Uint32Array(words);
   const contents: Uint32Array[] = [];
   let [row, event, ask, to] = [0, 0, 0, 0];
   let isSealed = false;
   while (!isSealed && to < records.length && (row < rows.length || event < events.length)) {
-    if (row < rows.length && (event === events.length || isBefore(rows, row, events, event))) {
-      writeTransfer(rows, row, records, to);
-      if (ask < requested.length && isOfRow(requested, ask, rows, row)) {
-        const amount = ask + RequestedRowWord.amount;
-        records.set(requested.subarray(amount, amount + 4), to + W.requested);
-        ask += REQUESTED_ROW_WORDS;
-      }
-      row += TRANSFER_ROW_WORDS;
+    const end = endOfRun(
+      rows,
+      row,
+      Math.min(rows.length, row + records.length - to),
+      events,
+      event,
+    );
+    if (end > row) {
+      ask = writeTransfers(rows.subarray(row, end), requested, ask, records.subarray(to));
+      to += end - row;
+      row = end;
     } else {
       writeEvent(events, event, records, to, contents);
       isSealed = events[event + EventRowWord.kind] === RECORD_KIND.seal;
       event += events[event + EventRowWord.parts]! * EVENT_ROW_WORDS;
+      to += AUDIT_RECORD_WORDS;
     }
-    to += AUDIT_RECORD_WORDS;
   }
   const cursor = {
     row:
@@ -75,6 +84,20 @@ export function mergeRecords(
     event: event === 0 ? after.event : readSafeU64(events, event - EVENT_ROW_WORDS),
   };
   return { records: to < records.length ? records.slice(0, to) : records, contents, cursor };
+}
+
+/** Returns where the rows from `row` on end that come before the event, `most` at the latest. */
+function endOfRun(
+  rows: Uint32Array,
+  row: number,
+  most: number,
+  events: Uint32Array,
+  event: number,
+): number {
+  if (event === events.length) return most;
+  let end = row;
+  while (end < most && isBefore(rows, end, events, event)) end += TRANSFER_ROW_WORDS;
+  return end;
 }
 
 /** The transfer row was booked before the event. */
@@ -89,12 +112,29 @@ function isOfRow(requested: Uint32Array, ask: number, rows: Uint32Array, row: nu
   return requested[ask] === rows[at] && requested[ask + 1] === rows[at + 1];
 }
 
-function writeTransfer(rows: Uint32Array, row: number, records: Uint32Array, to: number): void {
-  records[to] = HEAD_OF_TRANSFER;
-  records[to + W.leg] = rows[row + TransferRowWord.leg]!;
-  records[to + W.time] = rows[row + TransferRowWord.rowTimestamp]!;
-  records[to + W.time + 1] = rows[row + TransferRowWord.rowTimestamp + 1]!;
-  copyRecord(rows, row, records, to + W.body);
+/**
+ * Rows are as long as records, so one copy puts all bodies into their places, and the words between
+ * them are written afterwards. Returns the REQUESTED row that comes next.
+ */
+function writeTransfers(
+  rows: Uint32Array,
+  requested: Uint32Array,
+  firstAsk: number,
+  records: Uint32Array,
+): number {
+  records.set(rows.subarray(0, -W.body), W.body);
+  let ask = firstAsk;
+  for (let at = 0; at < rows.length; at += ROW_WORDS) {
+    records[at] = HEAD_OF_TRANSFER;
+    records[at + W.leg] = rows[at + TransferRowWord.leg]!;
+    records[at + W.time] = rows[at + TransferRowWord.rowTimestamp]!;
+    records[at + W.time + 1] = rows[at + TransferRowWord.rowTimestamp + 1]!;
+    if (ask < requested.length && isOfRow(requested, ask, rows, at)) {
+      copy(requested, ask + RequestedRowWord.amount, records, at + W.requested);
+      ask += REQUESTED_ROW_WORDS;
+    } else copy(ZERO, 0, records, at + W.requested);
+  }
+  return ask;
 }
 
 function writeEvent(
@@ -110,6 +150,7 @@ function writeEvent(
   records[to + W.time] = events[event + EventRowWord.rowTimestamp]!;
   records[to + W.time + 1] = events[event + EventRowWord.rowTimestamp + 1]!;
   copyRecord(events, event + EventRowWord.body, records, to + W.body);
+  copy(ZERO, 0, records, to + W.requested);
   if (kind === RECORD_KIND.slots) {
     const content = contentOf(events, event, SlotsBodyWord.contentBytes);
     records.set(sha256(content), to + W.body + SlotsBodyWord.contentHash);

@@ -1,10 +1,4 @@
-import {
-  AUDIT_RECORD_WORDS,
-  AuditRecordWord,
-  HASH_BYTES,
-  RECORD_KIND,
-  StateWord,
-} from '../audit-layout.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND, StateWord } from '../audit-layout.ts';
 import { writeClearingId } from '../clearing-id.ts';
 import { TransferWord } from '../layout.ts';
 import { add, copy, subtract } from '../u128.ts';
@@ -12,16 +6,14 @@ import type { AccountStates } from './account-states.ts';
 import { Effect, effectOf } from './effect.ts';
 import { AuditError } from './error.ts';
 import { TILE_HASHES } from './hash-store.ts';
-import { HASHER_START, type Hasher } from './hasher.ts';
+import type { Hasher } from './hasher.ts';
+import { PostingChains } from './posting-chains.ts';
 
 const BODY = AuditRecordWord.body;
 const CREDITS = 8;
 const POSTED = 4;
 const ID_WORDS = 4;
-const HASH_WORDS = HASH_BYTES / 4;
-const PAIR_WORDS = 2 * HASH_WORDS;
 const POSTINGS_MAX = 2 * TILE_HASHES;
-const CHAIN = 2;
 
 /**
  * Records are booked on the states of their accounts: on the balances, and on the chains over their
@@ -29,18 +21,8 @@ const CHAIN = 2;
  */
 export class Postings {
   readonly #states: AccountStates;
-  /**
-   * The hasher's memory has the account's head and the record's leaf hash for each posting, to be
-   * hashed together.
-   */
-  readonly #hasher: Hasher;
-  /**
-   * These accounts have their heads in the hasher's memory, in the same order. None is there twice,
-   * for a head has to be known to go on from.
-   */
-  readonly #chained = new Int32Array(POSTINGS_MAX);
-  #chainedCount = 0;
-  // The three arrays tell what the records in hand do, and on which accounts.
+  readonly #chains: PostingChains;
+  // These arrays tell what the records in hand do, and on which accounts.
   readonly #effects = new Uint8Array(TILE_HASHES);
   readonly #ids = new Uint32Array(POSTINGS_MAX * ID_WORDS);
   readonly #idHashes = new Int32Array(POSTINGS_MAX);
@@ -53,29 +35,30 @@ export class Postings {
 
   constructor(states: AccountStates, hasher: Hasher) {
     this.#states = states;
-    this.#hasher = hasher;
+    this.#chains = new PostingChains(states, hasher);
   }
 
   /**
-   * Adds `count` records from number `first` on, at most those of a tile. Their leaf hashes lie
-   * from word `leaf` of `hashes` on.
+   * Adds `count` records from number `first` on, at most those of a tile, with their leaf hashes.
+   * The heads in the states are out of date until `finish`.
    */
-  add(records: Uint32Array, first: number, count: number, hashes: Uint32Array, leaf: number): void {
+  add(records: Uint32Array, first: number, count: number, hashes: Uint32Array): void {
+    const leaf = this.#chains.addLeaves(hashes);
     this.#lookAhead(records, first, count);
     for (let i = 0; i < count; i += 1) {
       const at = (first + i) * AUDIT_RECORD_WORDS;
-      const hash = leaf + i * HASH_WORDS;
       const effect = this.#effects[i]!;
       if (effect !== 0) {
-        this.#post(2 * i, effect, records, at, 0, hashes, hash);
-        this.#post(2 * i + 1, effect, records, at, CREDITS, hashes, hash);
+        this.#post(2 * i, effect, records, at, 0, leaf + i);
+        this.#post(2 * i + 1, effect, records, at, CREDITS, leaf + i);
       } else if (((records[at + AuditRecordWord.head]! >>> 8) & 0xff) === RECORD_KIND.account) {
-        const account = this.#states.create(records, at + BODY);
-        const head = this.#states.offsetOf(account) + StateWord.head;
-        copyHash(hashes, hash, this.#states.pageOf(account), head);
+        this.#chains.begin(this.#states.create(records, at + BODY), leaf + i);
       }
     }
-    this.#chain();
+  }
+
+  finish(): void {
+    this.#chains.finish();
   }
 
   /**
@@ -131,13 +114,10 @@ export class Postings {
     records: Uint32Array,
     at: number,
     column: number,
-    hashes: Uint32Array,
-    hash: number,
+    leaf: number,
   ): void {
     const states = this.#states;
     const account = this.#accountOf(posting);
-    if (states.isChaining(account)) this.#chain();
-    states.markPosted(account);
     const page = states.pageOf(account);
     const state = states.offsetOf(account);
     const pending = state + StateWord.balances + column;
@@ -148,11 +128,7 @@ export class Postings {
     const postings = page[state + StateWord.postings]! + 1;
     page[state + StateWord.postings] = postings;
     if (postings > 0xffff_ffff) page[state + StateWord.postings + 1]! += 1;
-    const pair = HASHER_START / 4 + this.#chainedCount * PAIR_WORDS;
-    copyHash(page, state + StateWord.head, this.#hasher.words, pair);
-    copyHash(hashes, hash, this.#hasher.words, pair + HASH_WORDS);
-    this.#chained[this.#chainedCount] = account;
-    this.#chainedCount += 1;
+    this.#chains.add(account, leaf);
   }
 
   #accountOf(posting: number): number {
@@ -163,29 +139,4 @@ export class Postings {
     if (account >= 0) return account;
     throw new AuditError('audit_differs', 'a record moves an account that no record has created');
   }
-
-  /** Moves the heads of the accounts in hand on. */
-  #chain(): void {
-    const { words } = this.#hasher;
-    this.#hasher.hash(CHAIN, PAIR_WORDS * 4, HASHER_START, HASHER_START, this.#chainedCount);
-    for (let i = 0; i < this.#chainedCount; i += 1) {
-      const account = this.#chained[i]!;
-      const head = this.#states.offsetOf(account) + StateWord.head;
-      copyHash(words, HASHER_START / 4 + i * HASH_WORDS, this.#states.pageOf(account), head);
-      this.#states.markChained(account);
-    }
-    this.#chainedCount = 0;
-  }
-}
-
-/** The copy is spelled out, because a loop takes three times as long. */
-function copyHash(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
-  to[toAt] = from[fromAt]!;
-  to[toAt + 1] = from[fromAt + 1]!;
-  to[toAt + 2] = from[fromAt + 2]!;
-  to[toAt + 3] = from[fromAt + 3]!;
-  to[toAt + 4] = from[fromAt + 4]!;
-  to[toAt + 5] = from[fromAt + 5]!;
-  to[toAt + 6] = from[fromAt + 6]!;
-  to[toAt + 7] = from[fromAt + 7]!;
 }

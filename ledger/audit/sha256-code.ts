@@ -1,4 +1,17 @@
-import { type Code, get, i32, moduleOf, repeat, set, v128, when } from './wasm-code.ts';
+import {
+  advance,
+  type Code,
+  get,
+  i32,
+  LANES,
+  type Procedure,
+  range,
+  repeat,
+  set,
+  VECTOR_BYTES,
+  v128,
+  when,
+} from './wasm-code.ts';
 
 // The code makes SHA-256 (FIPS 180-4) of four messages of one length at a time: word i of all four
 // lies in one vector. The names are those of the standard.
@@ -19,18 +32,46 @@ const K = [
   0x748f_82ee, 0x78a5_636f, 0x84c8_7814, 0x8cc7_0208, 0x90be_fffa, 0xa450_6ceb, 0xbef9_a3f7, 0xc671_78f2,
 ];
 
-/** The code expects this from address 0 on: each constant four times. */
-export function roundConstants(): Uint32Array {
-  return Uint32Array.from(K.flatMap((k) => [k, k, k, k]));
-}
-
-const LANES = 4;
 const BLOCK_BYTES = 64;
-const VECTOR_BYTES = 16;
 const HASH_BYTES = 32;
 const BLOCK_WORDS = 16;
-/** The rounds of a block are run in four passes, each over all words of it. */
-const PASS_BYTES = BLOCK_WORDS * VECTOR_BYTES;
+const ROUNDS = 64;
+const BYTE_VALUES = 256;
+
+// The memory begins with each constant four times, the schedule of the block in hand, and the
+// schedules of all tails. V8 has too few registers for a schedule, and spills them badly.
+const CONSTANTS = 0;
+const SCHEDULE = CONSTANTS + ROUNDS * VECTOR_BYTES;
+const TAILS = SCHEDULE + ROUNDS * VECTOR_BYTES;
+export const SHA256_BYTES = TAILS + BYTE_VALUES * ROUNDS * 4;
+
+/** Writes what the code expects in the first SHA256_BYTES of its memory. */
+export function writeTables(memory: Uint32Array): void {
+  const constants = K.flatMap((k) => [k, k, k, k]);
+  memory.set(constants, CONSTANTS / 4);
+  for (let byte = 0; byte < BYTE_VALUES; byte += 1) {
+    memory.set(tailSchedule(byte), TAILS / 4 + byte * ROUNDS);
+  }
+}
+
+/**
+ * Most messages are a prefix and two hashes. Their second block, the tail, has only one byte before
+ * the padding, so there are few enough schedules to work them all out once.
+ */
+function tailSchedule(byte: number): Uint32Array {
+  const words = new Uint32Array(ROUNDS);
+  const rotated = (x: number, bits: number) => (x >>> bits) | (x << (32 - bits));
+  words[0] = (byte << 24) | 0x0080_0000;
+  words[BLOCK_WORDS - 1] = (BLOCK_BYTES + 1) * 8;
+  for (let t = BLOCK_WORDS; t < ROUNDS; t += 1) {
+    const x = words[t - 15]!;
+    const y = words[t - 2]!;
+    const sigma0 = rotated(x, 7) ^ rotated(x, 18) ^ (x >>> 3);
+    const sigma1 = rotated(y, 17) ^ rotated(y, 19) ^ (y >>> 10);
+    words[t] = words[t - 16]! + sigma0 + words[t - 7]! + sigma1;
+  }
+  return words;
+}
 
 // These are parameters of Hasher.hash.
 const prefix = 0;
@@ -43,17 +84,18 @@ const left = 4;
 const next = range(5, LANES);
 const block = 9;
 const lastBlock = 10;
-const constants = 11;
+/** The rounds in hand begin so many bytes into the constants and the schedule. */
+const position = 11;
 const I32_LOCALS = 7;
-// These v128 locals are the variables a to h, the words of the block, and the hashes so far.
+// These v128 locals are the variables a to h, four words of the schedule, and the hashes so far.
 const variables = range(12, 8);
-const w = range(20, BLOCK_WORDS);
-const hashes = range(36, 8);
-const [t1, aXorB, bXorC, spare] = range(44, 4) as [number, number, number, number];
-const V128_LOCALS = 36;
+const w = range(20, LANES);
+const hashes = range(24, 8);
+const [t1, aXorB, bXorC, spare] = range(32, 4) as [number, number, number, number];
+const V128_LOCALS = 24;
 
-/** The module's function is Hasher.hash. */
-export function sha256Module(): Uint8Array<ArrayBuffer> {
+/** The procedure is Hasher.hash, with the prefix in the highest byte. */
+export function sha256Procedure(): Procedure {
   const fourMessages = [
     ...next.flatMap((local, lane) => {
       const data = i32.add(get(from), i32.mul(get(length), i32.const(lane)));
@@ -65,83 +107,103 @@ export function sha256Module(): Uint8Array<ArrayBuffer> {
     ...repeat(oneBlock(), i32.greater(get(lastBlock), i32.sub(get(block), i32.const(1)))),
     ...storeHashes(),
     ...set(from, i32.add(get(from), i32.mul(get(length), i32.const(LANES)))),
-    ...set(to, i32.add(get(to), i32.const(LANES * HASH_BYTES))),
-    ...set(left, i32.sub(get(left), i32.const(LANES))),
+    ...advance(to, LANES * HASH_BYTES),
+    ...advance(left, -LANES),
   ];
-  return moduleOf(
-    5,
-    I32_LOCALS,
-    V128_LOCALS,
-    repeat(fourMessages, i32.greater(get(left), i32.const(0))),
-  );
+  const body = repeat(fourMessages, i32.greater(get(left), i32.const(0)));
+  return { parameters: 5, i32Locals: I32_LOCALS, v128Locals: V128_LOCALS, body };
 }
 
 function oneBlock(): Code {
+  const isTail = i32.and(get(block), i32.equal(get(length), i32.const(BLOCK_BYTES)));
+  const roundAndWord = (i: number) => [...round(i), ...schedule(i + BLOCK_WORDS)];
   return [
-    ...loadBlock(),
+    ...set(position, i32.const(0)),
+    ...when(isTail, loadTail(), loadBlock()),
+    ...variables.flatMap((local, i) => set(local, get(hashes[i]!))),
+    ...set(bXorC, v128.xor(get(variables[1]!), get(variables[2]!))),
+    ...when(isTail, [], roundsUpTo(ROUNDS - BLOCK_WORDS, roundAndWord)),
+    ...roundsUpTo(ROUNDS, round),
+    ...hashes.flatMap((local, i) => set(local, v128.add(get(local), get(variables[i]!)))),
+    ...next.flatMap((local) => advance(local, BLOCK_BYTES)),
+    ...advance(block, 1),
+  ];
+}
+
+function loadBlock(): Code {
+  return [
+    ...loadWords(BLOCK_WORDS, reverseBytes),
     ...when(i32.equal(get(block), i32.const(0)), addPrefix()),
     // Lengths are 0 or 48 more than whole blocks, so the padding begins at one of two places.
     ...when(
       i32.equal(get(block), get(lastBlock)),
       when(i32.and(get(length), i32.const(BLOCK_BYTES - 1)), pad(12), pad(0)),
     ),
-    ...variables.flatMap((local, i) => set(local, get(hashes[i]!))),
-    ...set(bXorC, v128.xor(get(variables[1]!), get(variables[2]!))),
-    ...set(constants, i32.const(0)),
-    ...pass(false),
-    ...repeat(
-      [...set(constants, i32.add(get(constants), i32.const(PASS_BYTES))), ...pass(true)],
-      i32.sub(get(constants), i32.const(3 * PASS_BYTES)),
-    ),
-    ...hashes.flatMap((local, i) => set(local, v128.add(get(local), get(variables[i]!)))),
-    ...next.flatMap((local) => set(local, i32.add(get(local), i32.const(BLOCK_BYTES)))),
-    ...set(block, i32.add(get(block), i32.const(1))),
   ];
 }
 
-function loadBlock(): Code {
-  return range(0, BLOCK_WORDS / LANES).flatMap((part) => {
-    const words = w.slice(part * LANES, (part + 1) * LANES);
-    return [
-      ...words.flatMap((local, lane) => [
-        ...set(spare, v128.load(get(next[lane]!), part * VECTOR_BYTES)),
-        ...set(local, reverseBytes(spare)),
-      ]),
-      ...transpose(words),
-    ];
-  });
+/** No block follows a tail, so `next` is free to point at its schedule. */
+function loadTail(): Code {
+  const scheduleOf = (local: number) =>
+    i32.add(i32.const(TAILS), i32.mul(i32.loadByte(get(local)), i32.const(ROUNDS * 4)));
+  return [...next.flatMap((local) => set(local, scheduleOf(local))), ...loadWords(ROUNDS, get)];
+}
+
+/** Fills the first `count` words of the schedule from where `next` points. */
+function loadWords(count: number, convert: (local: number) => Code): Code {
+  return range(0, count / LANES).flatMap((part) => [
+    ...w.flatMap((local, lane) => [
+      ...set(spare, v128.load(get(next[lane]!), part * VECTOR_BYTES)),
+      ...set(local, convert(spare)),
+    ]),
+    ...transpose(w),
+    ...w.flatMap((local, i) => setWord(part * LANES + i, get(local))),
+  ]);
 }
 
 /** The byte before the data may be anything, for the prefix takes its place. */
 function addPrefix(): Code {
-  const rest = v128.and(get(w[0]!), number(0x00ff_ffff));
-  return set(w[0]!, v128.or(rest, v128.splat(get(prefix))));
+  const rest = v128.and(word(0), number(0x00ff_ffff));
+  return setWord(0, v128.or(rest, v128.splat(get(prefix))));
 }
 
 /** Word `end` has the last byte of the data. */
 function pad(end: number): Code {
-  const last = v128.and(get(w[end]!), number(0xff00_0000));
+  const last = v128.and(word(end), number(0xff00_0000));
   const bits = i32.add(i32.mul(get(length), i32.const(8)), i32.const(8));
   return [
-    ...set(w[end]!, v128.or(last, number(0x0080_0000))),
-    ...w.slice(end + 1, -1).flatMap((local) => set(local, number(0))),
-    ...set(w.at(-1)!, v128.splat(bits)),
+    ...setWord(end, v128.or(last, number(0x0080_0000))),
+    ...range(end + 1, BLOCK_WORDS - end - 2).flatMap((i) => setWord(i, number(0))),
+    ...setWord(BLOCK_WORDS - 1, v128.splat(bits)),
   ];
 }
 
-/**
- * A pass has 16 rounds. From the second pass on each round works out its word of the schedule
- * first.
- */
-function pass(schedules: boolean): Code {
-  return range(0, BLOCK_WORDS).flatMap((i) => [...(schedules ? schedule(i) : []), ...round(i)]);
+/** A pass of the loop has eight rounds, after which each variable is back in its place. */
+function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
+  return repeat(
+    [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * VECTOR_BYTES)],
+    i32.sub(get(position), i32.const(end * VECTOR_BYTES)),
+  );
 }
 
-function schedule(i: number): Code {
-  const at = (ahead: number) => w[(i + ahead) % BLOCK_WORDS]!;
-  const sigma0 = xor(rotate(at(1), 7), rotate(at(1), 18), v128.shiftRight(get(at(1)), 3));
-  const sigma1 = xor(rotate(at(14), 17), rotate(at(14), 19), v128.shiftRight(get(at(14)), 10));
-  return set(at(0), v128.add(v128.add(get(at(0)), sigma0), v128.add(get(at(9)), sigma1)));
+/** Words of the schedule are counted from `position`. */
+function word(i: number): Code {
+  return v128.load(get(position), SCHEDULE + i * VECTOR_BYTES);
+}
+
+function setWord(i: number, value: Code): Code {
+  return v128.store(get(position), SCHEDULE + i * VECTOR_BYTES, value);
+}
+
+function schedule(t: number): Code {
+  const [x, y] = w as [number, number];
+  const sigma0 = xor(rotate(x, 7), rotate(x, 18), v128.shiftRight(get(x), 3));
+  const sigma1 = xor(rotate(y, 17), rotate(y, 19), v128.shiftRight(get(y), 10));
+  return [
+    ...set(x, word(t - 15)),
+    ...set(y, word(t - 2)),
+    ...setWord(t, v128.add(v128.add(word(t - 16), sigma0), v128.add(word(t - 7), sigma1))),
+  ];
 }
 
 function round(i: number): Code {
@@ -149,15 +211,15 @@ function round(i: number): Code {
   const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
   const sum1 = xor(rotate(e, 6), rotate(e, 11), rotate(e, 25));
   const choice = v128.xor(get(g), v128.and(get(e), v128.xor(get(f), get(g))));
-  const word = v128.add(get(w[i]!), v128.load(get(constants), i * VECTOR_BYTES));
+  const input = v128.add(word(i), v128.load(get(position), CONSTANTS + i * VECTOR_BYTES));
   const sum0 = xor(rotate(a, 2), rotate(a, 13), rotate(a, 22));
   // What is a ^ b now is b ^ c in the next round.
   const majority = v128.xor(get(b), v128.and(get(aXorB), get(bXorC)));
   return [
-    ...set(t1, v128.add(v128.add(v128.add(get(h), word), choice), sum1)),
+    ...set(t1, v128.add(sum1, v128.add(choice, v128.add(get(h), input)))),
     ...set(d, v128.add(get(d), get(t1))),
     ...set(aXorB, v128.xor(get(a), get(b))),
-    ...set(h, v128.add(v128.add(get(t1), sum0), majority)),
+    ...set(h, v128.add(v128.add(sum0, majority), get(t1))),
     ...set(bXorC, get(aXorB)),
   ];
 }
@@ -211,8 +273,4 @@ function xor(a: Code, b: Code, c: Code): Code {
 
 function number(value: number): Code {
   return v128.splat(i32.const(value));
-}
-
-function range(first: number, count: number): readonly number[] {
-  return Array.from({ length: count }, (_, i) => first + i);
 }

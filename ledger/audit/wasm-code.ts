@@ -1,5 +1,5 @@
 // Instructions of WebAssembly are bytes: an expression leaves one value, a statement none. Only
-// those are here that sha256-code.ts needs.
+// those are here that the hasher needs.
 
 export type Code = readonly number[];
 
@@ -18,6 +18,8 @@ export const set = (local: number, value: Code): Code => [...value, 0x21, ...uns
 
 export const i32 = {
   const: (value: number): Code => [0x41, ...signed(value | 0)],
+  load: (address: Code, offset: number): Code => [...address, 0x28, 0, ...unsigned(offset)],
+  loadByte: (address: Code): Code => [...address, 0x2d, 0, 0],
   add: (a: Code, b: Code): Code => [...a, ...b, 0x6a],
   sub: (a: Code, b: Code): Code => [...a, ...b, 0x6b],
   mul: (a: Code, b: Code): Code => [...a, ...b, 0x6c],
@@ -27,6 +29,9 @@ export const i32 = {
   /** Both numbers are signed. */
   greater: (a: Code, b: Code): Code => [...a, ...b, 0x4a],
 };
+
+export const LANES = 4;
+export const VECTOR_BYTES = 16;
 
 /** A v128 is a vector of four 32-bit numbers. */
 export const v128 = {
@@ -68,33 +73,58 @@ export function repeat(body: Code, again: Code): Code {
   return [0x03, 0x40, ...body, ...again, 0x0d, 0, 0x0b];
 }
 
-/**
- * Makes a module with one function, exported as `run`: it takes and changes i32 parameters, and has
- * locals after them. It imports its memory as `env.memory`.
- */
-export function moduleOf(
-  parameters: number,
-  i32Locals: number,
-  v128Locals: number,
-  body: Code,
-): Uint8Array<ArrayBuffer> {
-  const locals = [2, ...unsigned(i32Locals), 0x7f, ...unsigned(v128Locals), 0x7b];
-  const code = [...locals, ...body, 0x0b];
-  const type = [0x60, parameters, ...new Array<number>(parameters).fill(0x7f), 0];
+/** Adds a constant to an i32 local. */
+export function advance(local: number, by: number): Code {
+  return set(local, i32.add(get(local), i32.const(by)));
+}
+
+/** Procedures are numbered from 0, in the order in which their module has them. */
+export function call(procedure: number, ...values: readonly Code[]): Code {
+  return [...values.flat(), 0x10, ...unsigned(procedure)];
+}
+
+/** A procedure takes and changes i32 parameters, has its locals after them, and returns nothing. */
+export interface Procedure {
+  readonly parameters: number;
+  readonly i32Locals: number;
+  readonly v128Locals: number;
+  readonly body: Code;
+}
+
+/** Makes a module that exports the procedures, and imports its memory as `env.memory`. */
+export function moduleOf(named: Readonly<Record<string, Procedure>>): Uint8Array<ArrayBuffer> {
+  const procedures = Object.values(named);
   const memory = [...name('env'), ...name('memory'), 2, 0, 1];
+  const typeNumbers = procedures.map((_, i) => [i]);
+  const exported = Object.keys(named).map((text, i) => [...name(text), 0, i]);
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(1, type),
-    ...section(2, memory),
-    ...section(3, [0]),
-    ...section(7, [...name('run'), 0, 0]),
-    ...section(10, [...unsigned(code.length), ...code]),
+    ...section(1, procedures.map(typeOf)),
+    ...section(2, [memory]),
+    ...section(3, typeNumbers),
+    ...section(7, exported),
+    ...section(10, procedures.map(codeOf)),
   ]);
 }
 
-/** The section has one item. */
-function section(id: number, item: Code): Code {
-  return [id, ...unsigned(item.length + 1), 1, ...item];
+function typeOf({ parameters }: Procedure): Code {
+  return [0x60, parameters, ...new Array<number>(parameters).fill(0x7f), 0];
+}
+
+function codeOf({ i32Locals, v128Locals, body }: Procedure): Code {
+  return sized([2, ...unsigned(i32Locals), 0x7f, ...unsigned(v128Locals), 0x7b, ...body, 0x0b]);
+}
+
+function section(id: number, items: readonly Code[]): Code {
+  return [id, ...sized([...unsigned(items.length), ...items.flat()])];
+}
+
+function sized(code: Code): Code {
+  return [...unsigned(code.length), ...code];
+}
+
+export function range(first: number, count: number): readonly number[] {
+  return Array.from({ length: count }, (_, i) => first + i);
 }
 
 function name(text: string): Code {

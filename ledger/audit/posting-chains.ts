@@ -1,0 +1,139 @@
+import { HASH_BYTES, StateWord } from '../audit-layout.ts';
+import { invariant } from '../invariant.ts';
+import type { AccountStates } from './account-states.ts';
+import { HASHER_BYTES, HASHER_START, type Hasher } from './hasher.ts';
+import { LINK_WORDS, LinkWord } from './hasher-code.ts';
+import { LEAF_HASHES_END } from './leaf-hashes.ts';
+import { LANES } from './wasm-code.ts';
+
+const CHAIN = 2;
+const HASH_WORDS = HASH_BYTES / 4;
+const LEAVES_MAX = 4_096;
+/** A record has two postings at the most. Each may need a chain and a step of its own. */
+const LINKS_MAX = 2 * LEAVES_MAX;
+/** Chains are numbered from 1. Lanes with nothing to do work on chain 0. */
+const CHAINS_MAX = LINKS_MAX + 1;
+
+// These are words of the hasher's memory. After the leaf hashes each chain has its head, its account
+// and the step after its last link. Then each step has its links and their count.
+const LEAVES = LEAF_HASHES_END / 4;
+const HEADS = LEAVES + LEAVES_MAX * HASH_WORDS;
+const ACCOUNTS = HEADS + CHAINS_MAX * HASH_WORDS;
+const NEXT_STEPS = ACCOUNTS + CHAINS_MAX;
+const LINKS = NEXT_STEPS + CHAINS_MAX;
+const LINK_COUNTS = LINKS + LINKS_MAX * LANES * LINK_WORDS;
+const END = LINK_COUNTS + LINKS_MAX;
+
+/**
+ * Each account has a hash chain over its postings. The hasher makes four links in a step, but of
+ * different chains, and records come in runs on one clearing account. So the links of thousands of
+ * records are planned first, each in the earliest step that it can have.
+ *
+ * The plan lies in the hasher's memory: until `finish` only LeafHashes may use the hasher as well.
+ */
+export class PostingChains {
+  readonly #states: AccountStates;
+  readonly #hasher: Hasher;
+  readonly #words: Int32Array;
+  #leaves = 0;
+  #chains = 0;
+  #steps = 0;
+  /**
+   * The steps before this one are full, and no later one is: it has only links whose chains have one
+   * in the step before it too.
+   */
+  #openStep = 0;
+
+  constructor(states: AccountStates, hasher: Hasher) {
+    invariant(END * 4 <= HASHER_START + HASHER_BYTES, 'the hasher has no room for the chains');
+    this.#states = states;
+    this.#hasher = hasher;
+    this.#words = new Int32Array(hasher.words.buffer);
+  }
+
+  /**
+   * Takes the leaf hashes of the next records, at most those of a tile, and returns the number of
+   * the first. The numbers are good until the next call.
+   */
+  addLeaves(hashes: Uint32Array): number {
+    const count = hashes.length / HASH_WORDS;
+    if (this.#leaves + count > LEAVES_MAX) this.finish();
+    const first = this.#leaves;
+    this.#hasher.words.set(hashes, LEAVES + first * HASH_WORDS);
+    this.#leaves += count;
+    return first;
+  }
+
+  /** A chain begins with the leaf that has created its account. */
+  begin(account: number, leaf: number): void {
+    this.#setHead(account, LEAVES + leaf * HASH_WORDS);
+  }
+
+  add(account: number, leaf: number): void {
+    const words = this.#words;
+    const chain = this.#states.chainOf(account) || this.#takeUp(account);
+    const step = Math.max(this.#openStep, words[NEXT_STEPS + chain]!);
+    let lane = 0;
+    if (step === this.#steps) this.#steps += 1;
+    else lane = words[LINK_COUNTS + step]!;
+    this.#setLink(step, lane, chain, leaf);
+    words[LINK_COUNTS + step] = lane + 1;
+    words[NEXT_STEPS + chain] = step + 1;
+    if (lane + 1 === LANES) this.#openStep += 1;
+  }
+
+  /** Makes all links, and gives the states their new heads. */
+  finish(): void {
+    const words = this.#words;
+    for (let step = this.#openStep; step < this.#steps; step += 1) {
+      for (let lane = words[LINK_COUNTS + step]!; lane < LANES; lane += 1) {
+        this.#setLink(step, lane, 0, 0);
+      }
+    }
+    this.#hasher.link(CHAIN, LINKS * 4, this.#steps);
+    for (let chain = 1; chain <= this.#chains; chain += 1) {
+      const account = words[ACCOUNTS + chain]!;
+      this.#setHead(account, HEADS + chain * HASH_WORDS);
+      this.#states.markChained(account);
+    }
+    this.#leaves = 0;
+    this.#chains = 0;
+    this.#steps = 0;
+    this.#openStep = 0;
+  }
+
+  /** Brings the account's head into the hasher's memory, and returns the number of its chain. */
+  #takeUp(account: number): number {
+    const states = this.#states;
+    const chain = ++this.#chains;
+    const head = states.offsetOf(account) + StateWord.head;
+    copyHash(states.pageOf(account), head, this.#hasher.words, HEADS + chain * HASH_WORDS);
+    this.#words[ACCOUNTS + chain] = account;
+    this.#words[NEXT_STEPS + chain] = 0;
+    states.markPosted(account, chain);
+    return chain;
+  }
+
+  #setLink(step: number, lane: number, chain: number, leaf: number): void {
+    const link = LINKS + (step * LANES + lane) * LINK_WORDS;
+    this.#words[link + LinkWord.head] = (HEADS + chain * HASH_WORDS) * 4;
+    this.#words[link + LinkWord.added] = (LEAVES + leaf * HASH_WORDS) * 4;
+  }
+
+  #setHead(account: number, from: number): void {
+    const head = this.#states.offsetOf(account) + StateWord.head;
+    copyHash(this.#hasher.words, from, this.#states.pageOf(account), head);
+  }
+}
+
+/** The copy is spelled out, because a loop takes three times as long. */
+function copyHash(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
+  to[toAt] = from[fromAt]!;
+  to[toAt + 1] = from[fromAt + 1]!;
+  to[toAt + 2] = from[fromAt + 2]!;
+  to[toAt + 3] = from[fromAt + 3]!;
+  to[toAt + 4] = from[fromAt + 4]!;
+  to[toAt + 5] = from[fromAt + 5]!;
+  to[toAt + 6] = from[fromAt + 6]!;
+  to[toAt + 7] = from[fromAt + 7]!;
+}
