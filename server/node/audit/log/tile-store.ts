@@ -12,6 +12,8 @@ interface OpenTile {
   /** The number of bytes that the tile has. */
   length: number;
   isDirty: boolean;
+  /** The file has no tile of the level from this number on, so none is looked for. */
+  absentFrom: number;
 }
 
 /**
@@ -85,19 +87,28 @@ export class TileStore implements HashStore {
     // While another process writes the file, a tile in it may have grown.
     if (tile?.number === number && this.#put !== null) return tile;
     if (tile !== undefined) this.#keep(level, tile);
-    const opened = tile ?? newTile();
+    const opened = tile ?? newTile(this.#absentFrom(level));
     this.#levels[level] = opened;
-    const found = this.#get.get(level, number) as Buffer | undefined;
+    const found =
+      number < opened.absentFrom ? (this.#get.get(level, number) as Buffer | undefined) : undefined;
     if (found !== undefined) opened.bytes.set(found);
     opened.length = found?.length ?? 0;
     opened.number = number;
     return opened;
   }
 
+  /** Only the writer knows where a level ends. */
+  #absentFrom(level: number): number {
+    if (this.#put === null) return Number.POSITIVE_INFINITY;
+    const sql = 'SELECT ifnull(max(number) + 1, 0) FROM tile WHERE level = ?';
+    return this.#database.prepare(sql).pluck().get(level) as number;
+  }
+
   #keep(level: number, tile: OpenTile): void {
     if (!tile.isDirty) return;
     this.#put!.run(level, tile.number, tile.bytes.subarray(0, tile.length));
     tile.isDirty = false;
+    tile.absentFrom = Math.max(tile.absentFrom, tile.number + 1);
   }
 }
 
@@ -105,6 +116,6 @@ function gap(level: number, index: number): AuditError {
   return new AuditError('audit_damaged', `hashes of level ${level} are missing before ${index}`);
 }
 
-function newTile(): OpenTile {
-  return { number: -1, bytes: new Uint8Array(TILE_BYTES), length: 0, isDirty: false };
+function newTile(absentFrom: number): OpenTile {
+  return { number: -1, bytes: new Uint8Array(TILE_BYTES), length: 0, isDirty: false, absentFrom };
 }
