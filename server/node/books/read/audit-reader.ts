@@ -11,17 +11,18 @@ import {
 import { joinRows } from '../../../../ledger/state/seals.ts';
 import { u64At } from '../../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { swapBytes } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
 
 /**
- * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row. The
- * timestamp follows each row, highest byte first, where a TRANSFER row has it.
+ * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row. Eight
+ * bytes follow each row, where a TRANSFER row has its timestamp. SQLite is slow to turn a number
+ * into bytes, so the timestamps come apart from the rows, in decimal digits with a comma after each.
  */
-const TRANSFERS = `SELECT CAST(group_concat(row || unhex(printf('%016X', timestamp)), '') AS BLOB)
+const TRANSFERS = `SELECT CAST(group_concat(row, '........') || '........' AS BLOB),
+    CAST(group_concat(timestamp) || ',' AS BLOB)
   FROM (SELECT timestamp, row FROM transfer_row WHERE timestamp > ? ORDER BY timestamp LIMIT ?)`;
 
 const REQUESTED = `SELECT timestamp & 0xffffffff, timestamp >> 32, amount FROM requested_row
@@ -32,6 +33,7 @@ const EVENTS = `SELECT CAST(group_concat(row, '') AS BLOB)
 
 /** The audit log reads each row once and in order, so a larger cache would not help. */
 const CACHE_KIB = 512;
+const DIGIT_0 = 0x30;
 const SEALED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
 
 /**
@@ -103,7 +105,7 @@ class OpenFile {
     const { database } = this.file;
     database.pragma(`cache_size = -${CACHE_KIB}`);
     readMeta(database);
-    this.#transfers = database.prepare(TRANSFERS).pluck();
+    this.#transfers = database.prepare(TRANSFERS).raw();
     this.#requested = database.prepare(REQUESTED).raw();
     this.#events = database.prepare(EVENTS).pluck();
     this.#count = database.prepare('SELECT transfer_count FROM meta').pluck();
@@ -131,14 +133,12 @@ class OpenFile {
   }
 
   #readTransfers(after: bigint, limit: number): Uint32Array {
-    const blob = this.file.reading('transfer_row', () => this.#transfers.get(after, limit));
+    const found = this.file.reading('transfer_row', () => this.#transfers.get(after, limit));
+    const [blob, timestamps] = found as [Uint8Array | null, Uint8Array];
     if (blob === null) return new Uint32Array(0);
-    const rows = wordsOf(blob as Uint8Array);
-    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-      const key = at + TransferRowWord.rowTimestamp;
-      const hi = swapBytes(rows[key]!);
-      rows[key] = swapBytes(rows[key + 1]!);
-      rows[key + 1] = hi;
+    const rows = wordsOf(blob);
+    for (let at = 0, digit = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      digit = parseU64(timestamps, digit, rows, at + TransferRowWord.rowTimestamp);
       if (crc32OfWords(rows, at, TransferRowWord.crc) === rows[at + TransferRowWord.crc]) continue;
       throw this.file.damage('transfer_row', `row ${timeOf(rows, at)} fails its CRC-32`);
     }
@@ -196,6 +196,22 @@ class OpenFile {
     }
     return rows;
   }
+}
+
+/** Writes the number whose digits begin at `from` to word `at`, and gives where the next begins. */
+function parseU64(text: Uint8Array, from: number, words: Uint32Array, at: number): number {
+  // The low word is exact. The double is off by some thousands, which is nothing to the high word.
+  let low = 0;
+  let roughly = 0;
+  let next = from;
+  for (; text[next]! >= DIGIT_0; next += 1) {
+    const digit = text[next]! - DIGIT_0;
+    low = (Math.imul(low, 10) + digit) | 0;
+    roughly = roughly * 10 + digit;
+  }
+  words[at] = low;
+  words[at + 1] = Math.round((roughly - (low >>> 0)) / 2 ** 32);
+  return next + 1;
 }
 
 function timeOf(rows: Uint32Array, at: number): bigint {
