@@ -14,7 +14,7 @@ const LINKS_MAX = 2 * LEAVES_MAX;
 /** Chains are numbered from 1. Lanes with nothing to do work on chain 0. */
 const CHAINS_MAX = LINKS_MAX + 1;
 
-// These are words of the hasher's memory. After the leaf hashes each chain has its head, its account
+// These are words of the hasher's memory. After the leaves each chain has its head, its account
 // and the step after its last link. Then each step has its links and their count.
 const LEAVES = LEAF_HASHES_END / 4;
 const HEADS = LEAVES + LEAVES_MAX * HASH_WORDS;
@@ -39,7 +39,7 @@ export class PostingChains {
   #chains = 0;
   #steps = 0;
   /**
-   * The steps before this one are full, and no later one is: it has only links whose chains have one
+   * The steps before this one are full, and no later one is: each of its chains has a link
    * in the step before it too.
    */
   #openStep = 0;

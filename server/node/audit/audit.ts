@@ -16,6 +16,7 @@ import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import { AuditThread } from './thread/audit-thread.ts';
+import type { AuditTask } from './thread/messages.ts';
 
 /** The audit logs look for new commits in the books this often. */
 const NEWS_MS = 50;
@@ -61,8 +62,7 @@ export class Audit {
 
   constructor(
     config: ServerConfig,
-    secretFile: string,
-    dataDir: string,
+    { secretFile, dataDir, feed }: Pick<AuditTask, 'secretFile' | 'dataDir' | 'feed'>,
     core: Core,
     calls: AuditCalls,
     log: LogLine,
@@ -73,7 +73,7 @@ export class Audit {
     this.#lagMax = limits.auditLagMax;
     this.#ledgers = new LedgersFile(dataDir, log);
     this.#place = { clusterId, units, dataDir, secretFile };
-    const task = { ...this.#place, server, zone };
+    const task = { ...this.#place, server, zone, feed };
     this.thread = new AuditThread(task, log, () => this.#progressed());
     this.#calls = calls;
     this.#others = () =>
@@ -143,12 +143,13 @@ export class Audit {
 
   /**
    * Signs heads of other servers' logs that equal those of this server. Somebody waits for the
-   * answer, so books that are not as far are written now.
+   * answer, so books that are not as far are written now. Where only the log lags, a commit would
+   * not help.
    */
   cosign(heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     for (const { log, size } of heads) {
-      const own = this.progress.find((progress) => progress.log === log)?.size ?? 0;
-      if (own < size) this.#core.units[log - 1]?.foldNow();
+      const own = this.progress.find((progress) => progress.log === log);
+      if (own === undefined || own.size + own.behind < size) this.#core.units[log - 1]?.foldNow();
     }
     return this.thread.ask('cosign', heads);
   }

@@ -21,6 +21,7 @@ import { AuditKeys } from '../audit/signing/keys.ts';
 import { troublesOf } from '../audit/troubles.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { waitForLocks } from '../books/file/wait-for-locks.ts';
+import { openFeed } from '../books/storage/commit-feed.ts';
 import { StorageThread } from '../books/storage/storage-thread.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
@@ -161,9 +162,11 @@ export class ServerProcess {
     this.#knownLogs = new KnownLogs(folder.path);
     const epoch = randomInt(1, 2 ** 32);
     this.links = this.#createLinks(epoch, release, log);
+    const { enabled, secretFile } = config.audit;
+    const audit = enabled && secretFile !== undefined ? { secretFile, ...openFeed() } : null;
     // A thread that nobody closes keeps the process alive, so it starts only after everything that
     // may throw.
-    this.#storage = new StorageThread({ log, takenIn });
+    this.#storage = new StorageThread({ log, takenIn, feed: audit?.sender ?? null });
     // The core may ask for a turn while it opens, so the turns exist before it.
     this.#turns = new Turns({
       tickMs: config.consensus.tickMs,
@@ -186,11 +189,15 @@ export class ServerProcess {
       throw error;
     }
     const channels = memberChannels(() => this.#members, tls);
-    const { enabled, secretFile } = config.audit;
     this.#audit =
-      enabled && secretFile !== undefined
-        ? new Audit(config, secretFile, folder.path, this.#core, new AuditCalls(channels), log)
-        : null;
+      audit &&
+      new Audit(
+        config,
+        { secretFile: audit.secretFile, dataDir: folder.path, feed: audit.receiver },
+        this.#core,
+        new AuditCalls(channels),
+        log,
+      );
     this.#access = openAccess({
       ...{ config, tls, tokenKeys, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#members, tls)),

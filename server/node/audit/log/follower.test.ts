@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Hasher } from '../../../../ledger/audit/hasher.ts';
+import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
 
@@ -16,6 +17,7 @@ class Bank {
   readonly unit = new MadeUpUnit(1, slotsOf());
   readonly storeFile = join(folder, `${++files}.sqlite`);
   readonly told: string[] = [];
+  released = 0;
   nowMs = 1_000_000;
   /** Reading the books fails with this error. */
   failure: Error | null = null;
@@ -37,6 +39,9 @@ class Bank {
       saltKey: new Uint8Array(32),
       hasher,
       firstKey: 'key',
+      release: () => {
+        this.released += 1;
+      },
       nowMs: () => this.nowMs,
       log: (level, text) => this.told.push(`${level} ${text}`),
       openBooks: () => ({
@@ -98,6 +103,22 @@ describe('a follower', () => {
     bank.nowMs -= 3_600_000;
     expect(bank.follow().size).toBe(bank.unit.records.length);
     expect(bank.follower.progress.error).toBe('');
+  });
+
+  it('holds no commits before it has caught up, or while it stands still', () => {
+    const bank = new Bank();
+    const none = new Uint32Array(0);
+    const rows = new Uint32Array(TRANSFER_ROW_WORDS).fill(0x7fff_ffff);
+    const commit = { unit: 1, bytes: rows.byteLength, rows, requested: none, events: none };
+    bank.follower.committed(commit);
+    expect(bank.released).toBe(1);
+    bank.follow();
+    bank.follower.committed(commit);
+    expect(bank.released).toBe(1);
+    bank.failure = new Error('disk I/O error');
+    bank.follow();
+    bank.follower.committed(commit);
+    expect(bank.released).toBe(3);
   });
 
   it('knows how many transfers it still lacks', () => {

@@ -1,7 +1,9 @@
 import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../../ledger/audit/hasher.ts';
 import type { AuditSource } from '../../../../ledger/audit/source.ts';
+import type { Commit } from '../../books/storage/commit-feed.ts';
 import type { LogProgress } from './progress.ts';
+import { RecentCommits } from './recent-commits.ts';
 import { AuditStore, removeStore } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
@@ -26,6 +28,8 @@ export interface FollowerOptions {
    */
   readonly firstKey: string;
   readonly openBooks: () => FollowedBooks;
+  /** The follower holds a commit that it was given no more. */
+  readonly release: (commit: Commit) => void;
   readonly nowMs: () => number;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
@@ -43,6 +47,7 @@ const RETRY_MS = 2_000;
  */
 export class Follower {
   readonly #options: FollowerOptions;
+  readonly #recent: RecentCommits;
   #open: { readonly store: AuditStore; readonly log: UnitLog } | null = null;
   #books: FollowedBooks | null = null;
   /** Counts the transfers that are in the log. */
@@ -59,6 +64,7 @@ export class Follower {
 
   constructor(options: FollowerOptions) {
     this.#options = options;
+    this.#recent = new RecentCommits(options.release);
   }
 
   /** The log is null until it is open, and while it can't be opened. */
@@ -83,6 +89,16 @@ export class Follower {
   /** Tells that the books have new commits. */
   news(): void {
     this.#hasNews = true;
+  }
+
+  /**
+   * Tells of a new commit, with its rows. A log that is far behind or stands still does not keep
+   * them, for it would take the room of all other units for long.
+   */
+  committed(commit: Commit): void {
+    if (this.#wasLevel && this.#error === '') this.#recent.add(commit);
+    else this.#options.release(commit);
+    this.news();
   }
 
   /** Takes in some more records. Gives true if there may be more. */
@@ -113,11 +129,15 @@ export class Follower {
       this.#books = openBooks();
       this.#transfers = this.#books.transfers() - this.#books.transfersAfter(log.newestRow);
     }
-    const { transfers, isMore } = log.follow(this.#books, RECORDS_AT_ONCE);
+    const recent = this.#recent.read(this.#books, log.cursor, RECORDS_AT_ONCE);
+    const source = recent === null ? this.#books : { read: () => recent };
+    const { transfers, isMore } = log.follow(source, RECORDS_AT_ONCE);
     this.#transfers += transfers;
     this.#behind = Math.max(0, this.#books.transfers() - this.#transfers);
-    this.#lagMs = isMore ? Math.max(0, nowMs() - Number(log.newestRow / 1_000_000n)) : 0;
-    if (isMore) return true;
+    const lags = isMore || (recent !== null && this.#behind > 0);
+    this.#lagMs = lags ? Math.max(0, nowMs() - Number(log.newestRow / 1_000_000n)) : 0;
+    // Only the books know whether anything follows a commit.
+    if (isMore || recent !== null) return true;
     this.#wasLevel = true;
     this.#isRemade = false;
     return false;
@@ -156,6 +176,7 @@ export class Follower {
   close(): void {
     this.#open?.store.close();
     this.#books?.close();
+    this.#recent.clear();
     this.#open = null;
     this.#books = null;
   }

@@ -1,6 +1,6 @@
 import type { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { AuditLog, kindAt } from '../../../../ledger/audit/log.ts';
-import type { AuditSource } from '../../../../ledger/audit/source.ts';
+import type { AuditCursor, AuditSource } from '../../../../ledger/audit/source.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -45,6 +45,11 @@ export class UnitLog {
 
   get generation(): number {
     return this.#generation;
+  }
+
+  /** The next records come after this place in the books. */
+  get cursor(): AuditCursor {
+    return this.#log.cursor;
   }
 
   /** The timestamp of the newest row in the log. */

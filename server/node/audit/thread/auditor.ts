@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { booksFile } from '../../books/file/connection.ts';
+import { type Commit, release } from '../../books/storage/commit-feed.ts';
 import { EpochsFollower } from '../log/epochs-follower.ts';
 import { type FollowedBooks, Follower } from '../log/follower.ts';
 import type { LogProgress } from '../log/progress.ts';
@@ -48,6 +49,7 @@ export class Auditor {
         hasher,
         firstKey: signatures.firstKey(unit),
         openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
+        release: (commit) => release(task.feed, commit),
         nowMs,
         log,
       });
@@ -67,6 +69,11 @@ export class Auditor {
   /** Tells that the books of these units have new commits. */
   news(units: readonly number[]): void {
     for (const unit of units) this.#followers[unit - 1]?.news();
+  }
+
+  /** Takes rows that the storage thread has handed on. */
+  committed(commit: Commit): void {
+    this.#followers[commit.unit - 1]!.committed(commit);
   }
 
   /**

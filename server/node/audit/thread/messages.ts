@@ -1,11 +1,12 @@
+import type { FeedEnd } from '../../books/storage/commit-feed.ts';
 import type { LogProgress } from '../log/progress.ts';
 import type { Cosignature, CosignedHead, LogHead } from '../signing/cosignature.ts';
 import type { ServerKeys, Signer } from '../signing/signatures.ts';
 
 /** The main thread starts the audit thread with this task. */
-
 export interface AuditTask extends Signer {
   readonly dataDir: string;
+  readonly feed: FeedEnd;
 }
 
 export interface NextKeys {

@@ -1,6 +1,7 @@
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AuditReader } from '../../books/read/audit-reader.ts';
+import type { Commit } from '../../books/storage/commit-feed.ts';
 import { Auditor } from './auditor.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
@@ -13,7 +14,8 @@ const PROGRESS_MS = 100;
 // Elsewhere than on Linux this would change the priority of the whole process.
 if (process.platform === 'linux') setPriority(NICENESS);
 
-const auditor = new Auditor(workerData as AuditTask, {
+const task = workerData as AuditTask;
+const auditor = new Auditor(task, {
   openBooks: (file) => new AuditReader(file),
   nowMs: () => Date.now(),
   log: (level, text) => post({ kind: 'log', level, text }),
@@ -43,6 +45,10 @@ port.on('message', (message: ToAudit) => {
     auditor.close();
     process.exit(0);
   }
+});
+task.feed.port.on('message', (commit: Commit) => {
+  auditor.committed(commit);
+  workOn();
 });
 setInterval(() => {
   // A step that has failed is tried again.

@@ -17,9 +17,9 @@ import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
 
 /**
- * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row. Eight
- * bytes follow each row, where a TRANSFER row has its timestamp. SQLite is slow to turn a number
- * into bytes, so the timestamps come apart from the rows, in decimal digits with a comma after each.
+ * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row.
+ * Eight bytes follow each row, where a TRANSFER row has its timestamp. SQLite is slow to turn a
+ * number into bytes, so the timestamps come apart, in decimal digits with a comma after each.
  */
 const TRANSFERS = `SELECT CAST(group_concat(row, '........') || '........' AS BLOB),
     CAST(group_concat(timestamp) || ',' AS BLOB)

@@ -1,4 +1,12 @@
 import type { Fold } from '../../../../ledger/fold.ts';
+import type { FeedEnd } from './commit-feed.ts';
+import type { Throttle } from './throttle.ts';
+
+/** The main thread starts the storage thread with this task. */
+export interface StorageTask {
+  readonly throttle: Throttle | null;
+  readonly feed: FeedEnd | null;
+}
 
 /** The main thread sends these to the storage thread, which handles them in order. */
 export type ToStorage =

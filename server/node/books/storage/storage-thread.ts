@@ -9,7 +9,8 @@ import { booksFile, lockToWrite, prepareFile } from '../file/connection.ts';
 import { dropOtherGenerations } from '../file/generation.ts';
 import { takeInWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
-import type { FromStorage, ToStorage } from './messages.ts';
+import type { FeedEnd } from './commit-feed.ts';
+import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
 import { SqliteBooks } from './sqlite-books.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -38,6 +39,8 @@ export interface StorageThreadOptions {
    * which doesn't matter then.
    */
   readonly takenIn?: ReadonlySet<string>;
+  /** Committed rows are handed on to the audit thread here. */
+  readonly feed?: FeedEnd | null;
   /** Tests give a worker here that dies. */
   readonly script?: URL;
   /** Tests make commits slower with this, as `makeThrottle` says. */
@@ -70,12 +73,16 @@ export class StorageThread {
   constructor({
     log = () => {},
     takenIn = new Set(),
+    feed = null,
     script = STORAGE_WORKER,
     throttle = null,
   }: StorageThreadOptions = {}) {
     this.#log = log;
     this.#takenIn = takenIn;
-    this.#worker = new Worker(script, { workerData: throttle });
+    this.#worker = new Worker(script, {
+      workerData: { throttle, feed } satisfies StorageTask,
+      transferList: feed === null ? [] : [feed.port],
+    });
     this.#worker.on('message', (message: FromStorage) => this.#receive(message));
     this.#worker.on('messageerror', (error) => this.#die(`died: ${error.message}`, error));
     this.#worker.on('error', (error) => this.#die(`died: ${(error as Error).message}`, error));

@@ -2,15 +2,16 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { Fold } from '../../../../ledger/fold.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
 import { BooksLocked, BooksWriter } from '../write/writer.ts';
-import type { FromStorage, ToStorage } from './messages.ts';
-import { type Throttle, waitAsSlow } from './throttle.ts';
+import { handOn } from './commit-feed.ts';
+import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
+import { waitAsSlow } from './throttle.ts';
 
 /**
  * The storage thread is the only writer of all books of a server. A commit blocks the thread until
  * it is done, while further messages wait in the port.
  */
 const port = parentPort!;
-const throttle = workerData as Throttle | null;
+const { throttle, feed } = workerData as StorageTask;
 const writers = new Map<number, BooksWriter>();
 /** A file that another program has locked is tried again after this time. */
 const LOCK_POLL_MS = 50;
@@ -104,6 +105,7 @@ function commit(unit: number, id: number, fold: Fold): void {
     post({ kind: 'done', id, error: describe(error) });
     return;
   }
+  if (feed !== null) handOn(feed, fold);
   post({ kind: 'done', id, error: null });
   try {
     writer.checkpointIfDue();
