@@ -115,6 +115,11 @@ export class RegistryUnit {
     return this.#state.access;
   }
 
+  /** True once this replica has applied its own server's removal. Soon it gets no more entries. */
+  get isRemoved(): boolean {
+    return this.topology?.removed?.includes(this.#options.group.self) === true;
+  }
+
   /** Any replica may ask. The answer is false if it reaches no leader. */
   confirmCurrent(confirmed: Confirmed): void {
     this.#reads.add(confirmed);

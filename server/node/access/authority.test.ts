@@ -1,7 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
+
+const patiently = { timeout: 30_000 };
 
 it('lets a revoke count on all servers, also on one that was away and comes back alone', async () => {
   const cluster = await GuardedCluster.start(3);
@@ -14,7 +17,6 @@ it('lets a revoke count on all servers, also on one that was away and comes back
     return { ...watch, first: Promise.race([sees, watch.ended.then(({ code }) => status[code])]) };
   };
   const firstAt = async (server: number) => (await watchAt(server)).first;
-  const patiently = { timeout: 30_000 };
   // A leader may change at any time on a busy machine, and these users don't ask again by themselves.
   await expect.poll(() => cluster.grant('cert:lake', 'reader'), patiently).toBeDefined();
   await expect.poll(() => cluster.grant('local', 'writer'), patiently).toBeDefined();
@@ -34,4 +36,20 @@ it('lets a revoke count on all servers, also on one that was away and comes back
   await cluster.start(1);
   await cluster.ready();
   expect(await firstAt(3)).toBe('PERMISSION_DENIED');
+});
+
+it('gives no role on a server that was removed, which hears of no further revoke', async () => {
+  const cluster = await GuardedCluster.start(3);
+  onTestFinished(() => cluster.remove());
+  for (const role of ['operator', 'writer'] as const) {
+    await expect.poll(() => cluster.grant('local', role), patiently).toBeDefined();
+  }
+  const [atMember, atRemoved] = [await cluster.as('local'), await cluster.as('local', 3)];
+  const accounts = [{ id: u128(1), ledger: 978, code: 1 }];
+  const book = () => atRemoved.call(Ledger.method.createAccounts, { accounts });
+  await expect.poll(book, patiently).toBeDefined();
+  const remove = () =>
+    atMember.call(Cluster.method.removeServers, { serverIds: [3], acceptRisk: true }).catch(String);
+  await expect.poll(remove, patiently).toMatch('member_unknown');
+  await expect.poll(() => book().catch(String), patiently).toMatch('UNAVAILABLE rights_unknown');
 });

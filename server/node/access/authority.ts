@@ -5,7 +5,7 @@ import type { AccessState } from '../../core/registry/access-state.ts';
 import type { RegistryUnit } from '../../core/registry/unit.ts';
 import { refusal } from './refusals.ts';
 
-type Registry = Pick<RegistryUnit, 'access' | 'hadRights' | 'confirmCurrent'>;
+type Registry = Pick<RegistryUnit, 'access' | 'hadRights' | 'isRemoved' | 'confirmCurrent'>;
 
 /** Says what each name may do on this server: by the registry, and by its own configuration. */
 export class Authority {
@@ -29,9 +29,10 @@ export class Authority {
   /**
    * A server that starts goes through all rights that there ever were, and may have missed a
    * revoke. It must give no role to anybody before the registry's leader has said that it is level.
+   * One that was removed misses every further revoke, though leaders may still take its requests.
    */
   get isKnown(): boolean {
-    return this.#isKnown;
+    return this.#isKnown && !(this.state.isInForce && this.#registry.isRemoved);
   }
 
   /** Resolves once `state` has every change that was answered before, on whichever server. */
