@@ -1,4 +1,4 @@
-import { CODE_RANGES_MAX, NAME_CHARS_MAX } from '../limits.ts';
+import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
 export const ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
 export type Role = (typeof ROLES)[number];
@@ -58,6 +58,9 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
   const problem = nameProblem(name);
   if (problem !== null) return `name: ${problem}`;
   if (!ROLES.includes(role)) return `role: must be one of ${ROLES.join(', ')}`;
+  if (ledgers.length > GRANTS_PER_NAME_MAX) {
+    return `ledgers: at most ${GRANTS_PER_NAME_MAX}; name none for all`;
+  }
   if (!ledgers.every((ledger) => isWithin(ledger, 1, U32_MAX))) {
     return `ledgers: each is 1 to ${U32_MAX}; name none for all`;
   }

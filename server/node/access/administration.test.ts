@@ -62,6 +62,11 @@ describe('a cluster that began without rights', () => {
     );
   });
 
+  it('writes no endless list of ledgers into the registry', async () => {
+    const ledgers = Array.from({ length: 257 }, () => 978);
+    await expect(cluster.grant('cert:a', 'reader', { ledgers })).rejects.toThrow('at most 256');
+  });
+
   it('keeps its last administrator', async () => {
     await expect(cluster.revoke('local', 'administrator')).rejects.toThrow('last_administrator');
     await expect(cluster.revoke(ROOT, 'administrator')).rejects.toThrow('configured_administrator');
