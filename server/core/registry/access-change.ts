@@ -9,7 +9,7 @@ export type RightsChange =
   /** Neither rights nor four eyes can be switched off again. */
   | { readonly change: 'enable'; readonly keepLocal: boolean; readonly fourEyes: boolean };
 
-/** The server that takes the approval of such an operation carries it out, and then closes it. */
+/** The server that takes the approval of such an operation carries it out. */
 export type Operation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
   | { readonly change: 'rotateKeys' };

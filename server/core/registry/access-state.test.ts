@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Role } from '../access/grant.ts';
 import { APPROVAL_WAIT_MS, APPROVALS_MAX, GRANTS_PER_NAME_MAX } from '../limits.ts';
 import type { AccessChange } from './access-change.ts';
-import { applyAccess, UNTOUCHED } from './access-state.ts';
+import { applyAccess, closeRequestsFor, UNTOUCHED } from './access-state.ts';
 
 const NO_LIMITS = { codes: [], transfersPerSecond: 0, connections: 0 };
 const grant = (name: string, role: Role, ...ledgers: number[]) =>
@@ -112,6 +112,25 @@ describe('four eyes', () => {
       true,
       'last_administrator',
     ]);
+  });
+
+  it('close a change of servers by the change itself, and no other request', () => {
+    const removal = (id: number) => ({ change: 'removeServers', ids: [id] }) as const;
+    const asked = [2, 3].reduce((state, id) => {
+      const change = { change: 'ask', operation: { ...removal(id), acceptRisk: true } } as const;
+      return applyAccess(state, { id: `${id}`, by: 'ann', atMs: 0, change }, () => true).state;
+    }, UNTOUCHED);
+    const { approvals } = closeRequestsFor(asked, removal(3));
+    expect(approvals.map(({ isDone }) => isDone)).toEqual([false, true]);
+    expect(closeRequestsFor(UNTOUCHED, removal(3))).toBe(UNTOUCHED);
+  });
+
+  it('tell no approver of a failure when a reject came too late to stop it', () => {
+    const { ask } = start();
+    ask({ change: 'ask', operation: { change: 'rotateKeys' } });
+    ask(approve(1), { by: 'bob' });
+    ask({ change: 'reject', number: 1 });
+    expect(ask({ change: 'close', number: 1 }, { by: 'bob' })).toBe(false);
   });
 
   it('let nobody fill the list for others', () => {

@@ -13,6 +13,7 @@ import {
   type RightsChange,
   roleFor,
 } from './access-change.ts';
+import type { ClusterChange } from './cluster-change.ts';
 
 /** Who may do what. Each change makes a new object, so that others can tell by its identity. */
 export interface AccessState {
@@ -72,6 +73,19 @@ export function applyAccess(
       : refuse(current, 'unknown_ledger', `there is no ledger ${unknown}: add it first`);
   const outcomes = [...before.outcomes, { id, outcome }].slice(-ACCESS_OUTCOMES_KEPT);
   return { state: { ...state, outcomes }, outcome };
+}
+
+/**
+ * The entry that changes the servers also closes the requests for it. A second entry could be lost
+ * with the approver's server, and leave a request waiting that can never be carried out again.
+ */
+export function closeRequestsFor(state: AccessState, made: ClusterChange): AccessState {
+  const isMade = ({ asked }: Approval) =>
+    ('server' in asked && 'server' in made && isSame(asked.server, made.server)) ||
+    ('ids' in asked && 'ids' in made && isSame(asked.ids, made.ids));
+  if (!state.approvals.some(isMade)) return state;
+  const approvals = state.approvals.map((one) => (isMade(one) ? { ...one, isDone: true } : one));
+  return { ...state, approvals };
 }
 
 function decide(state: AccessState, request: AccessRequest): AccessStep {
@@ -165,6 +179,8 @@ function settle(
   by: string,
 ): AccessStep {
   const approval = state.approvals.find((one) => one.number === number);
+  // A request may be rejected, or run out, while it is carried out. Its approver has not failed.
+  if (approval === undefined && how === 'close') return done(state, false);
   if (approval === undefined || (how === 'reject' && approval.isDone)) {
     return refuse(state, 'request_unknown', noSuchRequest(number));
   }

@@ -3,7 +3,13 @@ import { EvenkeelError } from '../error.ts';
 import { LEDGERS_MAX } from '../limits.ts';
 import { type LedgerDefinition, slotOwners, type Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
-import { type AccessState, type AccessStep, applyAccess, UNTOUCHED } from './access-state.ts';
+import {
+  type AccessState,
+  type AccessStep,
+  applyAccess,
+  closeRequestsFor,
+  UNTOUCHED,
+} from './access-state.ts';
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, plainZones, type RegistryEntry } from './entry.ts';
@@ -101,6 +107,7 @@ export class RegistryState {
     if (refusalByState(topology, change) !== null) return LedgerOutcome.differs;
     this.#topology = changedTopology(topology, change);
     this.#noteZones(this.#topology);
+    this.#access = closeRequestsFor(this.#access, change);
     return LedgerOutcome.created;
   }
 

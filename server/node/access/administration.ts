@@ -60,7 +60,10 @@ export class Administration {
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
       await carryOut(outcome.operation);
-      await this.#send(caller, { change: 'close', number });
+      // The registry sees for itself when servers have changed.
+      if (outcome.operation.change === 'rotateKeys') {
+        await this.#send(caller, { change: 'close', number });
+      }
     }
     return text;
   }
