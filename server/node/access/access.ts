@@ -69,7 +69,12 @@ export function openAccess(options: AccessOptions): Access {
     authority,
     accessLog,
     readiness,
-    administration: new Administration({ authority, changes: core.changes, askServers }),
+    administration: new Administration({
+      authority,
+      changes: core.changes,
+      askServers,
+      namedServers: () => (tls === null ? [] : serversOf(config, core.registry.topology)),
+    }),
     tokens: tokenKeys === null ? null : new Tokens(tokenKeys, tokenIssuer!, tokenAudience!),
     hasTls: tls !== null,
     peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),

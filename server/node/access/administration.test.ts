@@ -127,6 +127,17 @@ describe('a cluster that began without rights', () => {
     await expect(approve('local', 3)).rejects.toThrow('NOT_FOUND');
   });
 
+  it("adds no server under a member's certName, be it given or the host", async () => {
+    const ops = await cluster.as('cert:ops');
+    const add = (certName: string) => {
+      const server = { id: 3, zone: 'z1', address: '127.0.0.1:1', peerAddress: '127.0.0.1:2' };
+      return ops.call(Cluster.method.addServer, { server, certName });
+    };
+    await expect(add('Server-1')).rejects.toThrow('server 1 has the certName server-1 already');
+    await expect(add('')).rejects.toThrow('server 2 has the certName 127.0.0.1 already');
+    await expect(add('server-3')).rejects.toThrow('approval_needed');
+  });
+
   it("books, but takes no administrative call, while its access log can't be written", async () => {
     await cluster.stop(1);
     const folder = cluster.path(`data-1/${ACCESS_LOG_FOLDER}`);

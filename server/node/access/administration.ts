@@ -9,6 +9,9 @@ import {
   roleFor,
 } from '../../core/registry/access-change.ts';
 import { type AccessOutcome, noSuchRequest, UNTOUCHED } from '../../core/registry/access-state.ts';
+import { changeProblem } from '../../core/registry/cluster-change.ts';
+import { isLoopback } from '../config/checks.ts';
+import { certNameOf, type ServerRow } from '../config/servers.ts';
 import type { Authority } from './authority.ts';
 import type { Caller } from './caller.ts';
 import { assertReady, type Readiness } from './readiness.ts';
@@ -19,6 +22,8 @@ export interface AdministrationDeps {
   readonly changes: Pick<ClusterChanges, 'changeAccess'>;
   /** Asks all servers, and rejects unless each can read entries about rights. */
   askServers(): Promise<readonly Readiness[]>;
+  /** Gives the servers of the cluster. Without TLS their names mean nothing, and it gives none. */
+  readonly namedServers: () => readonly ServerRow[];
 }
 
 /** Changes rights, and holds back what needs a second person. */
@@ -45,8 +50,8 @@ export class Administration {
   /** Resolves if the caller may do it alone. Else it is noted, and `approval_needed` tells so. */
   async assertMayDoAlone(caller: Caller, operation: Operation): Promise<void> {
     const { authority } = this.#deps;
-    if (!authority.state.isInForce) return;
-    await this.#judgeAnew(caller);
+    if (authority.state.isInForce) await this.#judgeAnew(caller);
+    this.#assertOwnCertName(operation);
     if (authority.state.fourEyes) await this.#send(caller, { change: 'ask', operation });
   }
 
@@ -59,6 +64,7 @@ export class Administration {
     const text = await this.#toDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
+      this.#assertOwnCertName(outcome.operation);
       await carryOut(outcome.operation);
       // The registry sees for itself when servers have changed.
       if (outcome.operation.change === 'rotateKeys') {
@@ -104,6 +110,26 @@ export class Administration {
     if (!fourEyes || all.size >= 2) return;
     const text = `nobody could approve what ${configured[0]} asks for: grant administrator to another first`;
     throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
+  }
+
+  /**
+   * Servers of one name can speak for each other. The registry can't check this, for the names of
+   * the first servers are in their configurations alone.
+   */
+  #assertOwnCertName(operation: Operation): void {
+    if (operation.change !== 'addServer' || changeProblem(operation) !== null) return;
+    const { authority, namedServers } = this.#deps;
+    const added = operation.server as ServerRow;
+    // Scripts that know nothing of TLS add servers to the cluster of `up` in this way.
+    const isLocal = added.certName === undefined && isLoopback(added.peerAddress);
+    if (isLocal && !authority.state.isInForce) return;
+    const name = certNameOf(added).toLowerCase();
+    const holder = namedServers().find(
+      (row) => row.id !== added.id && certNameOf(row).toLowerCase() === name,
+    );
+    if (holder === undefined) return;
+    const text = `server ${holder.id} has the certName ${name} already: give server ${added.id} its own, by --cert-name`;
+    throw new EvenkeelError('member_exists', `member_exists: ${text}`);
   }
 
   #assertNotConfigured(name: string): void {

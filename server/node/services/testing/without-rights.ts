@@ -22,6 +22,7 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessPa
       authority,
       changes: { changeAccess: absent },
       askServers: absent,
+      namedServers: () => [],
     }),
     readiness: { serverId: 2, speaksPlaintextBeyondLoopback: false, administrators: [] },
     accessLog: { note: () => {}, write: async () => {} } as unknown as AccessParts['accessLog'],
