@@ -5,6 +5,7 @@ import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
 import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
+import { hostAndPort } from '../net/host-and-port.ts';
 import type { Line } from '../net/line.ts';
 import { type Authority, rightsUnknown } from './authority.ts';
 import { refusal } from './refusals.ts';
@@ -102,7 +103,7 @@ export class Caller {
 
   async #checkToken(tokens: Tokens, text: string): Promise<void> {
     try {
-      this.#token = await tokens.check(text);
+      this.#token = await tokens.check(text, hostAndPort(this.line.address).host);
       this.#name = this.#token.name;
     } catch (error) {
       const isBusy = (error as EvenkeelError).code === 'overloaded';

@@ -6,7 +6,7 @@ export const TOKEN_KEYS_LOOK_MS = 5_000;
 export const TOKEN_CLOCK_SECONDS = 60;
 /** The newest tokens that were found good are remembered, for a signature takes some 0.1 ms. */
 export const TOKENS_KEPT = 4_096;
-/** Further calls with new tokens are refused as overloaded while this many wait. */
-export const TOKEN_CHECKS_WAITING_MAX = 1_024;
+/** Hosts share this many places for new tokens. One that has none waiting always gets one. */
+export const TOKEN_CHECKS_WAITING_MAX = 2_048;
 /** Streams that are over their name's transfers a second are looked at this often. */
 export const ALLOWANCE_LOOK_MS = 10;

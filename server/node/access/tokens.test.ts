@@ -16,6 +16,7 @@ const claims = decodeJwt(await provider.sign('alice'));
 const publicPem = Buffer.from(provider.keys.publicKey.export({ type: 'spki', format: 'pem' }));
 let keys: TokenKeys;
 let tokens: Tokens;
+const check = (text: string) => tokens.check(text, 'one host');
 
 beforeEach(async () => {
   keys = await TokenKeys.open(writeKeys(file, provider), () => {});
@@ -42,25 +43,25 @@ it.each<[string, () => string | Promise<string>, string]>([
   ['with a line break in its subject', () => provider.sign('a\nb'), 'invisible characters'],
   ['that is none', () => 'hunter2', 'is no JWT'],
 ])('refuses a token %s', async (_, make, text) => {
-  await expect(tokens.check(await make())).rejects.toThrow(text);
+  await expect(check(await make())).rejects.toThrow(text);
 });
 
 it('allows for clocks that differ', async () => {
   const token = await provider.sign('alice', { exp: inSeconds(-5), nbf: inSeconds(55) });
-  expect((await tokens.check(token)).name).toBe('token:alice');
+  expect((await check(token)).name).toBe('token:alice');
 });
 
 it('follows a change of keys, and forgets tokens of a key that has left', async () => {
   const [before, after] = [await provider.sign('alice'), await other.sign('bob')];
   writeKeys(file, provider, other);
   await keys.look();
-  const known = await tokens.check(before);
-  expect((await tokens.check(after)).name).toBe('token:bob');
+  const known = await check(before);
+  expect((await check(after)).name).toBe('token:bob');
   writeKeys(file, other);
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8')}\r\n`);
   await keys.look();
   expect(tokens.isCurrent(known)).toBe(false);
-  await expect(tokens.check(before)).rejects.toThrow('is not signed by a key of');
+  await expect(check(before)).rejects.toThrow('is not signed by a key of');
 });
 
 it.each([
@@ -72,15 +73,26 @@ it.each([
   writeFileSync(file, text);
   await keys.look();
   expect(keys.problem).toContain(file);
-  expect((await tokens.check(await provider.sign('alice'))).name).toBe('token:alice');
+  expect((await check(await provider.sign('alice'))).name).toBe('token:alice');
   await expect(TokenKeys.open(file, () => {})).rejects.toMatchObject({ code: 'bad_config' });
 });
 
 it('pushes a flood of new tokens back, and lets known ones pass it', async () => {
-  const known = await tokens.check(await provider.sign('alice'));
-  const flood = Array.from({ length: TOKEN_CHECKS_WAITING_MAX + 1 }, (_, i) =>
-    tokens.check(`${i}`),
-  );
-  const ends = await Promise.allSettled([...flood, tokens.check(known.text)]);
+  const known = await check(await provider.sign('alice'));
+  const flood = Array.from({ length: TOKEN_CHECKS_WAITING_MAX + 1 }, (_, i) => check(`${i}`));
+  const ends = await Promise.allSettled([...flood, check(known.text)]);
   expect(ends.slice(-2)).toMatchObject([{ reason: { code: 'overloaded' } }, { value: known }]);
+});
+
+it("checks another host's new token before a flood is through", async () => {
+  const [good, forged] = [await provider.sign('alice'), await other.sign('alice')];
+  let checked = 0;
+  const flood = Array.from({ length: TOKEN_CHECKS_WAITING_MAX }, (_, i) =>
+    check(`${i}${forged}`).catch(({ code }: { code: string }) => {
+      if (code !== 'overloaded') checked += 1;
+    }),
+  );
+  expect((await tokens.check(good, 'another host')).name).toBe('token:alice');
+  expect(checked).toBeLessThan(3);
+  await Promise.all(flood);
 });

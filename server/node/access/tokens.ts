@@ -27,12 +27,19 @@ export interface Token {
   readonly checkedBy: JWTVerifyGetKey;
 }
 
+/** The tokens of one host that wait for their check. */
+interface HostQueue {
+  count: number;
+  last: Promise<unknown>;
+}
+
 /** Checks the JWTs of callers. */
 export class Tokens {
   readonly #keys: TokenKeys;
   readonly #options: JWTVerifyOptions;
   readonly #good = new Map<string, Token>();
   readonly #waiting = new Map<string, Promise<Token>>();
+  readonly #byHost = new Map<string, HostQueue>();
   /** Signatures are checked one by one, for the threads that do it also sync the log. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -56,16 +63,37 @@ export class Tokens {
    * Rejects with `unauthenticated`, `token_expired` or `overloaded`. A token that is known from
    * before may have expired since: `untilMs` tells.
    */
-  async check(text: string): Promise<Token> {
+  async check(text: string, host: string): Promise<Token> {
     const known = this.#good.get(text);
     if (known !== undefined && this.isCurrent(known)) return known;
-    if (!this.#waiting.has(text)) {
-      if (this.#waiting.size >= TOKEN_CHECKS_WAITING_MAX) throw overloaded();
-      const checked = this.#last.then(() => this.#verify(text));
-      this.#waiting.set(text, checked);
-      this.#last = checked.catch(() => {}).finally(() => this.#waiting.delete(text));
-    }
+    if (!this.#waiting.has(text)) this.#enqueue(text, host);
     return await this.#waiting.get(text)!;
+  }
+
+  /**
+   * Anybody can send tokens, so hosts share the room and take turns. Else a flood of bad ones would
+   * lock out each caller as soon as it needs a new token.
+   */
+  #enqueue(text: string, host: string): void {
+    const queue = this.#byHost.get(host) ?? { count: 0, last: Promise.resolve() };
+    const free = TOKEN_CHECKS_WAITING_MAX - this.#waiting.size;
+    if (queue.count > 0 && queue.count >= free) throw overloaded();
+    const checked = queue.last.then(() => this.#verifyInTurn(text));
+    this.#waiting.set(text, checked);
+    this.#byHost.set(host, queue);
+    queue.count += 1;
+    const leave = () => {
+      this.#waiting.delete(text);
+      queue.count -= 1;
+      if (queue.count === 0) this.#byHost.delete(host);
+    };
+    queue.last = checked.then(leave, leave);
+  }
+
+  #verifyInTurn(text: string): Promise<Token> {
+    const checked = this.#last.then(() => this.#verify(text));
+    this.#last = checked.catch(() => {});
+    return checked;
   }
 
   async #verify(text: string): Promise<Token> {
