@@ -35,12 +35,22 @@ export class Authorities {
    * as one list, and tells only the last of its objections.
    */
   pathOf([first, ...others]: Chain, nowMs: number): Chain | null {
-    const ca = signerOf(first, this.#certificates, nowMs);
-    if (ca !== undefined) return [first, ca];
-    const next = signerOf(first, others, nowMs);
-    if (next === undefined) return null;
-    const rest = this.pathOf([next, ...others.filter((one) => one !== next)], nowMs);
-    return rest === null ? null : [first, ...rest];
+    // The search goes down from the CAs. A stranger's own keys are never used, for it may have
+    // chosen them to be slow.
+    let paths = this.#certificates.map((ca): Chain => [ca]);
+    let left = [first, ...others];
+    while (paths.length > 0) {
+      const above = paths;
+      const signers = above.map(([signer]) => signer);
+      paths = left.flatMap((one): Chain[] => {
+        const signer = signerOf(one, signers, nowMs);
+        return signer === undefined ? [] : [[one, ...above[signers.indexOf(signer)]!]];
+      });
+      const reached = paths.map(([one]) => one);
+      if (reached[0] === first) return paths[0]!;
+      left = left.filter((one) => !reached.includes(one));
+    }
+    return null;
   }
 }
 

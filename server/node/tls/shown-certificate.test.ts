@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Authorities } from './authorities.ts';
 import { issue, issueCa, issueServer, validFor } from './issue.ts';
 import { ShownCertificate } from './shown-certificate.ts';
@@ -54,4 +54,14 @@ it('accepts nothing that OpenSSL has refused', () => {
   const shown = shownOf(chain.map(({ raw }) => raw))!;
   expect(shown.serverRefusal('one', trust)).toContain('CERT_HAS_EXPIRED');
   expect(shown.asClient(trust, Date.now())).toHaveProperty('refusal');
+});
+
+it('checks no signature by a key that no CA has signed', () => {
+  const subject = { commonNames: ['stranger'], hosts: [], uses: 'ca' } as const;
+  const own = issueServer(issue(subject, issueCa('other'), validFor(1)), ['one']);
+  const verify = vi.spyOn(X509Certificate.prototype, 'verify');
+  onTestFinished(() => verify.mockRestore());
+  expect(authorities.pathOf(own.chain, Date.now())).toBeNull();
+  expect(verify).not.toHaveBeenCalled();
+  expect(authorities.pathOf(chain, Date.now())?.join()).toBe([...chain, ...root.chain].join());
 });
