@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BundleScope } from '../../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../../ledger/audit/bundle/verify.mjs';
-import { TransferFlag } from '../../../../ledger/layout.ts';
+import { RuleVersion, TransferFlag } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
 
@@ -32,6 +32,16 @@ describe('a bundle', () => {
       });
     }
   }
+
+  it('of a unit that changed its rules twice before it got its slots', async () => {
+    const unit = new MadeUpUnit(1, slotsOf(), [RuleVersion.common, RuleVersion.members]);
+    unit.account(1n);
+    unit.seal(1);
+    const own = madeUpLogs([unit], 1);
+    const files = inMemory(filesOf(own, {}));
+    const { verdict } = await verifyBundle(files, { policy: Buffer.from(own.policy) });
+    expect(verdict).toBe('VERIFIED');
+  });
 
   it('of an older period has the newest checkpoint, for who signed former ones may have left', () => {
     const files = filesOf(logs, { to: { epoch: 1 } });

@@ -83,13 +83,11 @@ function* seal(logged: LoggedUnit, log: LogFolder, name: string, { leaf, record 
 }
 
 /**
- * The log of a unit begins with its rules, unless these are the first ones, and its slot map, which
- * tells where accounts live.
+ * The slot map tells where accounts live. It has no fixed place in the log: a new unit may change
+ * its rules several times while it waits for the registry.
  */
-const FIRST_LEAVES = 2;
-
 function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
-  for (const { first, records, contents } of entriesOf(logged, 0, FIRST_LEAVES)) {
+  for (const { first, records, contents } of entriesOf(logged, 0, log.size)) {
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
       if (kindAt(records, at) !== RECORD_KIND.slots) continue;
       const leaf = first + at / AUDIT_RECORD_WORDS;

@@ -89,8 +89,10 @@ export class MadeUpUnit implements UnitBooks {
   #epoch = 0;
   #clock = 1_000n;
 
-  constructor(unit: number, slots: Uint16Array) {
+  /** The unit has taken up these `rules`, one after the other, before it got its slots. */
+  constructor(unit: number, slots: Uint16Array, rules: readonly number[] = []) {
     this.#unit = unit;
+    for (const version of rules) this.#add(RECORD_KIND.rules)[body] = version;
     const content = new Uint32Array(slots.buffer);
     const record = this.#add(RECORD_KIND.slots);
     bytesOf(record).set(sha256(bytesOf(content)), body * 4);
