@@ -92,12 +92,13 @@ function assertAscending(
   word: number,
 ): void {
   const rows = name === 'transfers' ? fold.transfers : fold.requested;
+  const outOfOrder = `has ${name} out of time order`;
   let lastLo = 0;
   let lastHi = 0;
   for (let at = word; at < rows.length; at += rowWords) {
     const lo = rows[at]!;
     const hi = rows[at + 1]!;
-    check(fold, hi > lastHi || (hi === lastHi && lo > lastLo), `has ${name} out of time order`);
+    check(fold, hi > lastHi || (hi === lastHi && lo > lastLo), outOfOrder);
     lastLo = lo;
     lastHi = hi;
   }

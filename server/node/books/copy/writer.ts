@@ -3,10 +3,6 @@ import type { Database } from 'better-sqlite3';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
-  DECISION_ROW_WORDS,
-  DecisionRowWord,
-  OPEN_ROW_WORDS,
-  OpenRowWord,
   SEAL_ROW_WORDS,
   SealRowWord,
   TRANSFER_ROW_WORDS,
@@ -26,7 +22,9 @@ import {
 } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from '../write/bulk.ts';
+import { BulkCrossings } from '../write/bulk-crossings.ts';
 import { BulkPending } from '../write/bulk-pending.ts';
+import { BulkTransfers } from '../write/bulk-transfers.ts';
 import { BulkUserData } from '../write/bulk-user-data.ts';
 import type { CopyTask } from './messages.ts';
 import { readState } from './reader.ts';
@@ -53,6 +51,8 @@ export class CopyWriter {
   readonly #database: Database;
   readonly #totals: CopyTotals;
   readonly #bulk: BulkTables;
+  readonly #rows: BulkTransfers;
+  readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #userData: BulkUserData;
   #transfers: Uint32Array[] = [];
@@ -86,6 +86,8 @@ export class CopyWriter {
     this.#totals = new CopyTotals(this.#has);
     addNumbers(database);
     this.#bulk = new BulkTables(database);
+    this.#rows = new BulkTransfers(database);
+    this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
     this.#userData = new BulkUserData(database);
     database.exec('BEGIN');
@@ -139,19 +141,11 @@ export class CopyWriter {
         this.#bulk.insertBurnt(rows);
         break;
       case CopyTable.opened:
-        this.#insertSealed(
-          'opened',
-          rows,
-          OPEN_ROW_WORDS,
-          OpenRowWord.farUnit,
-          OpenRowWord.sequence,
-        );
+        this.#crossings.insertOpened(rows);
         break;
-      case CopyTable.decisions: {
-        const { homeUnit, sequence } = DecisionRowWord;
-        this.#insertSealed('decision', rows, DECISION_ROW_WORDS, homeUnit, sequence);
+      case CopyTable.decisions:
+        this.#crossings.insertDecisions(rows);
         break;
-      }
       case CopyTable.channels:
         this.#insertSealed('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);
         break;
@@ -210,7 +204,7 @@ export class CopyWriter {
     }
     this.#transfers = [];
     this.#transferRows = 0;
-    this.#bulk.insertTransfers(rows);
+    this.#rows.insert(rows);
     this.#userData.insert(rows);
   }
 

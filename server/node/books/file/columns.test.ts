@@ -40,7 +40,8 @@ test('the order of insertion names each row once, ascending by the upper half of
       expect(order.toSorted((a, b) => a - b)).toEqual([...halves.keys()]);
       const highest = halves.reduce((a, b) => (a > b ? a : b), 0n);
       const lowest = halves.reduce((a, b) => (a < b ? a : b), highest);
-      const step = (highest - lowest) / 2n ** 32n + 1n;
+      // Keys have 32 bits, and are made of doubles, which have 53.
+      const step = (highest - lowest) / (2n ** 32n - 1n) + (highest >> 50n) + 1n;
       for (let at = 1; at < order.length; at++) {
         const [before, after] = [halves[order[at - 1]!]!, halves[order[at]!]!];
         expect(after + step >= before).toBe(true);

@@ -24,13 +24,17 @@ export function putNumber(column: Uint32Array, row: number, lo: number, hi: numb
   const rest = (upper - upperHigh * POWER_8) * POWER_22_OF_2 + (lo & (POWER_22_OF_2 - 1));
   const carry = Math.floor(rest / POWER_8);
   const top = upperHigh * POWER_22_OF_2 + carry;
-  const low = rest - carry * POWER_8;
+  const highest = Math.floor(top / POWER_8);
   const at = row * (NUMBER_BYTES / 4);
-  column[at] = FOUR_DIGITS[Math.floor(top / POWER_8)]!;
-  column[at + 1] = FOUR_DIGITS[Math.floor(top / POWER_4) % POWER_4]!;
-  column[at + 2] = FOUR_DIGITS[top % POWER_4]!;
-  column[at + 3] = FOUR_DIGITS[Math.floor(low / POWER_4)]!;
-  column[at + 4] = FOUR_DIGITS[low % POWER_4]!;
+  column[at] = FOUR_DIGITS[highest]!;
+  putEightDigits(column, at + 1, (top - highest * POWER_8) | 0);
+  putEightDigits(column, at + 3, (rest - carry * POWER_8) | 0);
+}
+
+function putEightDigits(column: Uint32Array, at: number, value: number): void {
+  const upper = (value / POWER_4) | 0;
+  column[at] = FOUR_DIGITS[upper]!;
+  column[at + 1] = FOUR_DIGITS[value - upper * POWER_4]!;
 }
 
 export function* chunks(total: number, size: number): Generator<[from: number, count: number]> {
@@ -118,36 +122,46 @@ function makeFourDigits(): Uint32Array {
   return words;
 }
 
-/**
- * `idOrder` takes at most this many rows a call, for the place of a row has 20 bits of the sort
- * key.
- */
-export const ID_ORDER_ROWS_MAX = 1 << 20;
-const ORDINALS = ID_ORDER_ROWS_MAX;
-/** A double holds 53 bits exactly, of which the place of the row takes 20. */
-const KEY_MAX = 2 ** 33 - 1;
+const KEY_BITS = 32;
+const DIGIT_BITS = 11;
+const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
 
 /**
  * Gives the order in which to insert `count` rows whose ids start at word 0 of each: roughly
  * ascending by id. The order spares the B-tree of ids a walk from page to page for each row, which
- * makes random ids four times as slow. A rough order does as well, so only the 33 highest bits in
+ * makes random ids four times as slow. A rough order does as well, so only the 32 highest bits in
  * which the upper halves differ are compared.
  */
-export function idOrder(rows: Uint32Array, rowWords: number, count: number): Float64Array {
+export function idOrder(rows: Uint32Array, rowWords: number, count: number): Uint32Array {
   let lowest = Number.POSITIVE_INFINITY;
   let highest = 0;
-  const keys = new Float64Array(count);
+  const halves = new Float64Array(count);
   for (let row = 0; row < count; row++) {
-    const key = rows[row * rowWords + 3]! * 2 ** 32 + rows[row * rowWords + 2]!;
-    lowest = Math.min(lowest, key);
-    highest = Math.max(highest, key);
-    keys[row] = key;
+    const half = rows[row * rowWords + 3]! * 2 ** 32 + rows[row * rowWords + 2]!;
+    if (half < lowest) lowest = half;
+    if (half > highest) highest = half;
+    halves[row] = half;
   }
-  const scale = Math.max(1, (highest - lowest) / KEY_MAX);
+  const scale = Math.max(1, (highest - lowest) / (2 ** KEY_BITS - 1));
+  const keys = new Uint32Array(count);
+  let order: Uint32Array = new Uint32Array(count);
   for (let row = 0; row < count; row++) {
-    keys[row] = Math.floor((keys[row]! - lowest) / scale) * ORDINALS + row;
+    keys[row] = (halves[row]! - lowest) / scale;
+    order[row] = row;
   }
-  keys.sort();
-  for (let at = 0; at < count; at++) keys[at] = keys[at]! % ORDINALS;
-  return keys;
+  for (let shift = 0; shift < KEY_BITS; shift += DIGIT_BITS) order = byDigit(order, keys, shift);
+  return order;
+}
+
+/** This is one pass of a radix sort: rows whose keys have the same digit keep their order. */
+function byDigit(order: Uint32Array, keys: Uint32Array, shift: number): Uint32Array {
+  const starts = new Uint32Array(DIGIT_MASK + 2);
+  for (let row = 0; row < keys.length; row++) starts[((keys[row]! >>> shift) & DIGIT_MASK) + 1]!++;
+  for (let digit = 1; digit <= DIGIT_MASK; digit++) starts[digit]! += starts[digit - 1]!;
+  const sorted = new Uint32Array(order.length);
+  for (let at = 0; at < order.length; at++) {
+    const row = order[at]!;
+    sorted[starts[(keys[row]! >>> shift) & DIGIT_MASK]!++] = row;
+  }
+  return sorted;
 }

@@ -70,7 +70,7 @@ export class UserDataCheck {
     mustEqual(TABLE, 'number of entries', this.#expected, found);
   }
 
-  #checkSome(rows: Uint32Array, bits: number, columns: UserDataColumns, order: Float64Array): void {
+  #checkSome(rows: Uint32Array, bits: number, columns: UserDataColumns, order: Uint32Array): void {
     const count = order.length;
     const values = new Uint32Array((count * ID_BYTES) / WORD_BYTES);
     const timestamps = new Uint32Array((count * NUMBER_BYTES) / WORD_BYTES);

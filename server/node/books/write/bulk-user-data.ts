@@ -9,7 +9,6 @@ import { isTransfer } from '../../../core/books/row.ts';
 import {
   copyNumber,
   ID_BYTES,
-  ID_ORDER_ROWS_MAX,
   idOrder,
   NUMBER_BYTES,
   numberAt,
@@ -59,12 +58,9 @@ export class BulkUserData {
 
   /** The rows may be of any leg: those that are no transfers are left out. */
   insert(rows: Uint32Array): void {
-    for (let from = 0; from < rows.length; from += ID_ORDER_ROWS_MAX * TRANSFER_ROW_WORDS) {
-      const part = rows.subarray(from, from + ID_ORDER_ROWS_MAX * TRANSFER_ROW_WORDS);
-      const offsets = rowsWithUserData(part);
-      if (offsets.length === 0) continue;
-      for (const { bits, word } of USER_DATA_FIELDS) this.#insertField(part, offsets, bits, word);
-    }
+    const offsets = rowsWithUserData(rows);
+    if (offsets.length === 0) return;
+    for (const { bits, word } of USER_DATA_FIELDS) this.#insertField(rows, offsets, bits, word);
   }
 
   #insertField(rows: Uint32Array, offsets: readonly number[], bits: number, word: number): void {

@@ -8,21 +8,13 @@ import {
   EventRowWord,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  TRANSFER_ROW_STORED_WORDS,
-  TRANSFER_ROW_WORDS,
-  TransferRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
-import { hasOwnId } from '../../../core/books/row.ts';
-import { addSums } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import {
   chunks,
-  copyNumber,
   ID_BYTES,
-  ID_ORDER_ROWS_MAX,
   idAt,
-  idOrder,
   NUMBER_BYTES,
   numberAt,
   putId,
@@ -36,22 +28,13 @@ import { crc32OfWords } from '../file/crc32.ts';
 import { burntSeal, sealRows } from '../file/sealed.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
-const TRANSFER_BYTES = TRANSFER_ROW_WORDS * WORD_BYTES;
-const STORED_BYTES = TRANSFER_ROW_STORED_WORDS * WORD_BYTES;
 const SEALED_HISTORY_BYTES = (HISTORY_ROW_WORDS + 1) * WORD_BYTES;
 const SEALED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 const BALANCES_AT = HistoryRowWord.balances * WORD_BYTES;
 
-const INSERT_TRANSFERS = `INSERT INTO transfer_row (timestamp, row)
-  SELECT ${numberAt('numbers')}, substr(:rows, i * ${TRANSFER_BYTES} + 1, ${STORED_BYTES})
-  FROM temp.numbers WHERE i < :count`;
-
-const INSERT_IDS = `INSERT INTO transfer_id (id, timestamp, burnt)
-  SELECT ${idAt('ids')}, ${numberAt('numbers')}, 0 FROM temp.numbers WHERE i < :count`;
-
-const INSERT_BURNT = `INSERT INTO transfer_id (id, timestamp, burnt)
+const INSERT_BURNT = `INSERT OR FAIL INTO transfer_id (id, timestamp, burnt)
   SELECT ${idAt('ids')}, ${numberAt('numbers')}, ${numberAt('seals')}
   FROM temp.numbers WHERE i < :count`;
 
@@ -59,57 +42,36 @@ const INSERT_BURNT = `INSERT INTO transfer_id (id, timestamp, burnt)
  * An account keeps its id and its handle for ever. The update changes no row that says otherwise,
  * and the count of changes then tells the caller.
  */
-const PUT_ACCOUNTS = `INSERT INTO account_row (rowid, id, row)
+const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
   SELECT ${numberAt('numbers')} + 1, ${idAt('ids')}, substr(:rows, i * ${ACCOUNT_BYTES} + 1, ${ACCOUNT_BYTES})
   FROM temp.numbers WHERE i < :count
   ON CONFLICT (rowid) DO UPDATE SET row = excluded.row WHERE id = excluded.id`;
 
-const INSERT_HISTORY = `INSERT INTO history (account, timestamp, balances)
+const INSERT_HISTORY = `INSERT OR FAIL INTO history (account, timestamp, balances)
   SELECT ${numberAt('numbers')}, ${numberAt('second')},
     substr(:rows, i * ${SEALED_HISTORY_BYTES} + 1 + ${BALANCES_AT}, ${SEALED_HISTORY_BYTES - BALANCES_AT})
   FROM temp.numbers WHERE i < :count`;
 
 /** Events are numbered without a gap, so the number of the first gives those of the others. */
-const INSERT_EVENTS = `INSERT INTO event (sequence, row)
+const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
   SELECT :first + i, substr(:rows, i * ${SEALED_EVENT_BYTES} + 1, ${SEALED_EVENT_BYTES})
   FROM temp.numbers WHERE i < :count`;
 
 /**
  * Writes the tables that take many rows in a commit: each statement splits one blob into thousands
- * of rows.
+ * of rows. The caller must roll back after an error, for a statement may have been half done.
  */
 export class BulkTables {
-  readonly #transfers: Statement;
-  readonly #ids: Statement;
   readonly #burnt: Statement;
   readonly #accounts: Statement;
   readonly #history: Statement;
   readonly #events: Statement;
 
   constructor(database: Database) {
-    this.#transfers = database.prepare(INSERT_TRANSFERS);
-    this.#ids = database.prepare(INSERT_IDS);
     this.#burnt = database.prepare(INSERT_BURNT);
     this.#accounts = database.prepare(PUT_ACCOUNTS);
     this.#history = database.prepare(INSERT_HISTORY);
     this.#events = database.prepare(INSERT_EVENTS);
-  }
-
-  /** Writes each row's CRC-32 into the given rows, and gives the sum of these checksums. */
-  insertTransfers(rows: Uint32Array): number {
-    const crc = TransferRowWord.crc;
-    let sum = 0;
-    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-      rows[at + crc] = crc32OfWords(rows, at, crc);
-      sum = addSums(sum, rows[at + crc]!);
-    }
-    const timestamps = u64Column(rows, TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp);
-    for (const [from, count] of chunks(rows.length / TRANSFER_ROW_WORDS, NUMBERS)) {
-      const numbers = slice(timestamps, NUMBER_WORDS, from, count);
-      this.#transfers.run({ numbers, rows: slice(rows, TRANSFER_ROW_WORDS, from, count), count });
-    }
-    this.#insertIds(rows, timestamps);
-    return sum;
   }
 
   insertBurnt(rows: Uint32Array): void {
@@ -177,31 +139,6 @@ export class BulkTables {
     for (const [from, count] of chunks(rows.length / EVENT_ROW_WORDS, NUMBERS)) {
       const first = u64At(rows, from * EVENT_ROW_WORDS + EventRowWord.sequence);
       this.#events.run({ first, rows: slice(sealed, EVENT_ROW_WORDS + 1, from, count), count });
-    }
-  }
-
-  /** Only transfers can be found by id, so other rows get no entry. */
-  #insertIds(rows: Uint32Array, timestamps: Uint32Array): void {
-    const ids = new Uint32Array(NUMBERS * ID_WORDS);
-    const numbers = new Uint32Array(NUMBERS * NUMBER_WORDS);
-    for (const [start, total] of chunks(rows.length / TRANSFER_ROW_WORDS, ID_ORDER_ROWS_MAX)) {
-      const order = idOrder(
-        slice(rows, TRANSFER_ROW_WORDS, start, total),
-        TRANSFER_ROW_WORDS,
-        total,
-      );
-      let count = 0;
-      for (const position of order) {
-        const row = start + position;
-        if (!hasOwnId(rows, row * TRANSFER_ROW_WORDS)) continue;
-        putId(ids, count, rows, row * TRANSFER_ROW_WORDS);
-        copyNumber(numbers, count, timestamps, row);
-        count += 1;
-        if (count < NUMBERS) continue;
-        this.#ids.run({ ids, numbers, count });
-        count = 0;
-      }
-      if (count > 0) this.#ids.run({ ids, numbers, count });
     }
   }
 }

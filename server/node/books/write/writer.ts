@@ -1,14 +1,11 @@
 import type { Database, Statement } from 'better-sqlite3';
-import { CLOSED_ROW_WORDS, type Fold } from '../../../../ledger/fold.ts';
+import type { Fold } from '../../../../ledger/fold.ts';
 import {
   BURNT_ROW_WORDS,
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
   DECISION_ROW_WORDS,
-  DecisionRowWord,
   EVENT_ROW_WORDS,
-  OPEN_ROW_WORDS,
-  OpenRowWord,
   REQUESTED_ROW_WORDS,
   SEAL_ROW_WORDS,
   SEALS_KEPT,
@@ -33,7 +30,9 @@ import {
 import { readMeta, writeMeta } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from './bulk.ts';
+import { BulkCrossings } from './bulk-crossings.ts';
 import { BulkPending } from './bulk-pending.ts';
+import { BulkTransfers } from './bulk-transfers.ts';
 import { BulkUserData } from './bulk-user-data.ts';
 
 /**
@@ -49,12 +48,11 @@ export class BooksWriter {
   readonly #unit: number;
   readonly #database: Database;
   readonly #bulk: BulkTables;
+  readonly #rows: BulkTransfers;
+  readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #userData: BulkUserData;
   readonly #accountCount: Statement;
-  readonly #putOpened: Statement;
-  readonly #dropOpened: Statement;
-  readonly #putDecision: Statement;
   readonly #dropDecisions: Statement;
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
@@ -69,14 +67,13 @@ export class BooksWriter {
     addNumbers(database);
     this.#database = database;
     this.#bulk = new BulkTables(database);
+    this.#rows = new BulkTransfers(database);
+    this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
     this.#userData = new BulkUserData(database);
     this.#accountCount = database
       .prepare('SELECT coalesce(max(rowid), 0) FROM account_row')
       .pluck();
-    this.#putOpened = database.prepare('INSERT INTO opened VALUES (?, ?, ?)');
-    this.#dropOpened = database.prepare('DELETE FROM opened WHERE far_unit = ? AND sequence = ?');
-    this.#putDecision = database.prepare('INSERT INTO decision VALUES (?, ?, ?)');
     this.#dropDecisions = database.prepare(
       'DELETE FROM decision WHERE home_unit = ? AND sequence <= ?',
     );
@@ -121,7 +118,7 @@ export class BooksWriter {
     if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
     assertDenseHandles(fold, this.#accountCount.get() as number);
     this.#bulk.putAccounts(fold.accounts);
-    const sum = this.#bulk.insertTransfers(fold.transfers);
+    const sum = this.#rows.insert(fold.transfers);
     this.#userData.insert(fold.transfers);
     this.#pending.putPendings(fold.pendings);
     this.#pending.insertRequested(fold.requested);
@@ -170,20 +167,9 @@ export class BooksWriter {
   /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
   #writeCrossings({ opened, closed, decisions, channels }: Fold): number {
     let added = decisions.length / DECISION_ROW_WORDS;
-    for (let at = 0; at < closed.length; at += CLOSED_ROW_WORDS) {
-      const key = [closed[at], u64At(closed, at + OpenRowWord.sequence)];
-      if (this.#dropOpened.run(key).changes !== 1) throw new Error('no such crossing is open');
-    }
-    for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
-      const sequence = u64At(opened, at + OpenRowWord.sequence);
-      const row = sealRows(opened.subarray(at, at + OPEN_ROW_WORDS), OPEN_ROW_WORDS);
-      this.#putOpened.run(opened[at + OpenRowWord.farUnit], sequence, row);
-    }
-    for (let at = 0; at < decisions.length; at += DECISION_ROW_WORDS) {
-      const sequence = u64At(decisions, at + DecisionRowWord.sequence);
-      const row = sealRows(decisions.subarray(at, at + DECISION_ROW_WORDS), DECISION_ROW_WORDS);
-      this.#putDecision.run(decisions[at + DecisionRowWord.homeUnit], sequence, row);
-    }
+    this.#crossings.dropClosed(closed);
+    this.#crossings.insertOpened(opened);
+    this.#crossings.insertDecisions(decisions);
     for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
       const otherUnit = channels[at + ChannelRowWord.otherUnit];
       this.#putChannel.run(
