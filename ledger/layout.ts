@@ -111,6 +111,8 @@ export const RuleVersion = {
   moreClearing: 16,
   /** Page tokens and cursors end with a check, which older servers don't take. */
   checkedTokens: 16,
+  /** The books go over to format 11, which older servers don't open. */
+  shortRows: 16,
   /** This release can apply no newer rules. */
   last: 16,
 } as const;

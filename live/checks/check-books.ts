@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import Database from 'better-sqlite3';
 import { AccountWord, Leg, RECORD_WORDS, TransferRowWord } from '../../ledger/layout.ts';
+import { showWholeRows } from '../../server/node/books/file/stored-row.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 
@@ -65,6 +66,8 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let ownDebits = 0n;
   for (const file of files) {
     const books = new Database(file, { readonly: true });
+    // One replica may have stored a row short that another has stored whole.
+    showWholeRows(books);
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)

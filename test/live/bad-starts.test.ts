@@ -243,7 +243,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
       const file = join(config.dataDir, 'books', 'unit-1.sqlite');
       const books = new Database(file);
       // An older row has a checksum over other fields; one that fits ours would be a flipped bit.
-      books.exec('UPDATE meta SET format_version = format_version + 1, crc = crc + 1');
+      books.exec(`UPDATE meta SET format_version = ${FORMAT_VERSION + 1}, crc = crc + 1`);
       books.pragma('wal_checkpoint(TRUNCATE)');
       books.close();
       await expectRefused(

@@ -31,7 +31,7 @@ export function emptyFold(unit: number, afterIndex: number, throughIndex: number
     throughTerm: 1,
     lastTimestamp: FIRST_TIMESTAMP,
     digest: '0123456789abcdef',
-    ruleVersion: RuleVersion.first,
+    ruleVersion: RuleVersion.last,
     membership: null,
     slots: null,
     accounts: new Uint32Array(0),

@@ -15,9 +15,9 @@ import { addNumbers, openToBuild } from '../file/connection.ts';
 import {
   assertIdentity,
   createSchema,
-  FORMAT_VERSION,
   hasSchema,
   readMeta,
+  upgradeFormat,
   writeMeta,
 } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
@@ -173,13 +173,17 @@ export class CopyWriter {
     }
   }
 
+  get #format(): number {
+    return readMeta(this.#database).formatVersion;
+  }
+
   #writeMeta(state: BooksState): void {
     const { lastRowTimestamp: _, slots, ...meta } = state;
     const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
     writeMeta(this.#database, {
       ...meta,
       clusterId: this.#clusterId,
-      formatVersion: FORMAT_VERSION,
+      formatVersion: upgradeFormat(this.#database, this.#format, state.ruleVersion),
       epoch: epoch.get() as number,
       slots: slots && new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength),
     });
@@ -204,7 +208,7 @@ export class CopyWriter {
     }
     this.#transfers = [];
     this.#transferRows = 0;
-    this.#rows.insert(rows);
+    this.#rows.insert(rows, this.#format);
     this.#userData.insert(rows);
   }
 

@@ -4,16 +4,19 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
-import { accountView, expiryView, pendingView, transferView } from './views.ts';
+import { viewsOf } from './views.ts';
 
-/** Books of another format are refused, never converted. */
-export const FORMAT_VERSION = 10;
+/** Books begin in this format, which every release opens. All its rows of transfers are whole. */
+export const FIRST_FORMAT_VERSION = 10;
+/** Rows of transfers may be short (stored-row.ts), and the views read both forms. */
+export const FORMAT_VERSION = 11;
+const FORMATS = [FIRST_FORMAT_VERSION, FORMAT_VERSION];
 
 /**
  * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
  * packed forms of ledger/layout.ts:
  * - transfer_row.row: TRANSFER_ROW_STORED_WORDS, the last of which is the CRC-32 of the others. The
- *   table has rows of all legs; transfer_id has those that are transfers.
+ *   table has rows of all legs, whole or short; transfer_id has those that are transfers.
  * - transfer_id.burnt: 0 for a transfer. For a burnt id it is 2^32 + the CRC-32 of (id, timestamp),
  *   because nothing else in the books tells what the id was.
  * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
@@ -148,13 +151,11 @@ export interface Meta extends RowSums {
 export function createSchema(database: Database, unit: number, clusterId: string): void {
   const create = database.transaction(() => {
     database.exec(TABLES);
-    for (const view of [accountView(), transferView(), pendingView(), expiryView()]) {
-      database.exec(view);
-    }
+    putViews(database, FIRST_FORMAT_VERSION);
     writeMeta(database, {
       unit,
       clusterId,
-      formatVersion: FORMAT_VERSION,
+      formatVersion: FIRST_FORMAT_VERSION,
       index: 0,
       term: 0,
       lastTimestamp: 0n,
@@ -173,6 +174,28 @@ export function createSchema(database: Database, unit: number, clusterId: string
     });
   });
   create.immediate();
+}
+
+export function hasShortRows(format: number): boolean {
+  return format > FIRST_FORMAT_VERSION;
+}
+
+export function putViews(database: Database, format: number): void {
+  for (const [name, sql] of Object.entries(viewsOf(hasShortRows(format)))) {
+    database.exec(`DROP VIEW IF EXISTS ${name}`);
+    database.exec(sql);
+  }
+}
+
+/**
+ * Takes the books to the newest format once the unit's rules keep older releases out anyway, so
+ * that a server can go back until then. No row is rewritten. Gives the format, which the caller
+ * must write into `meta` in the same transaction.
+ */
+export function upgradeFormat(database: Database, format: number, ruleVersion: number): number {
+  if (format === FORMAT_VERSION || ruleVersion < RuleVersion.shortRows) return format;
+  putViews(database, FORMAT_VERSION);
+  return FORMAT_VERSION;
 }
 
 /** Throws unless the file holds the books of this unit in this cluster. */
@@ -203,9 +226,9 @@ export function readMeta(database: Database): Meta {
   if (row === undefined) throw rotten(`${database.name}: table meta is empty`);
   const meta = metaOf(row);
   // Another format may have its checksum over other fields, so the format is checked first.
-  if (meta.formatVersion !== FORMAT_VERSION) {
+  if (!FORMATS.includes(meta.formatVersion)) {
     // A damaged format number shows when the checksum fits the row with the right number.
-    if (Number(row.crc) === metaCrc({ ...meta, formatVersion: FORMAT_VERSION })) {
+    if (FORMATS.some((formatVersion) => Number(row.crc) === metaCrc({ ...meta, formatVersion }))) {
       throw rotten(`${database.name}: the format in table meta fails its CRC-32`);
     }
     throw otherFormat(database, meta.formatVersion);
@@ -224,7 +247,7 @@ function readMetaRow(database: Database): MetaRow | undefined {
   } catch (error) {
     // Another format may have other columns, but every format has this one.
     const format = database.prepare('SELECT format_version FROM meta').pluck().get();
-    if (format === undefined || format === FORMAT_VERSION) throw error;
+    if (format === undefined || FORMATS.includes(format as number)) throw error;
     throw otherFormat(database, format as number);
   }
 }
@@ -261,7 +284,7 @@ function foreign(message: string): EvenkeelError {
 
 function otherFormat({ name }: Database, format: number): EvenkeelError {
   return foreign(
-    `${name} has books of format ${format}, this release reads format ${FORMAT_VERSION}`,
+    `${name} has books of format ${format}, this release reads format ${FORMAT_VERSION} and format ${FIRST_FORMAT_VERSION}`,
   );
 }
 

@@ -77,7 +77,7 @@ test('sound books load', () => {
 describe('a flipped bit is found when it is read, and named', () => {
   const SECOND = 'SELECT row FROM transfer_row ORDER BY timestamp LIMIT 1 OFFSET 1';
 
-  test.each([0, 17, 147, 148, 151])('in byte %i of a transfer', (byte) => {
+  test.each([0, 17, 55, 56, 91, 92, 95])('in byte %i of a transfer', (byte) => {
     rot(SECOND, byte);
     const second = rows.slice(40, 80);
     const timestamp = u64At(second, TransferRowWord.rowTimestamp);

@@ -1,6 +1,6 @@
 import Sqlite from 'better-sqlite3';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { createSchema } from '../file/schema.ts';
+import { createSchema, putViews } from '../file/schema.ts';
 import { differ, mustEqual } from './difference.ts';
 
 /** Lets SQLite check the structure of the file, and that indexes agree with their tables. */
@@ -18,8 +18,8 @@ export function checkStructure(file: CheckedFile): void {
 }
 
 /** Checks that tables, indexes and views are exactly those of this format. */
-export function checkSchema(file: CheckedFile): void {
-  const expected = modelObjects();
+export function checkSchema(file: CheckedFile, format: number): void {
+  const expected = modelObjects(format);
   const found = file.reading('sqlite_schema', () => objectsOf(file.database));
   for (const [name, sql] of expected) {
     mustEqual('sqlite_schema', name, sql, found.get(name) ?? 'nothing');
@@ -29,14 +29,17 @@ export function checkSchema(file: CheckedFile): void {
   }
 }
 
-let model: Map<string, string> | null = null;
+const models = new Map<number, Map<string, string>>();
 
-/** Gives the tables, indexes and views of new books. */
-function modelObjects(): Map<string, string> {
-  if (model !== null) return model;
+/** Gives the tables, indexes and views of new books of this format. */
+function modelObjects(format: number): Map<string, string> {
+  const known = models.get(format);
+  if (known !== undefined) return known;
   const database = new Sqlite(':memory:');
   createSchema(database, 1, 'model');
-  model = objectsOf(database);
+  putViews(database, format);
+  const model = objectsOf(database);
+  models.set(format, model);
   database.close();
   return model;
 }

@@ -98,7 +98,7 @@ function verify(
   seen.unit = meta.unit;
   seen.index = meta.index;
   checkStructure(file);
-  checkSchema(file);
+  checkSchema(file, meta.formatVersion);
   checkMeta(file, meta);
   const accounts = loadAccounts(file, (done) => onProgress('accounts', done, 0));
   seen.accounts = accounts.count;

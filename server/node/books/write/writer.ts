@@ -27,7 +27,7 @@ import {
   limitWriterCache,
   openToWrite,
 } from '../file/connection.ts';
-import { readMeta, writeMeta } from '../file/schema.ts';
+import { readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
@@ -117,8 +117,9 @@ export class BooksWriter {
     const meta = readMeta(this.#database);
     if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
     assertDenseHandles(fold, this.#accountCount.get() as number);
+    const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
     this.#bulk.putAccounts(fold.accounts);
-    const sum = this.#rows.insert(fold.transfers);
+    const sum = this.#rows.insert(fold.transfers, formatVersion);
     this.#userData.insert(fold.transfers);
     this.#pending.putPendings(fold.pendings);
     this.#pending.insertRequested(fold.requested);
@@ -131,6 +132,7 @@ export class BooksWriter {
     this.#bulk.insertEvents(fold.events);
     writeMeta(this.#database, {
       ...meta,
+      formatVersion,
       index: fold.throughIndex,
       term: fold.throughTerm,
       lastTimestamp: fold.lastTimestamp,
