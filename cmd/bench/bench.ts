@@ -10,6 +10,7 @@ import { register as registerCatchUp } from './catch-up.ts';
 import { register as registerDisbursements } from './disbursements.ts';
 import { register as registerExport } from './export.ts';
 import { register as registerFailover } from './failover.ts';
+import { register as registerGrowth } from './growth.ts';
 import { register as registerMachine } from './machine.ts';
 import { register as registerOverload } from './overload.ts';
 import {
@@ -62,6 +63,7 @@ export function register(program: Command): void {
   registerDisbursements(command);
   registerExport(command);
   registerFailover(command);
+  registerGrowth(command);
   registerMachine(command);
   registerOverload(command);
   registerShares(command);
