@@ -17,14 +17,18 @@ export function onCluster<T>(
   work: (cluster: LocalCluster, clients: readonly EvenkeelClient[]) => Promise<T>,
 ): Promise<T> {
   const { dataDir, progress } = options;
-  if (isMemoryFileSystem(dataDir)) {
-    throw new RangeError(
-      `${dataDir} is in memory: a sync costs nothing there. Name a folder on a disk`,
-    );
-  }
+  mustBeOnDisk(dataDir);
   progress('starting servers');
   return withCluster({ ...options, ...more }, async (cluster) => {
     await cluster.start();
     return work(cluster, clientsOf(cluster));
   });
+}
+
+export function mustBeOnDisk(dataDir: string): void {
+  if (isMemoryFileSystem(dataDir)) {
+    throw new RangeError(
+      `${dataDir} is in memory: a sync costs nothing there. Name a folder on a disk`,
+    );
+  }
 }

@@ -13,6 +13,7 @@ import { register as registerFailover } from './failover.ts';
 import { register as registerGrowth } from './growth.ts';
 import { register as registerMachine } from './machine.ts';
 import { register as registerOverload } from './overload.ts';
+import { register as registerPeers } from './peers.ts';
 import {
   type FolderFlags,
   type LoadFlags,
@@ -66,6 +67,7 @@ export function register(program: Command): void {
   registerGrowth(command);
   registerMachine(command);
   registerOverload(command);
+  registerPeers(command);
   registerShares(command);
 }
 

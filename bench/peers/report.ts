@@ -1,0 +1,136 @@
+import type { Latency } from '../latency.ts';
+import type { Usage } from './processes.ts';
+import type { System } from './systems/system.ts';
+import type { Workload } from './workload.ts';
+
+export interface Plan {
+  readonly workloads: readonly Workload[];
+  readonly replicas: readonly (1 | 3)[];
+  readonly turns: number;
+  readonly seconds: number;
+  readonly units: number;
+  /** This is a multiple of `units`. */
+  readonly accounts: number;
+  readonly crossings: number;
+  /** This many batches are in flight. */
+  readonly batches: number;
+  readonly callers: number;
+  readonly clients: number | undefined;
+  /** Open loops offer these numbers of single transfers a second. */
+  readonly rates: readonly number[];
+}
+
+/** Holds one workload in one turn of one system. Usage counts until the system has settled. */
+export interface Run extends Usage {
+  readonly workload: Workload;
+  readonly inFlight: number;
+  readonly transfers: number;
+  /** The time from the first request to the last answer. */
+  readonly seconds: number;
+  /** The time from the first request until the work that was put off was done too. */
+  readonly settledSeconds: number;
+  readonly latencyMs: Latency;
+}
+
+export interface OpenLoop {
+  readonly perSecond: number;
+  /** The system was fast enough for the rate in this many turns. */
+  readonly turns: number;
+  readonly latencyMs: Latency | null;
+}
+
+/** Holds all that one system has done. Bytes and memory are those of all its replicas. */
+export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 'deferred'> {
+  /** Warming up counts here, as it does in `grownBytes`. */
+  readonly transfers: number;
+  readonly grownBytes: number;
+  /** A library has no memory of its own. */
+  readonly memoryMib: number | null;
+  readonly runs: readonly Run[];
+  readonly openLoops: readonly OpenLoop[];
+}
+
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface Speed {
+  readonly perSecond: Spread;
+  /** Evenkeel's rate divided by this system's, turn by turn. Evenkeel itself has none. */
+  readonly ratio: Spread | null;
+}
+
+/** Sums up the turns of one system at one workload. */
+export interface Result {
+  readonly system: string;
+  readonly workload: Workload;
+  readonly inFlight: number;
+  readonly answered: Speed;
+  readonly settled: Speed;
+  /** Each quantile is the median of the turns. */
+  readonly latencyMs: Pick<Latency, 'p50' | 'p99'>;
+  /** CPU time is that of all replicas. */
+  readonly perTransfer: Usage;
+}
+
+/** Compares the systems that have the same number of replicas. */
+export interface Contest {
+  readonly replicas: number;
+  readonly results: readonly Result[];
+  readonly systems: readonly Measured[];
+}
+
+/** The `--json` line holds exactly this. */
+export interface PeersReport {
+  readonly machine: string;
+  readonly plan: Plan;
+  readonly contests: readonly Contest[];
+}
+
+/** Evenkeel must be the first of the systems. */
+export function contestOf(replicas: number, systems: readonly Measured[]): Contest {
+  const workloads = new Set(systems[0]!.runs.map(({ workload }) => workload));
+  const results = [...workloads].flatMap((workload) => {
+    const runs = systems.map((system) => system.runs.filter((run) => run.workload === workload));
+    return systems.flatMap(({ name }, i) =>
+      runs[i]!.length === 0 ? [] : [resultOf(name, runs[i]!, runs[0]!)],
+    );
+  });
+  return { replicas, results, systems };
+}
+
+function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]): Result {
+  const speed = (rate: (run: Run) => number): Speed => ({
+    perSecond: spreadOf(runs.map(rate)),
+    ratio:
+      runs === evenkeel ? null : spreadOf(runs.map((run, i) => rate(evenkeel[i]!) / rate(run))),
+  });
+  const sum = (field: keyof Usage | 'transfers') => runs.reduce((all, run) => all + run[field], 0);
+  const median = (quantile: keyof Latency) =>
+    spreadOf(runs.map(({ latencyMs }) => latencyMs[quantile])).median;
+  return {
+    system,
+    workload: runs[0]!.workload,
+    inFlight: runs[0]!.inFlight,
+    answered: speed((run) => run.transfers / run.seconds),
+    settled: speed((run) => run.transfers / run.settledSeconds),
+    latencyMs: { p50: median('p50'), p99: median('p99') },
+    perTransfer: {
+      serverCpuUs: sum('serverCpuUs') / sum('transfers'),
+      clientCpuUs: sum('clientCpuUs') / sum('transfers'),
+    },
+  };
+}
+
+export function spreadOf(values: readonly number[]): Spread {
+  const sorted = values.toSorted((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  const median = (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2;
+  return { median, min: sorted[0]!, max: sorted.at(-1)! };
+}
+
+export function replicasText(replicas: number): string {
+  return replicas === 1 ? '1 replica' : `${replicas} replicas`;
+}

@@ -1,0 +1,116 @@
+import {
+  AccountFlag,
+  EvenkeelClient,
+  type NewTransfer,
+  type Topology,
+} from '../../../client/index.ts';
+import { Views } from '../../../live/checks/views.ts';
+import { addressesFrom } from '../../../live/cluster/clients.ts';
+import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
+import { until } from '../../../live/until.ts';
+import manifest from '../../../package.json' with { type: 'json' };
+import { LEDGER, refuseNone } from '../../accounts.ts';
+import { diskBytes } from '../../usage.ts';
+import { drawMany, type Shape } from '../workload.ts';
+import { type Session, type Site, type System, WAIT_MS_MAX } from './system.ts';
+
+const shape: Shape<NewTransfer> = (id, debitAccountId, creditAccountId, amount) => ({
+  id,
+  debitAccountId,
+  creditAccountId,
+  amount,
+  ledger: LEDGER,
+  code: 1,
+});
+
+/** Starts servers as `up` does, but without the emulated distance between zones. */
+export async function startEvenkeel(
+  site: Site,
+  { units, command }: Pick<LocalClusterOptions, 'units' | 'command'>,
+): Promise<System & { readonly topology: Topology }> {
+  const { folder: dataDir, replicas: zones } = site;
+  const overrides = { links: [] };
+  const cluster = await LocalCluster.create({ dataDir, zones, units, command, overrides });
+  site.defer(() => cluster.stop());
+  cluster.on('exit', ({ id }) => site.fail(new Error(`Evenkeel's server ${id} has ended`)));
+  site.signal.throwIfAborted();
+  await cluster.start();
+  const views = new Views(cluster);
+  const topology = (await views.look())[0]!;
+  const leaderIds = cluster.servers
+    .filter(({ zone }) => topology.zones.some((of) => of.name === zone && of.leaderWeight > 0))
+    .map(({ id }) => id);
+  const lines = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
+  return {
+    name: 'Evenkeel',
+    version: manifest.version,
+    durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
+    deferred:
+      'Settled when every server has written its books, and sealed and signed its audit log.',
+    topology,
+    pids: cluster.servers.map(({ pid }) => pid!),
+    diskBytes: () => diskBytes(dataDir),
+    async connect() {
+      await until("Evenkeel's leaders", WAIT_MS_MAX, () =>
+        areLeadersSpread(views, leaderIds, units),
+      );
+      const clients = Array.from({ length: site.clients ?? leaderIds.length }, (_, i) => {
+        const addresses = addressesFrom(cluster, leaderIds[i % leaderIds.length]!);
+        return new EvenkeelClient({ addresses });
+      });
+      return sessionOf(clients, async () => {
+        await views.untilLevel(WAIT_MS_MAX);
+        await cluster.seal(WAIT_MS_MAX);
+      });
+    },
+  };
+}
+
+/** Servers that were paused may elect anew, which must be over before anything is measured. */
+async function areLeadersSpread(
+  views: Views,
+  leaderIds: readonly number[],
+  units: number,
+): Promise<boolean> {
+  const areWell = (await views.look()).every(({ ailment }) => ailment === '');
+  const led = views.leading
+    .filter(({ id }) => leaderIds.includes(id))
+    .map(({ leads }) => leads.length);
+  const areLed = led.reduce((sum, count) => sum + count) === units;
+  return areWell && areLed && Math.max(...led) - Math.min(...led) <= 1;
+}
+
+function sessionOf(clients: readonly EvenkeelClient[], settle: Session['settle']): Session {
+  const first = clients[0]!;
+  return {
+    async createAccounts(ids, hasLimit) {
+      const flags = hasLimit ? AccountFlag.debitsMustNotExceedCredits : 0;
+      refuseNone(
+        await first.createAccounts(ids.map((id) => ({ id, ledger: LEDGER, code: 1, flags }))),
+      );
+    },
+    async bookBatch(draw, count, caller) {
+      const client = clients[caller % clients.length]!;
+      const results = await client.createTransfers(drawMany(draw, shape, count));
+      return results.reduce((sum, { ok }) => sum + Number(ok), 0);
+    },
+    async bookOne(draw, caller) {
+      return Number((await clients[caller % clients.length]!.transfer(draw(shape))).ok);
+    },
+    settle,
+    async sums(ids) {
+      const accounts = await first.lookupAccounts(ids);
+      return accounts.map((of) => ({
+        id: of.id,
+        debits: of.debitsPosted,
+        credits: of.creditsPosted,
+      }));
+    },
+    async statementLength(id) {
+      return (await Array.fromAsync(first.statement(id))).length;
+    },
+    close() {
+      for (const client of clients) client.close();
+    },
+  };
+}

@@ -1,0 +1,44 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { SupervisedChild } from '../../../live/cluster/supervised-child.ts';
+import type { Site } from './system.ts';
+
+/** Runs a program to its end, and gives its output. */
+export async function outputOf([file, ...args]: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(file!, args, { cwd: '/' })).stdout.trim();
+}
+
+/** Starts a peer's server, which `stopSignal` ends with the bench, and gives its process id. */
+export function serve(
+  site: Site,
+  name: string,
+  command: readonly string[],
+  stopSignal: NodeJS.Signals,
+): number {
+  site.signal.throwIfAborted();
+  const child = new SupervisedChild(command, logFileOf(site, name));
+  // A peer never says that it is ready, so any end is told here, with the end of its log.
+  child.ready.catch((error: Error) => site.fail(new Error(`${name} ${error.message}`)));
+  site.defer(() => {
+    child.kill(stopSignal);
+    return child.exited;
+  });
+  if (child.pid === 0) throw new Error(`${name} could not be started by ${command[0]}`);
+  return child.pid;
+}
+
+export function logFileOf(site: Site, name: string): string {
+  return join(site.folder, `${name}.log`);
+}
+
+/** Waits for the import of a peer's client, on which the installed package doesn't depend. */
+export async function clientPackage<T>(loading: Promise<T>, name: string): Promise<T> {
+  try {
+    return await loading;
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw cause;
+    const text = `this peer needs its client: run 'npm install ${name}' where evenkeel is installed`;
+    throw new RangeError(text, { cause });
+  }
+}

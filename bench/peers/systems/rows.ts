@@ -1,0 +1,37 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { BATCH, type Shape } from '../workload.ts';
+
+/** SQL takes a transfer in this form. */
+export type Row = readonly [idHex: string, debitId: bigint, creditId: bigint, amount: bigint];
+
+export const rowOf: Shape<Row> = (id, debitId, creditId, amount) => [
+  id.toString(16).padStart(32, '0'),
+  debitId,
+  creditId,
+  amount,
+];
+
+/**
+ * Gathers the rows of many callers into one transaction while the one before is under way, as the
+ * ledgers' clients do. A caller gets 1 if all rows of the transaction were booked, or else 0.
+ */
+export function gathering(
+  book: (rows: readonly Row[]) => number | Promise<number>,
+): (row: Row) => Promise<number> {
+  let open: Row[] | null = null;
+  let last = Promise.resolve(0);
+  const bookAfter = async (before: Promise<number>, rows: readonly Row[]) => {
+    await before;
+    await nextTurn();
+    if (open === rows) open = null;
+    return Number((await book(rows)) === rows.length);
+  };
+  return (row) => {
+    if (open === null || open.length === BATCH) {
+      open = [];
+      last = bookAfter(last, open);
+    }
+    open.push(row);
+    return last;
+  };
+}

@@ -1,0 +1,137 @@
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type * as TigerBeetle from 'tigerbeetle-node';
+import { id as newId } from '../../../client/index.ts';
+import { freePorts } from '../../../live/cluster/free-ports.ts';
+import { until } from '../../../live/until.ts';
+import { LEDGER } from '../../accounts.ts';
+import { diskBytes } from '../../usage.ts';
+import { BATCH, drawMany, type Shape } from '../workload.ts';
+import { clientPackage, logFileOf, outputOf, serve } from './programs.ts';
+import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
+
+/** A client has one request in flight, so it takes several to fill the primary's pipeline. */
+const BATCH_CLIENTS = 4;
+/** Callers share a client, which gathers their transfers while it waits for an answer. */
+const CALLER_CLIENTS = 1;
+
+const NO_USER_DATA = { user_data_128: 0n, user_data_64: 0n, user_data_32: 0 };
+const NEW_ACCOUNT = {
+  ...NO_USER_DATA,
+  debits_pending: 0n,
+  debits_posted: 0n,
+  credits_pending: 0n,
+  credits_posted: 0n,
+  reserved: 0,
+  ledger: LEDGER,
+  code: 1,
+  timestamp: 0n,
+};
+
+const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount) => ({
+  id,
+  debit_account_id: debitId,
+  credit_account_id: creditId,
+  amount,
+  pending_id: 0n,
+  user_data_128: 0n,
+  user_data_64: 0n,
+  user_data_32: 0,
+  timeout: 0,
+  ledger: LEDGER,
+  code: 1,
+  flags: 0,
+  timestamp: 0n,
+});
+
+/** Checks that the server at `path` and the client are there, and starts nothing yet. */
+export async function findTigerBeetle(path: string): Promise<Start> {
+  const program = resolve(path);
+  const said = await outputOf([program, 'version']).catch(() => '');
+  const version = /^TigerBeetle version ([\d.]+)/.exec(said)?.[1];
+  if (version === undefined) {
+    throw new RangeError(`'${path}' doesn't run as TigerBeetle: name the file of its server`);
+  }
+  const api = await clientPackage(import('tigerbeetle-node'), `"tigerbeetle-node@<=${version}"`);
+  return async (site) => {
+    const { folder, replicas } = site;
+    const cluster = newId();
+    const files = Array.from({ length: replicas }, (_, i) => join(folder, `${i}.tigerbeetle`));
+    const format = [program, 'format', `--cluster=${cluster}`, `--replica-count=${replicas}`];
+    await Promise.all(files.map((file, i) => outputOf([...format, `--replica=${i}`, file])));
+    const addresses = (await freePorts(replicas)).map((port) => `127.0.0.1:${port}`);
+    const start = [program, 'start', `--addresses=${addresses.join()}`];
+    const names = files.map((_, i) => `tigerbeetle-${i}`);
+    const pids = names.map((name, i) => serve(site, name, [...start, files[i]!], 'SIGKILL'));
+    // A client that comes too early fills the terminal with warnings.
+    await until('TigerBeetle to listen', WAIT_MS_MAX, () => {
+      site.signal.throwIfAborted();
+      return names.every((name) => readFileSync(logFileOf(site, name)).includes('listening on'));
+    });
+    return {
+      name: 'TigerBeetle',
+      version,
+      durable: `The log is written by synchronous direct I/O${replicas === 1 ? '' : ' on two of three replicas, which speak plaintext'}.`,
+      deferred: 'Compaction keeps step with requests: a run pays for what the one before has left.',
+      pids,
+      diskBytes: () => diskBytes(folder),
+      connect() {
+        const clients = Array.from({ length: site.clients ?? BATCH_CLIENTS }, () =>
+          api.createClient({ cluster_id: cluster, replica_addresses: addresses }),
+        );
+        return Promise.resolve(sessionOf(api, clients, site.clients ?? CALLER_CLIENTS));
+      },
+    };
+  };
+}
+
+function sessionOf(
+  api: typeof TigerBeetle,
+  clients: readonly TigerBeetle.Client[],
+  callerClients: number,
+): Session {
+  const first = clients[0]!;
+  const { created } = api.CreateTransferStatus;
+  return {
+    async createAccounts(ids, hasLimit) {
+      const flags = hasLimit ? api.AccountFlags.debits_must_not_exceed_credits : 0;
+      const results = await first.createAccounts(ids.map((id) => ({ ...NEW_ACCOUNT, id, flags })));
+      const refused = results.find(({ status }) => status !== api.CreateAccountStatus.created);
+      if (refused) throw new Error(`TigerBeetle refused an account with status ${refused.status}`);
+    },
+    async bookBatch(draw, count, caller) {
+      const client = clients[caller % clients.length]!;
+      const results = await client.createTransfers(drawMany(draw, shape, count));
+      return results.reduce((sum, { status }) => sum + Number(status === created), 0);
+    },
+    async bookOne(draw, caller) {
+      const results = await clients[caller % callerClients]!.createTransfers([draw(shape)]);
+      return Number(results[0]!.status === created);
+    },
+    settle: () => Promise.resolve(),
+    async sums(ids) {
+      const accounts = await first.lookupAccounts([...ids]);
+      return accounts.map((of) => ({
+        id: of.id,
+        debits: of.debits_posted,
+        credits: of.credits_posted,
+      }));
+    },
+    async statementLength(id) {
+      const flags = api.AccountFilterFlags.debits | api.AccountFilterFlags.credits;
+      const filter = { ...NO_USER_DATA, account_id: id, code: 0, timestamp_max: 0n, flags };
+      for (let length = 0, from = 0n; ; length += BATCH) {
+        const page = await first.getAccountTransfers({
+          ...filter,
+          timestamp_min: from,
+          limit: BATCH,
+        });
+        if (page.length < BATCH) return length + page.length;
+        from = page.at(-1)!.timestamp + 1n;
+      }
+    },
+    close() {
+      for (const client of clients) client.destroy();
+    },
+  };
+}

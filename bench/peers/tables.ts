@@ -1,0 +1,102 @@
+import { count, percent } from '../../page/figure-text.ts';
+import { type Contest, type PeersReport, replicasText, type Spread } from './report.ts';
+import { BATCH, WORKLOADS, type Workload } from './workload.ts';
+
+/** The terminal, Markdown and the page show the same tables. The first column names the system. */
+export interface Table {
+  readonly title: string;
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+/** Fewer turns say too little about the spread. */
+export const TURNS_MIN = 5;
+const NONE = '-';
+
+export const LEGEND = [
+  'Rates, ratios and closed-loop latencies are medians of the turns (lowest-highest).',
+  "A ratio is Evenkeel's rate divided by the peer's in the same turn: above 1 Evenkeel is ahead.",
+  'Transfers/s end with the last answer. Settled/s end when the work that was put off is done too.',
+  'The CPU time of all servers and of the client, in us a transfer, includes that work.',
+  'Open-loop latency counts from when a transfer was due, in the turns that reached its rate.',
+  'After each run the sums of all accounts and the counts of transfers were found right.',
+];
+
+export function conditionsOf({ machine, plan }: PeersReport): string[] {
+  return [
+    `Client and all servers share ${machine}.`,
+    `${count(plan.accounts)} accounts with limits, batches of ${count(BATCH)}, ${percent(plan.crossings)} between Evenkeel's ${plan.units} units.`,
+    `Turns: ${plan.turns}, with ${plan.seconds} s a run.`,
+    ...(plan.turns < TURNS_MIN ? [`This is a trial: a result takes ${TURNS_MIN} turns.`] : []),
+  ];
+}
+
+export function speedTable({ replicas, results }: Contest, workload: Workload): Table {
+  return {
+    title: `${replicasText(replicas)}: ${WORKLOADS[workload]}`,
+    head: [
+      'system',
+      'in flight',
+      'transfers/s',
+      'ratio',
+      'settled/s',
+      'settled ratio',
+      'p50 ms',
+      'p99 ms',
+      'servers us',
+      'client us',
+    ],
+    rows: results
+      .filter((result) => result.workload === workload)
+      .map(({ system, inFlight, answered, settled, latencyMs, perTransfer }) => [
+        system,
+        count(inFlight),
+        ...[answered, settled].flatMap((of) => [figure(of.perSecond.median), ratioText(of.ratio)]),
+        figure(latencyMs.p50),
+        figure(latencyMs.p99),
+        figure(perTransfer.serverCpuUs),
+        figure(perTransfer.clientCpuUs),
+      ]),
+  };
+}
+
+export function openLoopTable({ replicas, systems }: Contest, perSecond: number): Table {
+  return {
+    title: `${replicasText(replicas)}: open loop, ${count(perSecond)} single transfers a second`,
+    head: ['system', 'turns', 'p50 ms', 'p99 ms', 'p99.9 ms'],
+    rows: systems.map(({ name, openLoops }) => {
+      const { turns, latencyMs } = openLoops.find((loop) => loop.perSecond === perSecond)!;
+      if (latencyMs === null) return [name, 'too slow', NONE, NONE, NONE];
+      return [name, `${turns}`, ...[latencyMs.p50, latencyMs.p99, latencyMs.p999].map(figure)];
+    }),
+  };
+}
+
+export function spaceTable({ replicas, systems }: Contest): Table {
+  return {
+    title: `${replicasText(replicas)}: disk and memory of a replica`,
+    head: ['system', 'transfers', 'bytes on disk a transfer', 'memory MiB'],
+    rows: systems.map(({ name, transfers, grownBytes, memoryMib }) => [
+      name,
+      count(transfers),
+      figure(grownBytes / transfers / replicas),
+      memoryMib === null ? 'in the client' : figure(memoryMib / replicas),
+    ]),
+  };
+}
+
+/** Says for each system what an answer means, and what comes after it. */
+export function promisesOf({ systems }: Contest): string[] {
+  return systems.map((of) => `${of.name} (${of.version}): ${of.durable} ${of.deferred}`);
+}
+
+/** Keeps three digits, for no figure here is more exact. */
+export function figure(value: number): string {
+  return count(Number(value.toPrecision(3)));
+}
+
+function ratioText(ratio: Spread | null): string {
+  if (ratio === null) return NONE;
+  const text = (value: number) => (value < 10 ? value.toFixed(2) : figure(value));
+  return `${text(ratio.median)} (${text(ratio.min)}-${text(ratio.max)})`;
+}

@@ -1,0 +1,42 @@
+import type { PeersReport } from './report.ts';
+import {
+  conditionsOf,
+  LEGEND,
+  openLoopTable,
+  promisesOf,
+  spaceTable,
+  speedTable,
+  type Table,
+} from './tables.ts';
+
+export function reportText(report: PeersReport): string {
+  return written(report, ({ title, head, rows }) => {
+    const lines = [head, ...rows];
+    const widths = head.map((_, i) => Math.max(...lines.map((cells) => cells[i]!.length)));
+    const pad = (cell: string, i: number) =>
+      i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!);
+    return [title, ...lines.map((cells) => `  ${cells.map(pad).join('  ')}`)];
+  });
+}
+
+export function reportMarkdown(report: PeersReport): string {
+  return written(report, ({ title, head, rows }) => {
+    const rule = head.map((_, i) => (i === 0 ? '---' : '--:'));
+    return [
+      `**${title}**`,
+      '',
+      ...[head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`),
+    ];
+  });
+}
+
+function written(report: PeersReport, linesOf: (table: Table) => string[]): string {
+  const list = (items: readonly string[]) => items.map((item) => `- ${item}`);
+  const contests = report.contests.flatMap((contest) => [
+    ...report.plan.workloads.map((workload) => linesOf(speedTable(contest, workload))),
+    ...report.plan.rates.map((rate) => linesOf(openLoopTable(contest, rate))),
+    linesOf(spaceTable(contest)),
+    list(promisesOf(contest)),
+  ]);
+  return [conditionsOf(report), ...contests, LEGEND].map((lines) => lines.join('\n')).join('\n\n');
+}

@@ -1,0 +1,46 @@
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { PeersReport } from '../../bench/peers/report.ts';
+import { postgresFolder } from '../../bench/peers/systems/postgres-cluster.ts';
+import { run } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+import { serversIn } from './support/processes.ts';
+
+const BUDGET_MS = 180_000;
+const SHORT = '--replicas 1 --turns 1 --seconds 1 --workloads callers --callers 100 --accounts 100';
+
+// PostgreSQL takes part where it is installed, and TigerBeetle where TIGERBEETLE names its server.
+test(
+  'the peers that are present take their turns, and leave nothing behind',
+  async () => {
+    const folder = tempFolder(onTestFinished);
+    chmodSync(folder, 0o711); // PostgreSQL may run as another user.
+    const page = join(folder, 'peers.html');
+    const { TIGERBEETLE } = process.env;
+    const hasPostgres = postgresFolder() !== undefined;
+    const { code, stdout, stderr } = await run(onTestFinished, [
+      ...`bench peers ${SHORT} --rates 10 --sqlite --json`.split(' '),
+      `--data=${folder}`,
+      `--report=${page}`,
+      ...(TIGERBEETLE ? ['--tigerbeetle', TIGERBEETLE] : []),
+      ...(hasPostgres ? ['--postgres'] : []),
+    ]);
+    expect(code, stderr).toBe(0);
+    const { results } = (JSON.parse(stdout) as PeersReport).contests[0]!;
+    expect(results.map(({ system }) => system)).toEqual([
+      'Evenkeel',
+      ...(TIGERBEETLE ? ['TigerBeetle'] : []),
+      ...(hasPostgres ? ['PostgreSQL, set-based', 'PostgreSQL, row by row'] : []),
+      'SQLite',
+    ]);
+    for (const { system, answered, perTransfer } of results) {
+      expect(answered.perSecond.median).toBeGreaterThan(0);
+      expect(perTransfer.serverCpuUs > 0).toBe(system !== 'SQLite');
+      expect(readFileSync(page, 'utf8')).toContain(`<td>${system}</td>`);
+    }
+    expect(readdirSync(folder)).toEqual(['peers.html']);
+    expect(serversIn(folder)).toEqual([]);
+  },
+  BUDGET_MS,
+);
