@@ -21,6 +21,7 @@ import {
   HEADER_BYTES_MAX,
   REFUSED_LOOKS_MAX,
   STANDSTILL_LOOKS_MAX,
+  STRANGERS_SHARE,
   UNFINISHED_BYTES_MAX,
   UNFINISHED_LOOK_MS,
 } from './limits.ts';
@@ -92,6 +93,11 @@ export class Front {
   /** Connections without a call are here, that which has been idle for longest first. */
   readonly #idle = new Set<Connection>();
   readonly #openLines = new Set<Line>();
+  /**
+   * With TLS, connections are here until the gate lets a call of theirs in, the oldest first.
+   * Anybody can keep health checks open, so these give way when the server is full.
+   */
+  readonly #strangers = new Map<Line, Connection>();
   #calls = 0;
   /**
    * grpc-js runs its interceptors while HTTP/2 tells it of a stream. This front is told of the same
@@ -118,6 +124,9 @@ export class Front {
   }
 
   readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
+
+  /** The caller at this line has proved who it is. */
+  readonly welcome = (line: Line): void => void this.#strangers.delete(line);
 
   get connections(): number {
     return this.#connections.size;
@@ -184,19 +193,40 @@ export class Front {
     this.#connections.set(session, connection);
     this.#idle.add(connection);
     this.#openLines.add(line);
+    if (this.#rules !== null) this.#strangers.set(line, connection);
     socket.once('close', () => {
       this.#openLines.delete(line);
+      this.#strangers.delete(line);
       this.#connections.delete(session);
       this.#idle.delete(connection);
     });
     if (this.#connections.size <= this.#limits.connections) return;
+    const hasManyStrangers = this.#strangers.size > this.#limits.connections * STRANGERS_SHARE;
+    if (hasManyStrangers && this.#dropStranger((one) => one !== connection)) return;
     // The newcomer is the last of the idle ones, and goes only if all others are at work.
     const [longest] = this.#idle;
     // Other connections may come before this one is closed, and must not choose it again.
     this.#idle.delete(longest!);
+    this.#strangers.delete(longest!.line);
     // Node would give what a newcomer has sent already to its session, even if that has ended.
     if (longest === connection && socket.readableLength > 0) socket.read();
     longest!.session.destroy();
+  }
+
+  /** Closes the oldest connection of a stranger that `mayGo`, and tells whether there was one. */
+  #dropStranger(mayGo: (one: Connection) => boolean): boolean {
+    const stranger = this.#strangers.values().find(mayGo);
+    if (stranger === undefined) return false;
+    this.#strangers.delete(stranger.line);
+    this.#idle.delete(stranger);
+    stranger.session.destroy();
+    return true;
+  }
+
+  /** A stranger takes the place only of another that has as many calls. */
+  #makesRoomFor(connection: Connection): boolean {
+    const callsMin = this.#strangers.has(connection.line) ? connection.calls : 1;
+    return this.#dropStranger((one) => one !== connection && one.calls >= callsMin);
   }
 
   #called(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
@@ -208,7 +238,7 @@ export class Front {
     if (hasLapsed(connection.line)) connection.session.close();
     const left = this.#limits.calls - this.#calls;
     this.#count(connection, stream);
-    if (connection.calls > left) {
+    if (connection.calls > left && !this.#makesRoomFor(connection)) {
       end(stream, taken, unbegun(TOO_MANY_CALLS));
     } else if (bytesOf(headers) > this.#limits.headerBytes) {
       end(stream, taken, new EvenkeelError('invalid_request', LONG_HEADERS));

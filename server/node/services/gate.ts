@@ -35,6 +35,7 @@ export function gate(front: Front, access: AccessParts): ServerInterceptor {
   const room: Room = {
     calls: new Places(CALLS_MAX),
     connections: new ConnectionLimits(front.isOpen),
+    welcome: front.welcome,
   };
   return (method, call) => {
     const rule = ruleOf(method.path);
@@ -48,6 +49,7 @@ export function gate(front: Front, access: AccessParts): ServerInterceptor {
 interface Room {
   readonly calls: Places<GatedCall>;
   readonly connections: ConnectionLimits;
+  readonly welcome: Front['welcome'];
 }
 
 interface Streams {
@@ -103,6 +105,7 @@ class GatedCall {
     callers.set(headers, this.#caller);
     const letIn = () => {
       if (!this.#admits() || !this.#takesPlace()) return;
+      this.#room.welcome(this.#caller.line);
       if (this.#streams.responseStream)
         this.#timer = setInterval(this.#recheck, RECHECK_MS).unref();
       pass();

@@ -1,6 +1,6 @@
 import { Server, type ServerDuplexStream, type ServerOptions } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
-import { HealthImplementation } from 'grpc-health-check';
+import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
@@ -23,6 +23,7 @@ import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
 import type { Front } from './front.ts';
 import { gate } from './gate.ts';
+import { type HealthName, knownHealthNames } from './health-names.ts';
 import {
   CALLS_PER_CONNECTION_MAX,
   KEEPALIVE_MS,
@@ -50,7 +51,7 @@ export function createUserServer(
   access: AccessParts,
   options = SERVER_OPTIONS,
 ): Server {
-  const interceptors = [...(options.interceptors ?? []), gate(front, access)];
+  const interceptors = [...(options.interceptors ?? []), gate(front, access), knownHealthNames];
   return new Server(front.options({ ...options, interceptors }));
 }
 
@@ -110,7 +111,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     'evenkeel.v1.Ledger': 'NOT_SERVING',
     'evenkeel.v1.Cluster': 'SERVING',
     'evenkeel.v1.Audit': deps.audit === null ? 'NOT_SERVING' : 'SERVING',
-  });
+  } satisfies Record<HealthName, ServingStatus>);
   health.addToServer(server);
   let isServing = false;
   return {

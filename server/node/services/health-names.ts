@@ -1,0 +1,20 @@
+import { ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
+
+const NAMES = ['', 'evenkeel.v1.Ledger', 'evenkeel.v1.Cluster', 'evenkeel.v1.Audit'] as const;
+/** Health checks tell of these services. */
+export type HealthName = (typeof NAMES)[number];
+
+/**
+ * The health service keeps each name that was ever watched, and anybody may send one of a megabyte.
+ * So it hears of all unknown services under one name.
+ */
+export const knownHealthNames: ServerInterceptor = ({ path }, call) => {
+  if (path !== '/grpc.health.v1.Health/Watch') return call as ServerInterceptingCall;
+  return new ServerInterceptingCall(call, {
+    start: (begin) =>
+      begin({
+        onReceiveMessage: ({ service }: { service: string }, pass) =>
+          pass({ service: NAMES.find((name) => name === service) ?? 'unknown' }),
+      }),
+  });
+};
