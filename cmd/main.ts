@@ -14,6 +14,10 @@ setFlagsFromString('--max-inlined-bytecode-size=800');
 // writes to the cache decides what runs.
 const folder = userCache();
 if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
+if (process.argv[2] === 'server') {
+  const { restartWithMemorySettings } = await import('./servers/memory-settings.ts');
+  restartWithMemorySettings();
+}
 const { main } = await import('./program.ts');
 await main();
 
