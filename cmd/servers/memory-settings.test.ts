@@ -11,6 +11,10 @@ it('has flags that this Node takes, and asks for one restart only', () => {
 });
 
 it("leaves an operator's own settings alone", () => {
-  expect(memorySettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } })).toBeNull();
-  expect(memorySettings({ ...plain, env: { GLIBC_TUNABLES: '' } })!.env).toEqual({ GLIBC_TUNABLES: '' });
+  expect(
+    memorySettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } }),
+  ).toBeNull();
+  expect(memorySettings({ ...plain, env: { GLIBC_TUNABLES: '' } })!.env).toEqual({
+    GLIBC_TUNABLES: '',
+  });
 });

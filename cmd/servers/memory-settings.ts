@@ -18,7 +18,11 @@ export function memorySettings({ execArgv, env, version }: Start): Omit<Start, '
   if (SIZES_HEAP.test(given) || /--inspect|--permission/.test(given)) return null;
   const tunables = MALLOC.map((setting) => `glibc.malloc.${setting}`).join(':');
   return {
-    execArgv: [...V8_FLAGS, ...(version.startsWith('v26.') ? V8_FLAGS_OF_NODE_26 : []), ...execArgv],
+    execArgv: [
+      ...V8_FLAGS,
+      ...(version.startsWith('v26.') ? V8_FLAGS_OF_NODE_26 : []),
+      ...execArgv,
+    ],
     env: { GLIBC_TUNABLES: tunables, ...env },
   };
 }

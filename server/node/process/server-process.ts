@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { Feed } from '../../core/feed/feed.ts';
 import { LOG_FORMAT_VERSION } from '../../core/log/log.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { RELEASE, type Release } from '../../core/release.ts';
@@ -38,9 +37,10 @@ import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
 import { Front } from '../services/front.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
-import type { Feeds } from '../services/watch.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
+import { feedsOf } from './feeds.ts';
+import { FormerMembers } from './former-members.ts';
 import { memberChannels, membersOf, type NamedServer, openTls, peersAmong } from './members.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
@@ -55,7 +55,7 @@ const FOLD_MS_MAX = 3_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
 const CUT_OFF_POLL_MS = 100;
-const KNOWN_LOGS_MS = 5_000;
+const PEERS_LOOK_MS = 5_000;
 
 /** One server as a process of its own, with files, sockets, threads and time around the core. */
 export class ServerProcess {
@@ -76,8 +76,9 @@ export class ServerProcess {
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
+  readonly #former = new FormerMembers();
   readonly #knownLogs: KnownLogs;
-  readonly #knownLogsTimer: NodeJS.Timeout;
+  readonly #peersTimer: NodeJS.Timeout;
   #control: { close(): void } | null = null;
   #metrics: { close(): void } | null = null;
   #address = '';
@@ -209,7 +210,7 @@ export class ServerProcess {
       ledgers: this.#core.ledgers,
       changes: this.#core.changes,
       topology: () => this.#topology(),
-      feeds: this.#feeds(),
+      feeds: feedsOf(this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       onDefect: (error) =>
         log('error', 'a request failed by a fault of ours', { error: String(error) }),
@@ -219,7 +220,7 @@ export class ServerProcess {
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
       CUT_OFF_POLL_MS,
     );
-    this.#knownLogsTimer = setInterval(() => void this.#noteLogs(), KNOWN_LOGS_MS);
+    this.#peersTimer = setInterval(() => this.#lookAtPeers(), PEERS_LOOK_MS);
   }
 
   /** Gives the host:port of the gRPC services. */
@@ -265,7 +266,7 @@ export class ServerProcess {
   async stop(): Promise<void> {
     this.#stopping = true;
     clearInterval(this.#healthTimer);
-    clearInterval(this.#knownLogsTimer);
+    clearInterval(this.#peersTimer);
     this.#tls?.close();
     this.#control?.close();
     this.#metrics?.close();
@@ -378,7 +379,9 @@ export class ServerProcess {
       tls: this.#tls,
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
-      receive: (from, message) => this.#input(() => this.#core.receive(from, message)),
+      receive: (from, message) => {
+        if (!this.#former.has(from)) this.#input(() => this.#core.receive(from, message));
+      },
       onPeerDown: (id) => this.#input(() => this.#core.serverDown(id)),
       onDisowned: (by, reason) =>
         this.#fatal(
@@ -390,6 +393,15 @@ export class ServerProcess {
       onPeerUp: (id) => this.#input(() => this.#core.serverReconnected(id)),
       log,
     });
+  }
+
+  #lookAtPeers(): void {
+    void this.#noteLogs();
+    // Without TLS a removed server could say that it is any other.
+    if (this.#tls === null) return;
+    const { registry, units } = this.#core;
+    const groups = [registry, ...units].map(({ group }) => group);
+    this.#former.look(registry.topology?.removed ?? [], groups);
   }
 
   #noteLogs(): Promise<void> {
@@ -415,27 +427,6 @@ export class ServerProcess {
     this.#knownTopology = topology;
     this.#members = membersOf(this.#config, topology);
     for (const peer of peersAmong(this.#members, this.#config.server)) this.links.add(peer);
-  }
-
-  /** Clients get events directly from what this server has applied. */
-  #feeds(): Feeds {
-    const core = this.#core;
-    const { units } = core;
-    return {
-      units: units.length,
-      get isCutOff() {
-        return core.isCutOff;
-      },
-      open: (unit, after) => {
-        const feed = new Feed(unit, units[unit - 1]!, after);
-        return {
-          get hasNews() {
-            return feed.hasNews;
-          },
-          next: () => this.#fatalIfFails(() => feed.next()),
-        };
-      },
-    };
   }
 
   #environment(epoch: number, log: LogLine): Environment {
@@ -471,16 +462,6 @@ export class ServerProcess {
       run();
     } catch (error) {
       this.#fatal(error as Error);
-    }
-  }
-
-  /** Treats an error as fatal, and also gives it to the caller who waits for the result. */
-  #fatalIfFails<T>(run: () => T): T {
-    try {
-      return run();
-    } catch (error) {
-      this.#fatal(error as Error);
-      throw error;
     }
   }
 

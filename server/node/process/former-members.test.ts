@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { FormerMembers } from './former-members.ts';
+
+const group = (leader: number, outgoing: number[] = []) => ({
+  leader,
+  raft: { membership: { voters: [1, 2, 4], outgoing, learners: [] } },
+});
+
+it.each([
+  ['still votes', group(1, [1, 2, 3])],
+  ['still leads', group(3)],
+  ['may be needed for a leader', group(0)],
+])('hears a removed server that %s, and never again once all groups have let it go', (_, slow) => {
+  const former = new FormerMembers();
+  const isFormerAfter = (other: typeof slow) => {
+    former.look([3], [group(1), other]);
+    return former.has(3);
+  };
+  const looks = [slow, slow, group(2), group(2), group(0)];
+  expect(looks.map(isFormerAfter)).toEqual([false, false, false, true, true]);
+  expect(former.has(5)).toBe(false);
+});
