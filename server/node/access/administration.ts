@@ -34,8 +34,11 @@ export class Administration {
     this.#deps = deps;
   }
 
-  /** Tells whether anything has changed. */
-  async changeRights(caller: Caller, change: RightsChange): Promise<boolean> {
+  /**
+   * Tells whether anything has changed. A caller who has `left` may have gone on at another server,
+   * and this try must not come after what they do next.
+   */
+  async changeRights(caller: Caller, change: RightsChange, left: AbortSignal): Promise<boolean> {
     const { authority } = this.#deps;
     await this.#judgeAnew(caller);
     if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
@@ -43,7 +46,7 @@ export class Administration {
     if (change.change === 'revoke' && change.role === 'administrator') {
       this.#assertNotConfigured(change.name);
     }
-    const outcome = await this.#send(caller, change);
+    const outcome = await this.#send(caller, change, left);
     return outcome.outcome === 'done' && outcome.changed;
   }
 
@@ -138,12 +141,18 @@ export class Administration {
     throw new EvenkeelError('configured_administrator', `configured_administrator: ${text}`);
   }
 
-  async #send({ name: by }: Caller, change: AccessChange): Promise<AccessOutcome> {
+  async #send(
+    { name: by }: Caller,
+    change: AccessChange,
+    left?: AbortSignal,
+  ): Promise<AccessOutcome> {
     const request = { id: randomUUID(), by, atMs: Date.now(), change };
     const outcome = await new Promise<AccessOutcome>((resolve, reject) => {
-      this.#deps.changes.changeAccess(request, (error, answer) =>
+      left?.throwIfAborted();
+      const handle = this.#deps.changes.changeAccess(request, (error, answer) =>
         error === null ? resolve(answer!) : reject(error),
       );
+      left?.addEventListener('abort', () => handle.cancel());
     });
     // The caller's next call should meet the change. It is made even if this server can't tell yet.
     await this.#deps.authority.catchUp().catch(() => {});

@@ -38,7 +38,7 @@ export function accessHandlers(deps: ServiceDeps) {
         })),
       };
     }),
-    GrantRole: answer(method.grantRole, async (request, caller) => {
+    GrantRole: answer(method.grantRole, async (request, caller, left) => {
       const { name, ledgers, transfersPerSecond, connections } = request;
       const codes = request.codes.map(({ first, last }) => ({ first, last }));
       const grants = {
@@ -49,14 +49,22 @@ export function accessHandlers(deps: ServiceDeps) {
         transfersPerSecond,
         connections,
       };
-      return { changed: await administration.changeRights(caller, { change: 'grant', ...grants }) };
+      return {
+        changed: await administration.changeRights(caller, { change: 'grant', ...grants }, left),
+      };
     }),
-    RevokeRole: answer(method.revokeRole, async (request, caller) => {
+    RevokeRole: answer(method.revokeRole, async (request, caller, left) => {
       const held = { name: request.name, role: roleOf(request), ledgers: request.ledgers };
-      return { changed: await administration.changeRights(caller, { change: 'revoke', ...held }) };
+      return {
+        changed: await administration.changeRights(caller, { change: 'revoke', ...held }, left),
+      };
     }),
-    EnableRights: answer(method.enableRights, async ({ keepLocal, fourEyes }, caller) => ({
-      changed: await administration.changeRights(caller, { change: 'enable', keepLocal, fourEyes }),
+    EnableRights: answer(method.enableRights, async ({ keepLocal, fourEyes }, caller, left) => ({
+      changed: await administration.changeRights(
+        caller,
+        { change: 'enable', keepLocal, fourEyes },
+        left,
+      ),
     })),
     Approve: answer(method.approve, async ({ number }, caller, left) => ({
       text: await administration.approve(caller, number, (operation) =>
