@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import Sqlite, { type Database, type Statement } from 'better-sqlite3';
+import Sqlite, { type Database, type Statement, type Transaction } from 'better-sqlite3';
 import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { AuditImage, SealFold } from '../../../../ledger/audit/seal-fold.ts';
 import type { AuditCursor } from '../../../../ledger/audit/source.ts';
@@ -120,6 +120,7 @@ export function storeFile(dataDir: string, log: number): string {
 export class AuditStore {
   readonly tiles: TileStore;
   readonly #database: Database;
+  readonly #inTransaction: Transaction<(work: () => unknown) => unknown>;
   readonly #addMark: Statement;
   readonly #addState: Statement;
   readonly #stateAt: Statement;
@@ -133,6 +134,7 @@ export class AuditStore {
 
   private constructor(database: Database) {
     this.#database = database;
+    this.#inTransaction = database.transaction((work: () => unknown) => work());
     this.tiles = new TileStore(database);
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
     this.#addState = database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
@@ -204,7 +206,7 @@ export class AuditStore {
   /** Keeps either all or nothing of what `work` writes. */
   transaction<T>(work: () => T): T {
     try {
-      return this.#database.transaction(work).immediate();
+      return this.#inTransaction.immediate(work) as T;
     } catch (error) {
       this.tiles.rolledBack();
       this.#checkpointSize = this.newestCheckpoint()?.size ?? 0;
@@ -214,7 +216,7 @@ export class AuditStore {
 
   /** Gives `work` one state of the file for all its reads. */
   snapshot<T>(work: () => T): T {
-    return this.#database.transaction(work).deferred();
+    return this.#inTransaction.deferred(work) as T;
   }
 
   /**

@@ -16,6 +16,9 @@ import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
 
+/** With a bare parameter as its limit SQLite compiles a statement anew for each run. */
+const LIMIT = 'LIMIT ? + 0';
+
 /**
  * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row.
  * Eight bytes follow each row, where a TRANSFER row has its timestamp. SQLite is slow to turn a
@@ -23,13 +26,13 @@ import { requestedRow } from './row-reader.ts';
  */
 const TRANSFERS = `SELECT CAST(group_concat(row, '........') || '........' AS BLOB),
     CAST(group_concat(timestamp) || ',' AS BLOB)
-  FROM (SELECT timestamp, row FROM transfer_row WHERE timestamp > ? ORDER BY timestamp LIMIT ?)`;
+  FROM (SELECT timestamp, row FROM transfer_row WHERE timestamp > ? ORDER BY timestamp ${LIMIT})`;
 
 const REQUESTED = `SELECT timestamp & 0xffffffff, timestamp >> 32, amount FROM requested_row
   WHERE timestamp > ? AND timestamp <= ? ORDER BY timestamp`;
 
 const EVENTS = `SELECT CAST(group_concat(row, '') AS BLOB)
-  FROM (SELECT row FROM event WHERE sequence > ? ORDER BY sequence LIMIT ?)`;
+  FROM (SELECT row FROM event WHERE sequence > ? ORDER BY sequence ${LIMIT})`;
 
 /** The audit log reads each row once and in order, so a larger cache would not help. */
 const CACHE_KIB = 512;
