@@ -25,8 +25,9 @@ export interface PeersOptions extends Omit<OnClusterOptions, 'units' | 'onWait'>
 export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   const { plan, dataDir, tigerbeetle } = options;
   mustBeOnDisk(dataDir);
+  const areRunsAlike = plan.workloads.length === 1 && plan.rates.length === 0;
   const servers = [
-    ...(tigerbeetle === undefined ? [] : [await findTigerBeetle(tigerbeetle)]),
+    ...(tigerbeetle === undefined ? [] : [await findTigerBeetle(tigerbeetle, areRunsAlike)]),
     ...(options.postgres ? await findPostgres() : []),
   ];
   // PostgreSQL may run as another user, who must get through to a folder in this one.

@@ -4,7 +4,7 @@ import type * as TigerBeetle from 'tigerbeetle-node';
 import { id as newId } from '../../../client/index.ts';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { until } from '../../../live/until.ts';
-import { LEDGER } from '../../accounts.ts';
+import { LEDGER, TREASURY_ID } from '../../accounts.ts';
 import { diskBytes } from '../../usage.ts';
 import { BATCH, drawMany, type Shape } from '../workload.ts';
 import { clientPackage, logFileOf, outputOf, serve } from './programs.ts';
@@ -14,6 +14,9 @@ import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
 const BATCH_CLIENTS = 4;
 /** Callers share a client, which gathers their transfers while it waits for an answer. */
 const CALLER_CLIENTS = 1;
+
+/** Each request, a read too, moves compaction on. A round of 32 stores what the last one took. */
+const SETTLING_REQUESTS = 64;
 
 const NO_USER_DATA = { user_data_128: 0n, user_data_64: 0n, user_data_32: 0 };
 const NEW_ACCOUNT = {
@@ -44,8 +47,12 @@ const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount) => ({
   timestamp: 0n,
 });
 
-/** Checks that the server at `path` and the client are there, and starts nothing yet. */
-export async function findTigerBeetle(path: string): Promise<Start> {
+/**
+ * Checks that the server at `path` and the client are there, and starts nothing yet. If all runs
+ * are alike, each inherits as much compaction as it leaves, as under lasting load. If they differ,
+ * each must finish its own, or callers would pay for batches.
+ */
+export async function findTigerBeetle(path: string, areRunsAlike: boolean): Promise<Start> {
   const program = resolve(path);
   const said = await outputOf([program, 'version']).catch(() => '');
   const version = /^TigerBeetle version ([\d.]+)/.exec(said)?.[1];
@@ -72,14 +79,21 @@ export async function findTigerBeetle(path: string): Promise<Start> {
       name: 'TigerBeetle',
       version,
       durable: `The log is written by synchronous direct I/O${replicas === 1 ? '' : ' on two of three replicas, which speak plaintext'}.`,
-      deferred: 'Compaction keeps step with requests: a run pays for what the one before has left.',
+      deferred: areRunsAlike
+        ? 'Compaction keeps step with requests: a run pays for what the one before has left.'
+        : `Settled after ${SETTLING_REQUESTS} small reads, with which its compaction keeps step.`,
       pids,
       diskBytes: () => diskBytes(folder),
       connect() {
         const clients = Array.from({ length: site.clients ?? BATCH_CLIENTS }, () =>
           api.createClient({ cluster_id: cluster, replica_addresses: addresses }),
         );
-        return Promise.resolve(sessionOf(api, clients, site.clients ?? CALLER_CLIENTS));
+        const settle = async () => {
+          if (areRunsAlike) return;
+          for (let i = 0; i < SETTLING_REQUESTS; i += 1)
+            await clients[0]!.lookupAccounts([TREASURY_ID]);
+        };
+        return Promise.resolve(sessionOf(api, clients, site.clients ?? CALLER_CLIENTS, settle));
       },
     };
   };
@@ -89,6 +103,7 @@ function sessionOf(
   api: typeof TigerBeetle,
   clients: readonly TigerBeetle.Client[],
   callerClients: number,
+  settle: Session['settle'],
 ): Session {
   const first = clients[0]!;
   const { created } = api.CreateTransferStatus;
@@ -108,7 +123,7 @@ function sessionOf(
       const results = await clients[caller % callerClients]!.createTransfers([draw(shape)]);
       return Number(results[0]!.status === created);
     },
-    settle: () => Promise.resolve(),
+    settle,
     async sums(ids) {
       const accounts = await first.lookupAccounts([...ids]);
       return accounts.map((of) => ({
