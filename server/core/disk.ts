@@ -27,6 +27,11 @@ export interface Disk {
   sync(name: string, done: DiskDone): void;
   /** The file is durably gone when `done` is called. */
   remove(name: string, done: DiskDone): void;
+  /**
+   * Hints that a segment is full, so that the disk may keep it in less room. All other operations
+   * go on to work as if it had not.
+   */
+  compress?(name: string): void;
   /** The free space is shared with other programs on the same disk. */
   freeBytes(): number;
 }

@@ -23,9 +23,8 @@
  * There is room for more record types from 8 on, record flags (bit 0: payload is lz4), and mark
  * flags from bit 1. Whatever this version does not know, it refuses.
  *
- * Records are not compressed. On packed 128-byte records lz4 saves 70 to 77 % of the bytes for
- * 0.25 us a transfer on every replica's one logic core, which is more than applying it costs, while
- * the log lives only until the books have its entries.
+ * Records are written plain. The disk may compress a segment once it is full, and still shows the
+ * log these same bytes (server/node/files/compressed-segment.ts).
  */
 
 /** A log carries the identity of its server, so that no other server can take it for its own. */
@@ -38,6 +37,8 @@ export interface LogIdentity {
 }
 
 export const LOG_FORMAT_VERSION = 3;
+/** Compressed segments bear this number, so no plain format may ever take it. */
+export const COMPRESSED_FORMAT_VERSION = 4;
 
 /**
  * Today's disks write a block in one piece, so data that must not be torn together lies in

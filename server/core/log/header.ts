@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib';
 import { check, LogError } from './error.ts';
 import {
   BLOCK_BYTES,
+  COMPRESSED_FORMAT_VERSION,
   getU53,
   type LogEnd,
   type LogIdentity,
@@ -11,9 +12,11 @@ import {
 } from './format.ts';
 
 /** The header uses this much of its block; the last four bytes are its CRC. */
-const HEADER_BYTES = 128;
+export const HEADER_BYTES = 128;
 const CRC_AT = HEADER_BYTES - 4;
 const ZONE_AT = 40;
+/** This number is 0 in a plain segment. */
+const PLAIN_BYTES_AT = 96;
 export const ZONE_BYTES_MAX = 32;
 const MAGIC = new TextEncoder().encode('evenkeel');
 
@@ -89,6 +92,26 @@ export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
     afterRot: view.getUint32(88, true) === AFTER_ROT,
     chain,
   };
+}
+
+/**
+ * Gives the header of the compressed form of a segment. It is valid but of another format, so a
+ * release that can't read the file refuses the log, and does not take it for a rotten one.
+ */
+export function compressedHeader(plain: Uint8Array, plainBytes: number): Uint8Array {
+  if (decodeHeader(plain) === null) throw new LogError('log_rotten', 'bad header');
+  const bytes = Uint8Array.from(plain.subarray(0, HEADER_BYTES));
+  const view = viewOf(bytes);
+  view.setUint32(8, COMPRESSED_FORMAT_VERSION, true);
+  setU53(view, PLAIN_BYTES_AT, plainBytes);
+  view.setUint32(CRC_AT, crc32(bytes.subarray(0, CRC_AT)), true);
+  return bytes;
+}
+
+/** Gives the size that a compressed segment had, or null if the bytes are not the header of one. */
+export function plainBytesOf(header: Uint8Array): number | null {
+  if (decodeHeader(header)?.identity.formatVersion !== COMPRESSED_FORMAT_VERSION) return null;
+  return getU53(viewOf(header), PLAIN_BYTES_AT);
 }
 
 /** The segment's first record goes here. */

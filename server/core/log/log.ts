@@ -11,7 +11,7 @@ import {
 import type { Contents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
-import { type LogIdentity, viewOf } from './format.ts';
+import { type LogIdentity, segmentName, viewOf } from './format.ts';
 import { mergeVotes, votesOf } from './merge-votes.ts';
 import { type RecordFields, RecordType, recordBytes } from './record.ts';
 import { recover } from './recovery.ts';
@@ -56,6 +56,7 @@ export class Log {
    * them, and units that may lack entries are recovering.
    */
   readonly rot: LogError | null;
+  readonly #disk: Disk;
   readonly #contents: Contents;
   readonly #buffer: WriteBuffer;
   readonly #writer: Writer;
@@ -72,10 +73,15 @@ export class Log {
   #votesOpened = false;
   #votesChanged = false;
   #flushes = 0;
+  /** The last flush ended in this segment, so only a repair after rot writes to an earlier one. */
+  #flushedSegment = 0;
+  /** The disk has been told to compress the segments before this one. */
+  #compressedBefore = 0;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
     const recovered = recover(disk, identity);
     const { contents, tail, end, tailRewrite, uncertain, highestFile, unused } = recovered;
+    this.#disk = disk;
     this.#contents = contents;
     this.#segmentBytes = options.segmentBytes;
     this.#votes = new Votes(disk, (error) => this.#writer.fail(error));
@@ -234,6 +240,18 @@ export class Log {
     return true;
   }
 
+  /**
+   * Lets the disk compress the segments that have become full. The first release refuses such a
+   * log, so the caller waits until there is no way back to that release.
+   */
+  compressSegments(): void {
+    const from = this.#compressedBefore;
+    if (from === this.#flushedSegment) return;
+    this.#compressedBefore = this.#flushedSegment;
+    for (const segment of this.#contents.segments.between(from, this.#flushedSegment))
+      this.#disk.compress?.(segmentName(segment));
+  }
+
   /** An existing log needs a flush right after it was opened. */
   get needsFlush(): boolean {
     return !this.#buffer.empty || !this.#writer.opened || this.#votesChanged;
@@ -290,6 +308,7 @@ export class Log {
     this.#writer.write(batches, ends, this.#voteSteps(), (error) => {
       if (error === null) {
         this.#flushes += 1;
+        this.#flushedSegment = this.#writer.end.segment;
         this.#cache.markDurable(added);
         for (const { unit, entry } of moved) unit.finishMove(entry);
         for (const batch of batches) this.#buffer.recycle(batch);

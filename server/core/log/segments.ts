@@ -37,6 +37,11 @@ export class Segments {
     return isInPieces || this.#bytes > 2 * this.#liveBytes + slackBytes;
   }
 
+  /** Lists the segments from `from` on that lie before `to`. */
+  between(from: number, to: number): number[] {
+    return this.#list.map(({ number }) => number).filter((number) => number >= from && number < to);
+  }
+
   begin(number: number): void {
     const segment = { number, bytes: 0, liveBytes: 0 };
     this.#list.push(segment);

@@ -1,12 +1,12 @@
 import {
+  close,
   closeSync,
   fdatasync,
-  fstatSync,
   fsync,
   mkdirSync,
   openSync,
   readdirSync,
-  readSync,
+  rmSync,
   statfsSync,
   unlink,
   write,
@@ -14,16 +14,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, type DiskDone, DiskError } from '../../core/disk.ts';
-
-type Task = (finished: () => void) => void;
-
-interface OpenFile {
-  readonly fd: number;
-  /** The first operation is under way, and the others wait. */
-  readonly tasks: Task[];
-  /** The folder has the file's name durably. */
-  nameDurable: boolean;
-}
+import { Compressor, type CompressorOptions } from './compressor.ts';
+import { isDraft, OpenFile } from './open-file.ts';
 
 /** Linux takes at most this many chunks in a call (IOV_MAX). */
 const CHUNKS_MAX = 1024;
@@ -36,62 +28,58 @@ export class NodeDisk implements Disk {
   readonly #folder: string;
   readonly #folderFd: number;
   readonly #files = new Map<string, OpenFile>();
+  readonly #compressor: Compressor | null;
+  #removals = 0;
   #closed = false;
 
-  constructor(folder: string) {
+  /** Without `compression` the disk reads compressed segments, but makes none. */
+  constructor(folder: string, compression: CompressorOptions | null = null) {
     mkdirSync(folder, { recursive: true });
     this.#folder = folder;
     this.#folderFd = openSync(folder, 'r');
+    this.#compressor = compression && new Compressor(compression, () => this.freeBytes());
+    for (const draft of readdirSync(folder).filter(isDraft)) rmSync(join(folder, draft));
   }
 
   list(): string[] {
-    return readdirSync(this.#folder).sort();
+    return readdirSync(this.#folder)
+      .filter((name) => !isDraft(name))
+      .sort();
   }
 
   size(name: string): number {
-    const file = this.#existing(name);
-    return file === null ? 0 : fstatSync(file.fd).size;
+    return this.#existing(name)?.plainBytes ?? 0;
   }
 
   read(name: string, offset: number, length: number): Uint8Array {
     const file = this.#existing(name);
     if (file === null) return new Uint8Array(0);
-    const wanted = Math.max(0, Math.min(length, fstatSync(file.fd).size - offset));
-    // The caller keeps parts of these bytes for long, so they must not be in Node's shared pool.
-    const bytes = Buffer.allocUnsafeSlow(wanted);
-    let got = 0;
     try {
-      while (got < wanted) {
-        const count = readSync(file.fd, bytes, got, wanted - got, offset + got);
-        if (count === 0) break;
-        got += count;
-      }
+      return file.read(offset, length);
     } catch (error) {
       throw new DiskError('read', name, error);
     }
-    return new Uint8Array(bytes.buffer, 0, got);
   }
 
   write(name: string, offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
     const file = this.#file(name, done);
     if (file === null) return;
-    this.#enqueue(file, (finished) => {
-      writeAll(
-        file.fd,
-        offset,
-        chunks.filter((chunk) => chunk.length > 0),
-        (error) => {
-          finished();
-          done(error === null ? null : new DiskError('write', name, error));
-        },
-      );
+    const filled = chunks.filter((chunk) => chunk.length > 0);
+    file.enqueueChange((finished) => {
+      const end = (error: Error | null) => {
+        finished();
+        done(error === null ? null : new DiskError('write', name, error));
+      };
+      const start = () => writeAll(file.fd, offset, filled, end);
+      if (file.isCompressed) file.expand().then(start, end);
+      else start();
     });
   }
 
   sync(name: string, done: DiskDone): void {
     const file = this.#file(name, done);
     if (file === null) return;
-    this.#enqueue(file, (finished) => {
+    file.enqueue((finished) => {
       const end = (error: Error | null) => {
         finished();
         done(error === null ? null : new DiskError('sync', name, error));
@@ -112,8 +100,11 @@ export class NodeDisk implements Disk {
   remove(name: string, done: DiskDone): void {
     const file = this.#file(name, done);
     if (file === null) return;
-    this.#enqueue(file, (finished) => {
+    this.#compressor?.forget(name);
+    this.#removals += 1;
+    file.enqueueChange((finished) => {
       const end = (error: Error | null) => {
+        this.#removals -= 1;
         finished();
         done(error === null ? null : new DiskError('remove', name, error));
       };
@@ -123,10 +114,20 @@ export class NodeDisk implements Disk {
           return;
         }
         this.#files.delete(name);
-        closeSync(file.fd);
-        fsync(this.#folderFd, end);
+        // Closing frees all the file's pages and blocks, which the logic thread must not wait for.
+        close(file.fd, () => fsync(this.#folderFd, end));
       });
     });
+  }
+
+  compress(name: string): void {
+    const file = this.#existing(name);
+    if (file !== null) this.#compressor?.add(name, file);
+  }
+
+  /** Gives up compressing for good, so that the disk is soon no longer `busy`. */
+  stopCompressing(): void {
+    this.#compressor?.stop();
   }
 
   freeBytes(): number {
@@ -136,7 +137,8 @@ export class NodeDisk implements Disk {
 
   /** Tells whether any operation is under way. */
   get busy(): boolean {
-    return [...this.#files.values()].some(({ tasks }) => tasks.length > 0);
+    if (this.#removals > 0 || this.#compressor?.busy === true) return true;
+    return [...this.#files.values()].some(({ busy }) => busy);
   }
 
   /** Closes all files. No operation may be under way. */
@@ -148,20 +150,11 @@ export class NodeDisk implements Disk {
     closeSync(this.#folderFd);
   }
 
-  #enqueue(file: OpenFile, task: Task): void {
-    const finished = () => {
-      file.tasks.shift();
-      file.tasks[0]?.(finished);
-    };
-    file.tasks.push(task);
-    if (file.tasks.length === 1) task(finished);
-  }
-
   #existing(name: string): OpenFile | null {
     const open = this.#files.get(name);
     if (open !== undefined) return open;
     try {
-      return this.#keep(name, openSync(join(this.#folder, name), 'r+'));
+      return this.#open(name, 'r+');
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
       throw new DiskError('open', name, error);
@@ -171,7 +164,7 @@ export class NodeDisk implements Disk {
   /** Creates the file if there is none. An error goes to `done` later, like any other. */
   #file(name: string, done: DiskDone): OpenFile | null {
     try {
-      return this.#existing(name) ?? this.#keep(name, openSync(join(this.#folder, name), 'wx+'));
+      return this.#existing(name) ?? this.#open(name, 'wx+');
     } catch (error) {
       const failure = error instanceof DiskError ? error : new DiskError('open', name, error);
       setImmediate(done, failure);
@@ -179,12 +172,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /**
-   * Nobody knows whether the name of an existing file is durable, for its creator may have died
-   * before the sync.
-   */
-  #keep(name: string, fd: number): OpenFile {
-    const file = { fd, tasks: [], nameDurable: false };
+  #open(name: string, flags: 'r+' | 'wx+'): OpenFile {
+    const file = new OpenFile(join(this.#folder, name), flags);
     this.#files.set(name, file);
     return file;
   }

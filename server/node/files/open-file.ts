@@ -1,0 +1,135 @@
+import { close, fstatSync, openSync } from 'node:fs';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { CompressedSegment, compressSegment } from './compressed-segment.ts';
+import { readAt } from './read-at.ts';
+
+type Task = (finished: () => void) => void;
+
+const COMPRESSED_DRAFT = '.lz4.tmp';
+const PLAIN_DRAFT = '.plain.tmp';
+
+/** A draft is a copy that has not replaced its file yet, so nothing is lost with it. */
+export function isDraft(name: string): boolean {
+  return name.endsWith(COMPRESSED_DRAFT) || name.endsWith(PLAIN_DRAFT);
+}
+
+/**
+ * A file of the log, plain or compressed. It changes its form by one rename of a durable draft, so a
+ * crash leaves either form whole, and both read the same.
+ */
+export class OpenFile {
+  /**
+   * The folder has the file's name durably. Nobody knows that of an existing file, for its creator
+   * may have died before the sync.
+   */
+  nameDurable = false;
+  readonly #path: string;
+  /** The first operation is under way, and the others wait. */
+  readonly #tasks: Task[] = [];
+  #fd: number;
+  #compressed: CompressedSegment | null;
+  #changes = 0;
+
+  constructor(path: string, flags: 'r+' | 'wx+') {
+    this.#path = path;
+    this.#fd = openSync(path, flags);
+    this.#compressed = CompressedSegment.of(this.#fd);
+  }
+
+  /** The descriptor may be another one in the next task. */
+  get fd(): number {
+    return this.#fd;
+  }
+
+  get busy(): boolean {
+    return this.#tasks.length > 0;
+  }
+
+  get isCompressed(): boolean {
+    return this.#compressed !== null;
+  }
+
+  get plainBytes(): number {
+    return this.#compressed?.plainBytes ?? fstatSync(this.#fd).size;
+  }
+
+  read(offset: number, length: number): Uint8Array {
+    if (this.#compressed !== null) return this.#compressed.read(offset, length);
+    const bytes = readAt(this.#fd, offset, Math.max(0, Math.min(length, this.plainBytes - offset)));
+    return new Uint8Array(bytes.buffer, 0, bytes.length);
+  }
+
+  enqueue(task: Task): void {
+    const finished = () => {
+      this.#tasks.shift();
+      this.#tasks[0]?.(finished);
+    };
+    this.#tasks.push(task);
+    if (this.#tasks.length === 1) task(finished);
+  }
+
+  /** A task that writes or removes the file makes a compression that is under way give up. */
+  enqueueChange(task: Task): void {
+    this.#changes += 1;
+    this.enqueue(task);
+  }
+
+  /** Other operations go on meanwhile. If this fails or gives up, the file stays as it is. */
+  async compress(mayGoOn: () => boolean): Promise<void> {
+    const changes = this.#changes;
+    const isWanted = () => changes === this.#changes && mayGoOn();
+    const source = await this.#inTurn(() => open(this.#path, 'r'));
+    try {
+      await this.#withDraft(COMPRESSED_DRAFT, async (draft, path) => {
+        if (!(await compressSegment(source, draft, isWanted))) return;
+        await draft.datasync();
+        if (isWanted()) await this.#inTurn(() => this.#replaceBy(path, true));
+      });
+    } finally {
+      await source.close();
+    }
+  }
+
+  /** A task must call this before it writes to a compressed file, as a repair after rot may. */
+  expand(): Promise<void> {
+    return this.#withDraft(PLAIN_DRAFT, async (draft, path) => {
+      await this.#compressed!.expand(draft);
+      await draft.datasync();
+      await this.#replaceBy(path, false);
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve) => this.enqueue((finished) => resolve(work().finally(finished))));
+  }
+
+  async #withDraft(
+    suffix: string,
+    use: (draft: FileHandle, path: string) => Promise<void>,
+  ): Promise<void> {
+    const path = this.#path + suffix;
+    const draft = await open(path, 'w');
+    try {
+      await use(draft, path);
+    } finally {
+      await draft.close();
+      await rm(path, { force: true });
+    }
+  }
+
+  /** Readers have the old form until the new one is open and has the name. */
+  async #replaceBy(draft: string, isCompressed: boolean): Promise<void> {
+    let spare = openSync(draft, 'r+');
+    try {
+      const compressed = CompressedSegment.of(spare);
+      if (isCompressed && compressed === null) throw new Error(`${draft} reads back wrong`);
+      await rename(draft, this.#path);
+      [this.#fd, spare] = [spare, this.#fd];
+      this.#compressed = compressed;
+      this.nameDurable = false;
+    } finally {
+      await promisify(close)(spare);
+    }
+  }
+}
