@@ -24,8 +24,17 @@ export interface Release {
   readonly ruleVersion: number;
 }
 
-/** Protocol 4 is the newest of the first release. Protocol 5 adds the cancelling of requests. */
-export const RELEASE: Release = { protocol: { min: 4, max: 5 }, ruleVersion: RuleVersion.last };
+/**
+ * Protocol 4 is the newest of the first release. Protocol 5 adds the cancelling of requests, and
+ * protocol 6 compressed frames.
+ */
+export const RELEASE: Release = { protocol: { min: 4, max: 6 }, ruleVersion: RuleVersion.last };
+
+/**
+ * Every release that knows these rules reads compressed segments. Once a unit follows them, no
+ * other release can start on the folder anyway.
+ */
+export const COMPRESSED_LOG_RULES = 16;
 
 /**
  * The rules of the last command among these entries, which are the newest since rules never go

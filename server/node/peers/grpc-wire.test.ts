@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MessageReader, prefixed } from './grpc-wire.ts';
+import { compressed, MessageReader, prefixed } from './grpc-wire.ts';
 
 it('gives the messages that were sent, wherever the chunks end', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }));
@@ -25,4 +25,32 @@ it.each([
   [[0, 0, 1, 0, 0], 'a message of 65536 bytes: at most 16384'],
 ])('refuses the prefix %j before the message comes', (prefix, problem) => {
   expect(new MessageReader().push(Buffer.from(prefix), () => {})).toBe(problem);
+});
+
+function readCompressed(bytes: Uint8Array): string | Uint8Array[] {
+  const reader = new MessageReader();
+  reader.takesCompressed = true;
+  const read: Uint8Array[] = [];
+  return reader.push(Buffer.from(bytes), (message) => read.push(Uint8Array.from(message))) ?? read;
+}
+
+it('gives a compressed message as it was, which was never made longer', () => {
+  fc.assert(
+    fc.property(fc.uint8Array(), fc.nat(100), (start, zeros) => {
+      const message = Uint8Array.of(...start, ...new Uint8Array(zeros));
+      const sent = compressed(prefixed(message));
+      expect(sent.length).toBeLessThanOrEqual(prefixed(message).length);
+      expect(readCompressed(sent)).toEqual([message]);
+    }),
+  );
+});
+
+it.each([
+  ['unpacks to a byte too many', compressed(prefixed(new Uint8Array(16_385)))],
+  ['claims 4 GiB', Uint8Array.of(1, 0, 0, 0, 5, 255, 255, 255, 255, 0)],
+  ['holds more than it claims', Uint8Array.of(1, 0, 0, 0, 7, 1, 0, 0, 0, 0x20, 7, 7)],
+  ['holds less than it claims', Uint8Array.of(1, 0, 0, 0, 7, 3, 0, 0, 0, 0x20, 7, 7)],
+  ['has no length', Uint8Array.of(1, 0, 0, 0, 1, 0)],
+])('refuses a compressed message that %s', (_, bytes) => {
+  expect(readCompressed(bytes)).toBe('a message is no lz4 block of at most 16384 bytes');
 });

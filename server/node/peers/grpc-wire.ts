@@ -3,7 +3,9 @@
 // here.
 import type { Http2Session, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { unescape as percentDecoded } from 'node:querystring';
+import { compressSync } from 'lz4-napi';
 import { Trailer } from '../../../proto/trailers.ts';
+import { decompress } from '../files/lz4.ts';
 import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
 import { shortLine } from '../text/plain-text.ts';
 import { HELLO_BYTES_MAX, KEEPALIVE_MS } from './limits.ts';
@@ -12,6 +14,12 @@ export const LANE_PATH = '/evenkeel.v1.Peers/Lane';
 export const CONTENT_TYPE = { 'content-type': 'application/grpc+proto' } as const;
 /** A message follows one byte that tells of compression, and four of its length. */
 export const PREFIX_BYTES = 5;
+/**
+ * From this protocol version on that byte may be 1, for an lz4 block behind its plain length. The
+ * handshake agrees on it, since a `grpc-encoding` header would leave before the peer is known.
+ */
+export const COMPRESSION_KNOWN_SINCE = 6;
+const COMPRESSED = 1;
 /** The limits of a lane bound its memory. Node's own 10 MB would end a lane that is busy. */
 export const SESSION_OPTIONS = { maxSessionMemory: 64 } as const;
 
@@ -51,10 +59,22 @@ export function prefixed(message: Uint8Array): Uint8Array {
   return fillPrefix(Buffer.concat([Buffer.alloc(PREFIX_BYTES), message]));
 }
 
+/** Compresses a message that has its prefix, unless that would not make it shorter. */
+export function compressed(plain: Uint8Array): Uint8Array {
+  const message = Buffer.from(plain.buffer, plain.byteOffset, plain.length).subarray(PREFIX_BYTES);
+  const block = compressSync(message);
+  if (block.length >= message.length) return plain;
+  const bytes = prefixed(block);
+  bytes[0] = COMPRESSED;
+  return bytes;
+}
+
 /** Cuts a stream into messages. Only one that comes in several chunks is copied, and only once. */
 export class MessageReader {
   /** A longer message ends the reading. The limit is raised once the sender is known. */
   bytesMax = HELLO_BYTES_MAX;
+  /** The sender may compress. `bytesMax` then bounds a message in both its forms. */
+  takesCompressed = false;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #prefixBytes = 0;
   #parts = Buffer.alloc(0);
@@ -70,7 +90,8 @@ export class MessageReader {
         if (at === chunk.length) return null;
         this.#prefix[this.#prefixBytes++] = chunk[at++]!;
       }
-      if (this.#prefix[0] !== 0) return 'a message is compressed';
+      const isCompressed = this.takesCompressed && this.#prefix[0] === COMPRESSED;
+      if (this.#prefix[0] !== 0 && !isCompressed) return 'a message is compressed';
       const length = this.#prefix.readUInt32BE(1);
       if (length > this.bytesMax) return `a message of ${length} bytes: at most ${this.bytesMax}`;
       const part = chunk.subarray(at, at + length - this.#partsBytes);
@@ -79,7 +100,9 @@ export class MessageReader {
       if (message === null) return null;
       this.#prefixBytes = 0;
       this.#partsBytes = 0;
-      take(message);
+      const plain = isCompressed ? decompress(message, this.bytesMax) : message;
+      if (plain === null) return `a message is no lz4 block of at most ${this.bytesMax} bytes`;
+      take(plain);
     }
     return null;
   }

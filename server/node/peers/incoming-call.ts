@@ -1,6 +1,14 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { status } from '@grpc/grpc-js';
-import { CONTENT_TYPE, type LaneEnd, MessageReader, prefixed, trailersOf } from './grpc-wire.ts';
+import {
+  COMPRESSION_KNOWN_SINCE,
+  CONTENT_TYPE,
+  type LaneEnd,
+  MessageReader,
+  prefixed,
+  trailersOf,
+} from './grpc-wire.ts';
+import { decodeWelcome } from './handshake.ts';
 import { GRPC_MESSAGE_BYTES_MAX, WINDOW_BYTES } from './limits.ts';
 
 /** A call knows this of its connection. */
@@ -41,6 +49,7 @@ export class IncomingCall {
     if (!this.#canAnswer()) return;
     this.#release = this.caller.keep();
     this.#reader.bytesMax = GRPC_MESSAGE_BYTES_MAX;
+    this.#reader.takesCompressed = decodeWelcome(reply).protocolVersion >= COMPRESSION_KNOWN_SINCE;
     const stream = this.#stream;
     stream.session?.setLocalWindowSize(WINDOW_BYTES);
     stream.session?.settings({ initialWindowSize: WINDOW_BYTES });

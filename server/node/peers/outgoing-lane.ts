@@ -7,8 +7,9 @@ import type { Callee } from '../net/dial.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type Link, PLAIN_LINK } from './emulation.ts';
 import { encodePrefixedFrame, sizeBound } from './encode-frame.ts';
-import type { LaneEnd } from './grpc-wire.ts';
+import { COMPRESSION_KNOWN_SINCE, compressed, type LaneEnd } from './grpc-wire.ts';
 import { decodeWelcome, saysOtherDisk, type Welcome } from './handshake.ts';
+import { LaneCompression } from './lane-compression.ts';
 import {
   BACKOFF_MS_MAX,
   BACKOFF_MS_MIN,
@@ -61,12 +62,23 @@ type State =
     };
 
 /**
+ * A message is compressed before it waits, so that the queue and an emulated line count the bytes
+ * that are really sent.
+ */
+interface ReadyFrame {
+  readonly type: 'frame';
+  readonly bytes: Uint8Array;
+  readonly protocolVersion: number;
+}
+
+/**
  * Sends messages to one peer on one lane: through a queue, and a stream that is opened again
  * whenever it ends.
  */
 export class OutgoingLane {
   readonly #options: OutgoingLaneOptions;
-  readonly #queue: LinkQueue<PeerMessage>;
+  readonly #queue: LinkQueue<PeerMessage | ReadyFrame>;
+  readonly #compression = new LaneCompression();
   #state: State = { name: 'closed' };
   #backoffMs = BACKOFF_MS_MIN;
   #link: Link = PLAIN_LINK;
@@ -141,15 +153,16 @@ export class OutgoingLane {
       );
     }
     if (!this.isOpen) this.#queue.dropBefore(nowMs - HELD_UNCONNECTED_MS);
-    this.#queue.push(message, bytes, nowMs, this.#link);
+    const frame = this.#compress(message, bytes, nowMs);
+    this.#queue.push(frame ?? message, frame?.bytes.length ?? bytes, nowMs, this.#link);
   }
 
   /** Sends what is due, in as few frames as possible, while the peer keeps up. */
   release(nowMs: number): void {
     while (this.#state.name === 'open' && this.#unwrittenBytes < UNWRITTEN_BYTES_MAX) {
-      const messages = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
-      if (messages.length === 0) return;
-      this.#write(encodePrefixedFrame(messages, this.#state.protocolVersion));
+      const due = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
+      if (due.length === 0) return;
+      for (const frame of framesOf(due, this.#state.protocolVersion)) this.#write(frame, nowMs);
     }
   }
 
@@ -168,7 +181,21 @@ export class OutgoingLane {
     this.#queue.clear();
   }
 
-  #write(frame: Uint8Array): void {
+  /** Gives null if the message is better sent as it is, or must be. */
+  #compress(message: PeerMessage, bytes: number, nowMs: number): ReadyFrame | null {
+    if (this.#state.name !== 'open') return null;
+    const { protocolVersion } = this.#state;
+    if (protocolVersion < COMPRESSION_KNOWN_SINCE) return null;
+    // An emulated line holds bytes back in the queue, where a real one is slow to take writes.
+    const { bandwidthBytesPerSecond: bandwidth, delayMs } = this.#link;
+    if (bandwidth > 0)
+      this.#compression.waited((this.#queue.bytes / bandwidth) * 1e3 - delayMs, nowMs);
+    if (!this.#compression.pays(message.type, bytes, nowMs)) return null;
+    const plain = encodePrefixedFrame([message], protocolVersion);
+    return { type: 'frame', bytes: compressed(plain), protocolVersion };
+  }
+
+  #write(frame: Uint8Array, startMs: number): void {
     const state = this.#state;
     if (state.name !== 'open') throw new Error('a frame for a lane that is not open');
     this.#unwrittenBytes += frame.length;
@@ -177,7 +204,9 @@ export class OutgoingLane {
     state.call.write(frame, () => {
       if (this.#state !== state) return; // The stream has ended, and its count with it.
       this.#unwrittenBytes -= frame.length;
-      this.release(this.#options.nowMs());
+      const nowMs = this.#options.nowMs();
+      this.#compression.waited(nowMs - startMs, nowMs);
+      this.release(nowMs);
       this.#options.onProgress();
     });
   }
@@ -288,6 +317,24 @@ export class OutgoingLane {
     else if (state.name === 'probing') state.cancel();
     else if ('call' in state) state.call.close();
   }
+}
+
+/** Keeps the order. Messages that follow each other share a frame. */
+function framesOf(due: readonly (PeerMessage | ReadyFrame)[], version: number): Uint8Array[] {
+  const frames: Uint8Array[] = [];
+  const messages: PeerMessage[] = [];
+  for (const item of due) {
+    if (item.type !== 'frame') {
+      messages.push(item);
+      continue;
+    }
+    // The peer has come back as another release. Any message may be lost with a connection.
+    if (item.protocolVersion !== version) continue;
+    if (messages.length > 0) frames.push(encodePrefixedFrame(messages.splice(0), version));
+    frames.push(item.bytes);
+  }
+  if (messages.length > 0) frames.push(encodePrefixedFrame(messages, version));
+  return frames;
 }
 
 function welcomeOf(reply: Uint8Array): Welcome | null {

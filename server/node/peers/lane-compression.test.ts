@@ -1,0 +1,104 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { freePorts } from '../../../live/cluster/free-ports.ts';
+import type { PeerMessage } from '../../core/peers/messages.ts';
+import { FrameDecoder } from './decode-frame.ts';
+import { PLAIN_LINK } from './emulation.ts';
+import { encodeWelcome } from './handshake.ts';
+import { OutgoingLane } from './outgoing-lane.ts';
+import { PeerListener } from './peer-listener.ts';
+
+const BODY_BYTES = 2_000;
+const body = new Uint8Array(BODY_BYTES).fill(7);
+const REQUEST: PeerMessage = { type: 'request', unit: 1, kind: 1, epoch: 7, ref: 1, body };
+const COPY: PeerMessage = {
+  type: 'copy',
+  unit: 1,
+  kind: 1,
+  session: 1,
+  sequence: 1,
+  table: 1,
+  crc: 1,
+  body,
+};
+
+const until = (holds: () => boolean) => vi.waitUntil(holds, { interval: 2, timeout: 10_000 });
+const nothing = () => {};
+let close = nothing;
+afterEach(() => close());
+
+/** A real lane to a peer of this version, under a clock that the test moves. */
+async function laneTo(protocolVersion: number) {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const peer = { serverId: 2, epoch: 1, protocolVersion };
+  const received: PeerMessage[] = [];
+  let nowMs = 0;
+  const listener = new PeerListener(null, (call) => {
+    call.onMessage = () => {
+      call.onMessage = (frame) => received.push(...new FrameDecoder(1, 2).decode(frame));
+      call.welcome(encodeWelcome(peer));
+    };
+  });
+  await listener.listen(address);
+  const lane = new OutgoingLane({
+    lane: 'bulk',
+    peer: { id: 2, address, certName: '' },
+    tls: null,
+    hello: () => Uint8Array.of(0),
+    queueBytesMax: 1 << 20,
+    nowMs: () => nowMs,
+    random: () => 0,
+    log: nothing,
+    onOpen: nothing,
+    onLost: nothing,
+    onRefused: nothing,
+    onDisowned: nothing,
+    onProgress: nothing,
+  });
+  close = () => {
+    lane.close();
+    listener.close();
+  };
+  lane.start();
+  await until(() => lane.isOpen);
+  /** Checks that the messages arrive in order, and gives how many of them went plain. */
+  const plainOf = async (messages: PeerMessage[], { queuedMs = 0, writeMs = 0 } = {}) => {
+    const before = lane.stats().frameBytes;
+    for (const message of messages) lane.push(message, nowMs);
+    nowMs += queuedMs;
+    lane.release(nowMs);
+    nowMs += writeMs;
+    await until(() => received.length >= messages.length);
+    expect(received.splice(0)).toEqual(messages);
+    return Math.floor((lane.stats().frameBytes - before) / BODY_BYTES);
+  };
+  return { lane, peer, plainOf };
+}
+
+it('compresses nothing but copies of books on a line that keeps up', async () => {
+  const { plainOf } = await laneTo(6);
+  expect(await plainOf([REQUEST, COPY, COPY, REQUEST, REQUEST])).toBe(3);
+});
+
+it('compresses for a while after the line was slow to take a write', async () => {
+  const { plainOf } = await laneTo(6);
+  expect(await plainOf([REQUEST], { writeMs: 99 })).toBe(1);
+  expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
+  expect(await plainOf([REQUEST], { queuedMs: 30_000 })).toBe(0);
+  expect(await plainOf([REQUEST])).toBe(1);
+});
+
+it('brings more over an emulated narrow line than it could carry plain', async () => {
+  const { lane, plainOf } = await laneTo(6);
+  lane.setLink({ ...PLAIN_LINK, bandwidthBytesPerSecond: BODY_BYTES }, false);
+  expect(await plainOf([REQUEST, REQUEST, REQUEST, REQUEST], { queuedMs: 2_000 })).toBe(1);
+});
+
+it('sends an older peer nothing compressed, not even what waited when it went back', async () => {
+  const { lane, peer, plainOf } = await laneTo(6);
+  lane.push(COPY, 0);
+  peer.protocolVersion = 5;
+  lane.reconnect();
+  await until(() => lane.isOpen);
+  expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
+  expect(await plainOf([COPY, REQUEST])).toBe(2);
+});
