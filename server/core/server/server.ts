@@ -25,7 +25,7 @@ import { Router } from '../peers/router.ts';
 import { Cluster } from '../registry/cluster.ts';
 import { RegistryState } from '../registry/state.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
-import { newestRules } from '../release.ts';
+import { COMPRESSED_LOG_RULES, newestRules } from '../release.ts';
 import type { AfterFlush, Group } from '../replication/group.ts';
 import type { MembershipReconciler } from '../replication/membership-reconciler.ts';
 import { standbysOf } from '../replication/next-members.ts';
@@ -374,6 +374,8 @@ export class Server implements PeerHandlers {
     if (nowMs < this.#cleanDueMs) return;
     this.#cleanDueMs = nowMs + LOG_CLEAN_MS;
     if (this.#log.cleanSegments(LOG_CLEAN_BYTES)) this.#flushes.request();
+    if (this.units.some(({ machine }) => machine.ruleVersion >= COMPRESSED_LOG_RULES))
+      this.#log.compressSegments();
   }
 
   #flushed(promises: readonly AfterFlush[]): void {

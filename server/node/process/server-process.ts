@@ -159,7 +159,8 @@ export class ServerProcess {
     this.#tls = tls;
     this.#members = membersOf(config, null);
     this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#members });
-    this.#disk = new NodeDisk(join(folder.path, 'log'));
+    const reserveBytes = config.limits.diskReserveBytes;
+    this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log });
     this.#knownLogs = new KnownLogs(folder.path);
     const epoch = randomInt(1, 2 ** 32);
     this.links = this.#createLinks(epoch, release, log);
@@ -285,6 +286,7 @@ export class ServerProcess {
     await within(FOLD_MS_MAX, () => this.#core.foldAll());
     this.#turns.stop();
     this.#core.stop();
+    this.#disk.stopCompressing();
     // Nothing may still be written when the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
