@@ -15,7 +15,7 @@ const HOSTILE = 'token:x  10.0.0.1\n\x1b[2J\x9b\u202e';
 afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
-  process.exitCode = 0;
+  process.exitCode = undefined;
 });
 
 function serverLog(server: number, clusterId = 'a'.repeat(32)) {
