@@ -249,8 +249,13 @@ export class ServerProcess {
     return this.#knowsRegistry() && this.#core.units.every(isLed);
   }
 
+  /**
+   * Rights are confirmed by an entry, for which a spent disk has no room. Such a server gives no
+   * role to anybody, but its start must end, so that `status` is asked and names the disk.
+   */
   #knowsRegistry(): boolean {
-    return this.#core.registry.topology !== null && this.#access.authority.isKnown;
+    const { registry, isDiskSpent } = this.#core;
+    return registry.topology !== null && (this.#access.authority.isKnown || isDiskSpent);
   }
 
   #waitsFor(): string {
