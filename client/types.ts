@@ -256,7 +256,7 @@ export interface ClusterServer {
   readonly address: string;
   /** host:port at which the other servers reach the server. */
   readonly peerAddress: string;
-  /** The name that the server's certificate must bear, if not the host of `peerAddress`. */
+  /** For `addServer`: the name that its certificate must bear, if not the host of `peerAddress`. */
   readonly certName?: string | undefined;
 }
 

@@ -24,6 +24,7 @@ const ANSWERS: readonly number[] = [
   status.CANCELLED,
   status.INVALID_ARGUMENT,
   status.NOT_FOUND,
+  status.PERMISSION_DENIED,
   status.FAILED_PRECONDITION,
 ];
 const defer = forFile();
@@ -111,8 +112,8 @@ describe('a request that is refused whole', () => {
     ],
     [
       'an unknown field outside',
-      Buffer.concat([request(transfer(good)), varintField(4, 1)]),
-      'unknown field 4',
+      Buffer.concat([request(transfer(good)), varintField(5, 1)]),
+      'unknown field 5',
     ],
     [
       'an id of 17 bytes',

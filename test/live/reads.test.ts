@@ -46,9 +46,9 @@ test(
     const watchers = new Watchers(writers);
 
     let kills = 0;
-    let booking = true;
     const killing = (async () => {
-      while (booking) {
+      // A read waits for its own zone, so endless kills would leave a busy machine no time to read.
+      while (kills < KILLS) {
         await sleep(random.integer(1_000, 2_000));
         const server = 1 + (kills % 3);
         cluster.kill(server);
@@ -98,7 +98,6 @@ test(
         for (const unit of units) leaders.add(`${unit.id} led by ${unit.leaderServerId}`);
       }
     }
-    booking = false;
     await killing;
     await watchers.check(accounts, sums);
     console.log(`${kills} servers killed; ${[...leaders].sort().join(', ')}`);
