@@ -21,6 +21,16 @@ describe('the checkout', () => {
     expect(leaningComments(readSources(ROOT, paths))).toEqual([]);
   });
 
+  it('declares nothing by `using` outside of tests, since Node 22 cannot parse that', () => {
+    const paths = checkoutFiles(ROOT, 'all').filter((path) =>
+      /^(?!test\/).*(?<!\.test)\.ts$/.test(path),
+    );
+    const sources = readSources(ROOT, paths);
+    expect(paths.filter((path) => /^\s*(await )?using \w+ =/m.test(sources[path] ?? ''))).toEqual(
+      [],
+    );
+  });
+
   it('does not tell where it was written', () => {
     const paths = checkoutFiles(ROOT, 'tracked');
     expect(paths).toContain('package-lock.json');

@@ -168,12 +168,13 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   /** Only an auditor may have the audit log sealed once rights are in force. */
   async #becomeAuditor(administrator: string): Promise<void> {
     const tls = tlsFilesIn(this.#certs, administrator);
-    await using client = new EvenkeelClient({ addresses: this.addresses, tls });
+    const client = new EvenkeelClient({ addresses: this.addresses, tls });
     this.once('stopping', () => client.close());
     const name = `cert:${SUPERVISOR}`;
     await client.grant({ name, role: 'auditor' }).catch((error: unknown) => {
       this.#log('warn', `${name} could not be made an auditor`, { error: String(error) });
     });
+    client.close();
   }
 
   /** Waits for all servers that can start. Throws as soon as too few are left for a majority. */
