@@ -206,6 +206,6 @@ test('a server that is added is known by the name that it was added with', BUDGE
   const place = ['--zone', zone, '--address', address, '--peer-address', peerAddress];
   const { stdout } = await evenkeel('member', 'add', '4', ...place, '--cert-name', certName);
   expect(stdout).toContain('server 4 is a member');
-  const places = rows.map(({ certName: _, ...place }) => place);
+  const places = rows.map((row) => ({ ...row, certName: undefined }));
   expect((await client.topology()).servers).toEqual(places);
 });

@@ -5,11 +5,11 @@ import {
   id,
   type NewTransfer,
   TransferFlag,
-} from '../../../client/index.ts';
-import { slotOf } from '../../../ledger/slot.ts';
-import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { slotOwners } from '../../core/topology.ts';
-import { GuardedCluster, u128 } from '../access/testing/cluster.ts';
+} from '../client/index.ts';
+import { slotOf } from '../ledger/slot.ts';
+import { Ledger } from '../proto/evenkeel/v1/ledger_pb.ts';
+import { slotOwners } from '../server/core/topology.ts';
+import { GuardedCluster, u128 } from '../server/node/access/testing/cluster.ts';
 
 const OWNERS = slotOwners(2);
 const IDS = Array.from({ length: 12 }, (_, i) => i + 1);
