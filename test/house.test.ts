@@ -31,6 +31,13 @@ describe('the checkout', () => {
     );
   });
 
+  // npm drops this line whenever it writes the lock. Without it npm starts node-gyp, which needs
+  // Python, make and Node's headers, although the addon comes built.
+  it('has "gypfile": false for better-sqlite3 in its lock', () => {
+    const lock = JSON.parse(readSources(ROOT, ['package-lock.json'])['package-lock.json']!);
+    expect(lock.packages['node_modules/better-sqlite3'].gypfile).toBe(false);
+  });
+
   it('does not tell where it was written', () => {
     const paths = checkoutFiles(ROOT, 'tracked');
     expect(paths).toContain('package-lock.json');
