@@ -88,3 +88,32 @@ it('answers once the far unit has, and keeps no results of others meanwhile', ()
   expect([outcome, results[ResultWord.status]]).toEqual([ReplyOutcome.done, CREATED]);
   expect(results.buffer.byteLength).toBe(RESULT_WORDS * WORD_BYTES);
 });
+
+/** Two leaders of the unit before have each asked for the chain that went on as crossing 7. */
+function askedTwice(): { proposals: Proposals; outcomes: number[][] } {
+  const proposals = new Proposals();
+  const outcomes: number[][] = [[], []];
+  for (const [i, told] of outcomes.entries()) {
+    proposals.add(subBatch(SubBatchKind.decide), (outcome) => told.push(outcome));
+    proposals.proposed(i + 1, 1, proposals.take());
+    const words = new Uint32Array(RESULT_WORDS);
+    words[ResultWord.status] = InternalStatus.crossing_opened;
+    words[ResultWord.unit] = FAR_UNIT;
+    words[ResultWord.sequence] = 7;
+    const subBatches = [{ kind: SubBatchKind.decide, offset: 0, count: 1, stride: RESULT_WORDS }];
+    proposals.applied(i + 1, 1, { words, subBatches });
+  }
+  return { proposals, outcomes };
+}
+
+it('answers everybody who has asked for the same chain', () => {
+  const { proposals, outcomes } = askedTwice();
+  proposals.crossingDone(FAR_UNIT, 7, new Uint32Array(RESULT_WORDS), null);
+  expect(outcomes).toEqual([[ReplyOutcome.done], [ReplyOutcome.done]]);
+});
+
+it('tells everybody who has asked for the same chain when leadership is lost', () => {
+  const { proposals, outcomes } = askedTwice();
+  proposals.fail();
+  expect(outcomes).toEqual([[ReplyOutcome.unknown], [ReplyOutcome.unknown]]);
+});

@@ -42,6 +42,17 @@ interface PartialResults {
   missing: number;
 }
 
+/** One event of a sub-batch waits for the outcome of a crossing. */
+interface Waiter {
+  readonly partial: PartialResults;
+  readonly event: number;
+  /**
+   * A chain that goes on from this unit is asked for by each leader of the unit before it. The
+   * question of a former leader may come last, so all of them are answered.
+   */
+  readonly earlier: Waiter | null;
+}
+
 const NO_RESULTS = new Uint32Array(0);
 
 /**
@@ -61,7 +72,7 @@ export class Proposals {
    * Crossings by far unit and sequence. The map is only looked up by key, and walked just once,
    * when leadership is lost.
    */
-  #crossings = new Map<number, { partial: PartialResults; event: number }>();
+  #crossings = new Map<number, Waiter>();
 
   get waitingBytes(): number {
     return this.#waitingBytes;
@@ -189,25 +200,12 @@ export class Proposals {
     credit: Uint32Array | null,
   ): void {
     const key = crossingKey(farUnit, sequence);
-    const waiter = this.#crossings.get(key);
     // A crossing that an earlier leader opened has nobody waiting here: they were told `unknown`.
-    if (waiter === undefined) return;
+    const latest = this.#crossings.get(key) ?? null;
     this.#crossings.delete(key);
-    const { partial, event } = waiter;
-    const at = event * partial.stride;
-    copyWords(complete, 0, partial.words, at, RESULT_WORDS);
-    if (partial.stride === RESULT_WITH_BALANCES_WORDS) {
-      partial.words.set(
-        complete.subarray(RESULT_WORDS, RESULT_WITH_BALANCES_WORDS),
-        at + RESULT_WORDS,
-      );
-      if (credit !== null) {
-        partial.words.set(credit, at + RESULT_WORDS + BALANCES_WORDS);
-        partial.words[at + ResultWord.flags]! |= ResultFlag.creditBalances;
-      }
+    for (let waiter = latest; waiter !== null; waiter = waiter.earlier) {
+      tellOutcome(waiter, complete, credit);
     }
-    partial.missing -= 1;
-    if (partial.missing === 0) partial.done(ReplyOutcome.done, partial.words);
   }
 
   /**
@@ -218,7 +216,11 @@ export class Proposals {
     const waiting = [...this.#continuing, ...this.#waiting];
     const entries = this.#entries;
     const partials = new Set<PartialResults>();
-    for (const { partial } of this.#crossings.values()) partials.add(partial);
+    for (const latest of this.#crossings.values()) {
+      for (let waiter: Waiter | null = latest; waiter !== null; waiter = waiter.earlier) {
+        partials.add(waiter.partial);
+      }
+    }
     this.#continuing = [];
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -237,12 +239,34 @@ export class Proposals {
       if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) continue;
       partial.missing += 1;
       const sequence = safeIntegerAt(words, at + ResultWord.sequence);
-      this.#crossings.set(crossingKey(words[at + ResultWord.unit]!, sequence), { partial, event });
+      const key = crossingKey(words[at + ResultWord.unit]!, sequence);
+      this.#crossings.set(key, { partial, event, earlier: this.#crossings.get(key) ?? null });
     }
     if (partial.missing === 0) proposal.done(ReplyOutcome.done, words);
     // The results may wait for hours, and must not keep the whole entry's results in memory.
     else partial.words = words.slice();
   }
+}
+
+function tellOutcome(
+  { partial, event }: Waiter,
+  complete: Uint32Array,
+  credit: Uint32Array | null,
+): void {
+  const at = event * partial.stride;
+  copyWords(complete, 0, partial.words, at, RESULT_WORDS);
+  if (partial.stride === RESULT_WITH_BALANCES_WORDS) {
+    partial.words.set(
+      complete.subarray(RESULT_WORDS, RESULT_WITH_BALANCES_WORDS),
+      at + RESULT_WORDS,
+    );
+    if (credit !== null) {
+      partial.words.set(credit, at + RESULT_WORDS + BALANCES_WORDS);
+      partial.words[at + ResultWord.flags]! |= ResultFlag.creditBalances;
+    }
+  }
+  partial.missing -= 1;
+  if (partial.missing === 0) partial.done(ReplyOutcome.done, partial.words);
 }
 
 /** The sub-batches lie one after the other, so the last one's end is the end of all. */
