@@ -12,6 +12,7 @@ import {
 import type { Grant, Grants, Identity } from './access-types.ts';
 import { ClientError } from './error.ts';
 import { encodeRequest, type Plain, plain } from './messages.ts';
+import { checkedObject } from './options.ts';
 
 const ROLES = ['unspecified', 'reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
 
@@ -27,7 +28,7 @@ export type Outcome<Output extends DescMessage> = Plain<MessageShape<Output>>;
  * place of `ledgers` would give away every ledger.
  */
 export function encodeRightsChange(schema: DescMessage, change: object): Buffer {
-  for (const [name, value] of Object.entries(change)) {
+  for (const [name, value] of Object.entries(checkedObject('change', change))) {
     const wrong = (why: string) => new ClientError('invalid_argument', `${name}: ${why}`);
     const field = schema.field[name];
     if (field === undefined) throw wrong(`none of ${Object.keys(schema.field).join(', ')}`);

@@ -52,6 +52,7 @@ import {
   type ClientOptions,
   type CloseOptions,
   checkCallOptions,
+  checkedObject,
   checkedOptions,
   inRange,
   TIMER_MS_MAX,
@@ -203,7 +204,8 @@ export class EvenkeelClient {
     options: { readonly balances?: boolean } & CallOptions = {},
   ): Promise<TransferResult> {
     if (!this.#closing.signal.aborted) {
-      return this.#submitter.submit(transfer, options.balances === true, options);
+      // Options that are null must reach the submitter, which rejects where this line would throw.
+      return this.#submitter.submit(transfer, options?.balances === true, options);
     }
     const promise = Promise.reject<TransferResult>(this.#closing.signal.reason);
     ignoreIfUnseen(promise);
@@ -233,7 +235,11 @@ export class EvenkeelClient {
     options: CallOptions = {},
   ): Promise<AccountTransfers> {
     const encode = () =>
-      encodeRequest(GetAccountTransfersRequestSchema, { ...query, accountId }, ['accountId']);
+      encodeRequest(
+        GetAccountTransfersRequestSchema,
+        { ...checkedObject('query', query), accountId },
+        ['accountId'],
+      );
     return this.#read('Ledger/GetAccountTransfers', encode, decodeAccountTransfers, options);
   }
 
@@ -253,7 +259,7 @@ export class EvenkeelClient {
     query: AccountTransfersQuery & { readonly limit?: number } = {},
     options: CallOptions = {},
   ): AsyncGenerator<AccountTransfer, void, undefined> {
-    return allRows(query.limit, async (part) => {
+    return allRows(query, async (part) => {
       const page = await this.accountTransfers(accountId, { ...query, ...part }, options);
       return { rows: page.transfers, nextPageToken: page.nextPageToken };
     });
@@ -274,7 +280,7 @@ export class EvenkeelClient {
     query: AccountQuery & { readonly limit?: number } = {},
     options: CallOptions = {},
   ): AsyncGenerator<Account, void, undefined> {
-    return allRows(query.limit, (part) => this.accountPage({ ...query, ...part }, options));
+    return allRows(query, (part) => this.accountPage({ ...query, ...part }, options));
   }
 
   /** Gives a page of the accounts that meet the query, in order of creation. */
@@ -282,7 +288,7 @@ export class EvenkeelClient {
     query: AccountQuery & PageOptions = {},
     options: CallOptions = {},
   ): Promise<Page<Account>> {
-    const encode = () => encodeRequest(QueryAccountsRequestSchema, query);
+    const encode = () => encodeRequest(QueryAccountsRequestSchema, checkedObject('query', query));
     return this.#read('Ledger/QueryAccounts', encode, decodeAccountPage, options);
   }
 
@@ -291,7 +297,7 @@ export class EvenkeelClient {
     query: TransferQuery & { readonly limit?: number } = {},
     options: CallOptions = {},
   ): AsyncGenerator<BookedTransfer, void, undefined> {
-    return allRows(query.limit, (part) => this.transferPage({ ...query, ...part }, options));
+    return allRows(query, (part) => this.transferPage({ ...query, ...part }, options));
   }
 
   /** Gives a page of the transfers that meet the query, in order of booking. */
@@ -299,7 +305,7 @@ export class EvenkeelClient {
     query: TransferQuery & PageOptions = {},
     options: CallOptions = {},
   ): Promise<Page<BookedTransfer>> {
-    const encode = () => encodeRequest(QueryTransfersRequestSchema, query);
+    const encode = () => encodeRequest(QueryTransfersRequestSchema, checkedObject('query', query));
     return this.#read('Ledger/QueryTransfers', encode, decodeTransferPage, options);
   }
 
@@ -394,7 +400,8 @@ export class EvenkeelClient {
 
   /** Gives the transfers that are on their way from this unit to another, as of now. */
   openCrossings(query: OpenCrossingsQuery, options: CallOptions = {}): Promise<OpenCrossings> {
-    const encode = () => encodeRequest(ListOpenCrossingsRequestSchema, query, ['unit']);
+    const encode = () =>
+      encodeRequest(ListOpenCrossingsRequestSchema, checkedObject('query', query), ['unit']);
     return this.#read('Cluster/ListOpenCrossings', encode, decodeOpenCrossings, options);
   }
 

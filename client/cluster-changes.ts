@@ -6,16 +6,21 @@ import {
 } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { ClientError } from './error.ts';
 import { encodeRequest } from './messages.ts';
+import { checkedObject } from './options.ts';
 import type { ClusterServer, Ledger } from './types.ts';
 
 const SERVER_ID_MAX = 65_535;
 
 export function encodeLedger(ledger: Ledger): Buffer {
-  return encodeRequest(CreateLedgerRequestSchema, ledger, ['number', 'currency', 'scale']);
+  return encodeRequest(CreateLedgerRequestSchema, checkedObject('ledger', ledger), [
+    'number',
+    'currency',
+    'scale',
+  ]);
 }
 
 export function encodeAddServer(server: ClusterServer): Buffer {
-  checkId(server.id);
+  checkId(checkedObject('server', server).id);
   return encodeRequest(AddServerRequestSchema, { server, certName: server.certName }, [
     'zone',
     'address',
@@ -24,6 +29,7 @@ export function encodeAddServer(server: ClusterServer): Buffer {
 }
 
 export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean): Buffer {
+  if (!Array.isArray(ids)) throw new ClientError('invalid_argument', 'ids: must be a list');
   if (ids.length === 0) throw new ClientError('invalid_argument', 'ids: none given');
   for (const id of ids) checkId(id);
   return encodeRequest(RemoveServersRequestSchema, { ids, acceptRisk });

@@ -8,6 +8,7 @@ import {
 } from '@bufbuild/protobuf';
 import { bigintOf, refuse, text, u32Of } from './encode.ts';
 import { ClientError } from './error.ts';
+import { checkedObject } from './options.ts';
 
 /** The client has shorter names for these fields of the .proto files. */
 const NAMES: Readonly<Record<string, string>> = {
@@ -48,7 +49,7 @@ function fieldsOf(
     const one = (value: unknown) =>
       field.message === undefined
         ? checked(field, value, name)
-        : fieldsOf(field.message, value as object, needed);
+        : fieldsOf(field.message, checkedObject(name, value as object), needed);
     const value = field.fieldKind === 'list' ? (given as unknown[]).map(one) : one(given);
     if (field.oneof === undefined) fields[field.localName] = value;
     else fields[field.oneof.localName] = { case: field.localName, value };

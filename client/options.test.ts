@@ -75,3 +75,50 @@ describe('the constructor', () => {
     expect(warn).toHaveBeenCalledTimes(3);
   });
 });
+
+describe.each([[null], [5], ['fast'], [true]])('%j in place of an object', (value) => {
+  const wrong = value as never;
+  const transfer = {
+    id: 1n,
+    debitAccountId: 1n,
+    creditAccountId: 2n,
+    amount: 1n,
+    ledger: 1,
+    code: 1,
+  };
+  const grant = { name: 'cert:ann', role: 'reader' } as const;
+
+  it.each<[string, (client: EvenkeelClient) => Promise<unknown>]>([
+    ['options', (client) => client.connect(wrong)],
+    ['options', (client) => client.transfer(transfer, wrong)],
+    ['options', (client) => client.createTransfers([transfer], wrong)],
+    ['options', (client) => client.lookupAccounts([1n], wrong)],
+    ['options', (client) => client.removeServers([1], wrong)],
+    ['options', (client) => client.statement(1n, {}, wrong).next()],
+    ['options', (client) => client.watch(wrong).next()],
+    ['query', (client) => client.accountTransfers(1n, wrong)],
+    ['query', (client) => client.statement(1n, wrong).next()],
+    ['query', (client) => client.queryAccounts(wrong).next()],
+    ['query', (client) => client.queryTransfers(wrong).next()],
+    ['query', (client) => client.accountPage(wrong)],
+    ['query', (client) => client.transferPage(wrong)],
+    ['query', (client) => client.openCrossings(wrong)],
+    ['ledger', (client) => client.createLedger(wrong)],
+    ['server', (client) => client.addServer(wrong)],
+    ['ids', (client) => client.removeServers(wrong)],
+    ['change', (client) => client.grant(wrong)],
+    ['change', (client) => client.revoke(wrong)],
+    ['change', (client) => client.enableRights(wrong)],
+    ['codes', (client) => client.grant({ ...grant, codes: [wrong] })],
+  ])('is rejected as %s by %s', async (name, call) => {
+    await using client = new EvenkeelClient({ addresses: ['127.0.0.1:7601'] });
+    await expect(call(client)).rejects.toMatchObject({
+      code: 'invalid_argument',
+      message: expect.stringContaining(`] ${name}: `),
+    });
+  });
+
+  it('is refused as tls', () => {
+    expect(refusalOf({ tls: wrong })).toMatch(/^\[invalid_argument\] tls: /);
+  });
+});

@@ -123,7 +123,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     stallTimeoutMs: inRange('stallTimeoutMs', options.stallTimeoutMs ?? 10_000, 1),
     maxInFlight: inRange('maxInFlight', options.maxInFlight ?? 8_192, 1, Infinity),
     onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
-    tls: options.tls,
+    tls: options.tls === undefined ? undefined : checkedObject('tls', options.tls),
     token: options.token,
   };
   if (checked.token !== undefined && checked.tls === undefined) {
@@ -159,13 +159,19 @@ function bare(name: string): string {
 
 /** Throws `invalid_argument` for options of a call that are not valid. */
 export function checkCallOptions(options: CallOptions): void {
-  const { signal, timeoutMs, onSent } = options;
+  const { signal, timeoutMs, onSent } = checkedObject('options', options);
   warnOfMisspelt(options, CALL_OPTIONS);
   if (timeoutMs !== undefined) inRange('timeoutMs', timeoutMs, 1);
   if (onSent) checkedListener('onSent', onSent);
   if (signal !== undefined && !(signal instanceof AbortSignal)) {
     throw new ClientError('invalid_argument', 'signal: must be an AbortSignal');
   }
+}
+
+/** Throws `invalid_argument` for null and for whatever else has no fields to read. */
+export function checkedObject<Value extends object>(name: string, value: Value): Value {
+  if (typeof value === 'object' && value !== null) return value;
+  throw new ClientError('invalid_argument', `${name}: ${String(value)}, must be an object`);
 }
 
 function checkedAddresses(addresses: unknown): string[] {

@@ -1,4 +1,5 @@
 import { ClientError } from './error.ts';
+import { checkedObject } from './options.ts';
 import type { Page, PageOptions } from './read-types.ts';
 
 /**
@@ -8,13 +9,14 @@ import type { Page, PageOptions } from './read-types.ts';
 const PAGE_ROWS = 1_000;
 
 /**
- * Yields all rows of a read that has pages, or the first `limit`. Each page is asked for when it is
- * needed.
+ * Yields all rows of a read that has pages, or the first `limit` of the query. Each page is asked
+ * for when it is needed.
  */
 export async function* allRows<Row>(
-  limit: number | undefined,
+  query: { readonly limit?: number },
   ask: (options: PageOptions) => Promise<Page<Row>>,
 ): AsyncGenerator<Row, void, undefined> {
+  const { limit } = checkedObject('query', query);
   if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 1)) {
     throw new ClientError('invalid_argument', `limit: ${limit}, must be a whole number from 1 on`);
   }
