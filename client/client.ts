@@ -16,7 +16,6 @@ import {
   QueryAccountsRequestSchema,
   QueryTransfersRequestSchema,
 } from '../proto/evenkeel/v1/ledger_pb.ts';
-import { onAbort } from './abort.ts';
 import {
   decodeGrants,
   decodeIdentity,
@@ -25,6 +24,7 @@ import {
   type RightsChange,
 } from './access.ts';
 import type { Grants, Identity, NewGrant } from './access-types.ts';
+import { Calls } from './calls.ts';
 import {
   encodeAddServer,
   encodeLedger,
@@ -75,7 +75,6 @@ import { Servers } from './servers.ts';
 import { Submitter } from './submitter.ts';
 import { decodeTopology } from './topology.ts';
 import { decodeTrialBalance, type TrialBalance } from './trial-balance.ts';
-import { Turns } from './turns.ts';
 import type {
   Account,
   AccountResult,
@@ -87,7 +86,6 @@ import type {
   Transfer,
   TransferResult,
 } from './types.ts';
-import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
 import { EventStream } from './watch.ts';
 
 /**
@@ -119,20 +117,14 @@ import { EventStream } from './watch.ts';
 export class EvenkeelClient {
   readonly #servers: Servers;
   readonly #submitter: Submitter;
-  readonly #retryWindowMs: number;
-  readonly #stallTimeoutMs: number;
+  readonly #calls: Calls;
   readonly #closing = new AbortController();
-  readonly #writes = new Turns();
-  readonly #reads = new Turns();
-  /** The calls under way, without single transfers, which the submitter holds. */
-  readonly #calls = new Set<CallUnderWay>();
 
   /** Throws `invalid_argument` for an address or an option that is not valid. */
   constructor(options: ClientOptions) {
     const checked = checkedOptions(options);
-    this.#retryWindowMs = checked.retryWindowMs;
-    this.#stallTimeoutMs = checked.stallTimeoutMs;
     this.#servers = new Servers(checked);
+    this.#calls = new Calls({ ...checked, servers: this.#servers, closing: this.#closing.signal });
     this.#submitter = new Submitter({ ...checked, servers: this.#servers });
   }
 
@@ -147,7 +139,7 @@ export class EvenkeelClient {
     const triesMax = this.#servers.count;
     const ask = { method: 'Cluster/GetTopology', encode: nothing, decode: () => {} };
     try {
-      await this.#ask({ ...ask, writes: false, triesMax }, options);
+      await this.#calls.ask({ ...ask, writes: false, triesMax }, options);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'unavailable') throw error;
       const text = `no server answers (${this.#servers.failures.join('; ')})`;
@@ -325,7 +317,7 @@ export class EvenkeelClient {
    */
   async *watch(options: WatchOptions): AsyncGenerator<LedgerEvent, void, undefined> {
     checkCallOptions(options);
-    const unary = this.#options(false, this.#closing.signal, options.timeoutMs);
+    const unary = this.#calls.unaryOptions(false, this.#closing.signal, options.timeoutMs);
     const stream = new EventStream(unary, options);
     try {
       for (let events = await stream.next(); events !== null; events = await stream.next()) {
@@ -484,7 +476,7 @@ export class EvenkeelClient {
 
   /** Counts the calls that wait for their turn or their answer, without watches. */
   callsUnderWay(): number {
-    return this.#calls.size + this.#submitter.promises.length;
+    return this.#calls.count + this.#submitter.promises.length;
   }
 
   /** Ends all connections. Requests without an answer reject with `closed`. */
@@ -509,7 +501,7 @@ export class EvenkeelClient {
   async #closeAfterAnswers({ waitMs }: CloseOptions): Promise<void> {
     inRange('waitMs', waitMs, 0, Infinity);
     this.#closing.abort(new ClientError('closed', 'the client was closed'));
-    const calls = [...this.#calls].map(({ promise }) => promise);
+    const calls = this.#calls.promises;
     const ending = new AbortController();
     const { signal } = ending;
     const late = sleep(Math.min(waitMs, TIMER_MS_MAX), null, { signal }).catch(() => {});
@@ -519,11 +511,7 @@ export class EvenkeelClient {
   }
 
   #end(): void {
-    const closed = this.#closing.signal.reason;
-    for (const { promise, ending } of this.#calls) {
-      ignoreIfUnseen(promise!);
-      ending.abort(closed);
-    }
+    this.#calls.close();
     this.#submitter.close();
     this.#servers.close();
   }
@@ -534,7 +522,7 @@ export class EvenkeelClient {
     decode: (response: Buffer) => T,
     options: CallOptions,
   ): Promise<T> {
-    return this.#ask({ method, encode, decode, writes: false }, options);
+    return this.#calls.ask({ method, encode, decode, writes: false }, options);
   }
 
   #change(method: string, encode: () => Buffer, options: CallOptions): Promise<void> {
@@ -556,56 +544,8 @@ export class EvenkeelClient {
     decode: (response: Buffer) => T,
     options: CallOptions,
   ): Promise<T> {
-    return this.#ask({ method, encode, decode, writes: true }, options);
+    return this.#calls.ask({ method, encode, decode, writes: true }, options);
   }
-
-  #ask<T>({ method, encode, ...call }: Ask<T>, options: CallOptions): Promise<T> {
-    const underWay: CallUnderWay = { ending: new AbortController() };
-    const { ending } = underWay;
-    const answer = async () => {
-      let forgetSignal = () => {};
-      try {
-        checkCallOptions(options);
-        const { signal, timeoutMs, onSent } = options;
-        if (signal !== undefined) forgetSignal = onAbort(signal, () => ending.abort(signal.reason));
-        const path = `/evenkeel.v1.${method}`;
-        const request = { ...call, path, message: encode(), onSent };
-        return await unary(this.#options(call.writes, ending.signal, timeoutMs), request);
-      } finally {
-        forgetSignal();
-        this.#calls.delete(underWay);
-      }
-    };
-    this.#calls.add(underWay);
-    const promise = answer();
-    underWay.promise = promise;
-    if (this.#closing.signal.aborted) {
-      ignoreIfUnseen(promise);
-      ending.abort(this.#closing.signal.reason);
-    }
-    return promise;
-  }
-
-  #options(writes: boolean, signal: AbortSignal, timeoutMs = Infinity): UnaryOptions {
-    return {
-      servers: this.#servers,
-      retryWindowMs: Math.min(this.#retryWindowMs, timeoutMs),
-      stallTimeoutMs: this.#stallTimeoutMs,
-      turns: writes ? this.#writes : this.#reads,
-      signal,
-    };
-  }
-}
-
-interface CallUnderWay {
-  promise?: Promise<unknown>;
-  /** Ends this call alone. */
-  readonly ending: AbortController;
-}
-
-interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
-  readonly method: string;
-  readonly encode: () => Buffer;
 }
 
 function nothing(): Buffer {

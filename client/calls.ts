@@ -1,0 +1,93 @@
+import { onAbort } from './abort.ts';
+import { ignoreIfUnseen } from './error.ts';
+import { type CallOptions, checkCallOptions } from './options.ts';
+import type { Servers } from './servers.ts';
+import { Turns } from './turns.ts';
+import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
+
+interface CallsOptions {
+  readonly servers: Servers;
+  readonly retryWindowMs: number;
+  readonly stallTimeoutMs: number;
+  /** Once this is aborted, new calls reject with its reason. */
+  readonly closing: AbortSignal;
+}
+
+interface CallUnderWay {
+  promise?: Promise<unknown>;
+  /** Ends this call alone. */
+  readonly ending: AbortController;
+}
+
+interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
+  readonly method: string;
+  readonly encode: () => Buffer;
+}
+
+/**
+ * Makes a client's calls that have one answer, and keeps those under way so that it can wait for
+ * them or end them. Single transfers are not among them: the submitter holds those.
+ */
+export class Calls {
+  readonly #options: CallsOptions;
+  readonly #writes = new Turns();
+  readonly #reads = new Turns();
+  readonly #underWay = new Set<CallUnderWay>();
+
+  constructor(options: CallsOptions) {
+    this.#options = options;
+  }
+
+  get count(): number {
+    return this.#underWay.size;
+  }
+
+  get promises(): Promise<unknown>[] {
+    return [...this.#underWay].map(({ promise }) => promise!);
+  }
+
+  /** Rejects all calls under way with the reason of `closing`. */
+  close(): void {
+    for (const { promise, ending } of this.#underWay) {
+      ignoreIfUnseen(promise!);
+      ending.abort(this.#options.closing.reason);
+    }
+  }
+
+  ask<T>({ method, encode, ...call }: Ask<T>, options: CallOptions): Promise<T> {
+    const underWay: CallUnderWay = { ending: new AbortController() };
+    const { ending } = underWay;
+    const answer = async () => {
+      let forgetSignal = () => {};
+      try {
+        checkCallOptions(options);
+        const { signal, timeoutMs, onSent } = options;
+        if (signal !== undefined) forgetSignal = onAbort(signal, () => ending.abort(signal.reason));
+        const path = `/evenkeel.v1.${method}`;
+        const request = { ...call, path, message: encode(), onSent };
+        return await unary(this.unaryOptions(call.writes, ending.signal, timeoutMs), request);
+      } finally {
+        forgetSignal();
+        this.#underWay.delete(underWay);
+      }
+    };
+    this.#underWay.add(underWay);
+    const promise = answer();
+    underWay.promise = promise;
+    if (this.#options.closing.aborted) {
+      ignoreIfUnseen(promise);
+      ending.abort(this.#options.closing.reason);
+    }
+    return promise;
+  }
+
+  unaryOptions(writes: boolean, signal: AbortSignal, timeoutMs = Infinity): UnaryOptions {
+    return {
+      servers: this.#options.servers,
+      retryWindowMs: Math.min(this.#options.retryWindowMs, timeoutMs),
+      stallTimeoutMs: this.#options.stallTimeoutMs,
+      turns: writes ? this.#writes : this.#reads,
+      signal,
+    };
+  }
+}
