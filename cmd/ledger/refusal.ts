@@ -4,7 +4,10 @@ import { formatId } from '../terminal/parse.ts';
 
 type Subject = 'debit' | 'credit' | 'both' | 'pending' | 'transfer';
 
-/** Who a refusal is about, and what is wrong there. Other statuses are about the request itself. */
+/**
+ * Who a refusal is about, and what is wrong there. A name in braces stands for that value of the
+ * transfer. Other statuses are about the request itself.
+ */
 const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string]>>> = {
   debit_account_not_found: ['debit', 'does not exist'],
   credit_account_not_found: ['credit', 'does not exist'],
@@ -14,7 +17,7 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   exceeds_debits: ['credit', 'may not be credited with more than it was debited with'],
   accounts_must_be_different: ['debit', 'is on both sides'],
   accounts_must_have_the_same_ledger: ['both', 'are of different ledgers'],
-  transfer_must_have_the_same_ledger_as_accounts: ['both', 'are of another ledger'],
+  transfer_must_have_the_same_ledger_as_accounts: ['both', 'are not both of ledger {ledger}'],
   imported_event_timestamp_must_postdate_debit_account: ['debit', 'was opened later'],
   imported_event_timestamp_must_postdate_credit_account: ['credit', 'was opened later'],
   overflows_debits: ['debit', 'would have more debits than 128 bits hold'],
@@ -28,6 +31,20 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   pending_transfer_already_posted: ['pending', 'is posted'],
   pending_transfer_already_voided: ['pending', 'is voided'],
   pending_transfer_expired: ['pending', 'has expired'],
+  pending_transfer_has_different_ledger: ['pending', 'is not of ledger {ledger}'],
+  pending_transfer_has_different_debit_account_id: ['pending', 'does not debit account {debit}'],
+  pending_transfer_has_different_credit_account_id: ['pending', 'does not credit account {credit}'],
+  pending_transfer_has_different_code: ['pending', 'has another code'],
+  pending_transfer_has_different_amount: ['pending', 'has reserved another amount'],
+  exists_with_different_ledger: ['transfer', 'is of a transfer outside ledger {ledger}'],
+  exists_with_different_debit_account_id: [
+    'transfer',
+    'is of a transfer that does not debit account {debit}',
+  ],
+  exists_with_different_credit_account_id: [
+    'transfer',
+    'is of a transfer that does not credit account {credit}',
+  ],
   exceeds_pending_transfer_amount: ['pending', 'has reserved less'],
   id_already_failed: ['transfer', 'was refused before, and stays refused'],
 };
@@ -51,14 +68,21 @@ export function refusalOf(transfer: NewTransfer, status: TransferStatus): Failed
     pending: `transfer ${formatId(pendingId ?? 0n)}`,
     transfer: 'this id',
   }[subject];
-  const why = reason === null ? '' : `: ${who} ${reason}`;
+  const why = reason === null ? '' : `: ${who} ${filledIn(reason, transfer)}`;
   return new FailedError(`transfer ${formatId(id)} was refused: ${status}${why}`, {
     code: status,
-    hint: hintOf(status, names),
+    hint: hintOf(status, accountIds.map(formatId).join(' ')),
     transferId: id,
     pendingId,
     accountIds,
   });
+}
+
+function filledIn(reason: string, transfer: NewTransfer): string {
+  return reason
+    .replace('{ledger}', `${transfer.ledger}`)
+    .replace('{debit}', formatId(transfer.debitAccountId))
+    .replace('{credit}', formatId(transfer.creditAccountId));
 }
 
 function hintOf(status: TransferStatus, names: string): string | undefined {
@@ -68,6 +92,8 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
     return `'evenkeel account create ${names}' makes the account`;
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
     return `'evenkeel account show ${names}' shows its balance`;
+  if (status.includes('_the_same_ledger'))
+    return `'evenkeel account show ${names}' shows their ledgers`;
   return undefined;
 }
 
