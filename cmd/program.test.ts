@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { SCRIPTS } from './completion/scripts.ts';
 import { placesOf } from './completion/words.ts';
 import { createProgram } from './program.ts';
+import { exitWith } from './terminal/exit-with.ts';
 
 const PROGRAM = createProgram(false);
 const PLACES = placesOf(PROGRAM);
@@ -30,3 +31,23 @@ it.each([
   });
   expect(end).toMatchObject({ stdout: `${offered}\n`, stderr: '' });
 });
+
+it.each(['nothing', 'status --nothing', 'account create 1', 'account show', 'transfer 1 2'])(
+  "the wrong usage 'evenkeel %s' is told under the command's name",
+  async (line) => {
+    let said = '';
+    const say = (text: unknown) => {
+      said += String(text);
+      return true;
+    };
+    vi.spyOn(process.stderr, 'write').mockImplementation(say);
+    vi.spyOn(console, 'error').mockImplementation(say);
+    onTestFinished(() => {
+      vi.restoreAllMocks();
+      process.exitCode = undefined;
+    });
+    await createProgram(false).parseAsync(line.split(' '), { from: 'user' }).catch(exitWith);
+    expect(said).toMatch(/^evenkeel: (?!error)/);
+    expect(process.exitCode).toBe(2);
+  },
+);

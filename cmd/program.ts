@@ -25,7 +25,7 @@ import { register as watch } from './ledger/watch.ts';
 import { register as server } from './servers/server.ts';
 import { register as up } from './servers/up.ts';
 import { register as verifyBooks } from './servers/verify-books.ts';
-import { exitWith } from './terminal/exit-with.ts';
+import { ERROR_PREFIX, exitWith } from './terminal/exit-with.ts';
 
 /** Runs the `evenkeel` command. Each subcommand has a file of its own. */
 export async function main(): Promise<void> {
@@ -46,7 +46,11 @@ export function createProgram(json: boolean): Command {
     .showHelpAfterError(!json && '(--help shows what there is)')
     // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
     .enablePositionalOptions()
-    .configureOutput(json ? { outputError: () => {} } : {})
+    .configureOutput({
+      outputError: (text, write) => {
+        if (!json) write(text.replace(/^error: /, ERROR_PREFIX));
+      },
+    })
     .configureHelp({ optionDescription })
     .exitOverride();
 

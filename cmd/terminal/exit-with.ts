@@ -11,6 +11,9 @@ import {
 import { formatId } from './parse.ts';
 import { toJson } from './show.ts';
 
+/** Every error that is written for people begins with this. */
+export const ERROR_PREFIX = 'evenkeel: ';
+
 /**
  * Ends the command on an error with a line that a person can act on, or with a line of JSON. Only a
  * bug of our own is shown with its stack.
@@ -26,7 +29,7 @@ export function exitWith(error: unknown, json = false): void {
     console.error(errorJson(error));
   } else if (!(error instanceof CommanderError)) {
     const { hint } = factsOf(error);
-    console.error(`evenkeel: ${textOf(error)}${hint === undefined ? '' : `\n${hint}`}`);
+    console.error(`${ERROR_PREFIX}${textOf(error)}${hint === undefined ? '' : `\n${hint}`}`);
   }
 }
 
