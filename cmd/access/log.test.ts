@@ -76,6 +76,14 @@ it.each([
   expect(lines.join('')).toMatch(/^[ -~]+$/);
 });
 
+it('tells programs by `ok` whether the logs hold', async () => {
+  const folders = await twoFolders();
+  const verified = async () => JSON.parse((await run(...folders, '--verify', '--json'))[0]!);
+  expect(await verified()).toMatchObject({ sound: true, ok: true });
+  editLines(firstFile(folders[0]), (lines) => lines.with(1, 'x'));
+  expect(await verified()).toMatchObject({ sound: false, ok: false });
+});
+
 it('verifies, and fails on damage', async () => {
   const folders = await twoFolders();
   expect(await run(...folders, '--verify')).toEqual([

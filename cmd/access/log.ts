@@ -83,7 +83,9 @@ async function verify(sources: readonly Source[], { json }: Flags): Promise<void
   const verdict = await verifyAccessLogs(withProgress(sources, progress));
   progress.stop();
   const unread = verdict.unread.map(({ server, error }) => ({ server, message: error.message }));
-  console.log(json ? visible(toJson({ ...verdict, unread })) : verdictText(verdict));
+  console.log(
+    json ? visible(toJson({ ...verdict, unread, ok: verdict.sound })) : verdictText(verdict),
+  );
   if (verdict.chains.some(({ findings }) => findings.length > 0)) process.exitCode = EXIT_FAILED;
   else if (unread.length > 0) process.exitCode = EXIT_UNREAD;
 }

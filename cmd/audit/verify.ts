@@ -33,14 +33,22 @@ export function register(audit: Command): void {
         ...(explain === true ? ['--explain'] : []),
         ...(json === true ? ['--json'] : []),
       ];
-      process.exitCode = await main(args, (line: string) =>
-        console.log(json ? line : colouredVerdicts(line)),
-      );
-      // The verifier stands alone, and tells of wrong usage in words only.
-      if (json && process.exitCode === EXIT_MISUSE) {
-        throw new MisuseError(
-          "the bundle, the policy or a checkpoint can't be used: the line before says why",
-        );
-      }
+      process.exitCode = json
+        ? await verifyAsJson(args)
+        : await main(args, (line: string) => console.log(colouredVerdicts(line)));
     });
+}
+
+/** Prints the verifier's report with `ok` added, and gives its exit code. */
+async function verifyAsJson(args: string[]): Promise<number> {
+  const lines: string[] = [];
+  const code = await main(args, (line: string) => lines.push(line));
+  // The verifier stands alone, and tells of wrong usage in words only.
+  if (code === EXIT_MISUSE) {
+    throw new MisuseError(
+      "the bundle, the policy or a checkpoint can't be used: the line before says why",
+    );
+  }
+  console.log(JSON.stringify({ ...JSON.parse(lines.join('\n')), ok: code === 0 }, null, 2));
+  return code;
 }

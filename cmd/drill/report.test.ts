@@ -44,7 +44,7 @@ describe('drill report', () => {
     const file = fileWith('run.json', saveRun(runPlan(plan), record));
     run(file, '--json');
     const json = JSON.parse(lines[0]!);
-    expect(json).toMatchObject({ drill: 'server-crash', seed: 3 });
+    expect(json).toMatchObject({ drill: 'server-crash', seed: 3, ok: json.verdict === 'pass' });
     expect(json.acknowledged).toBeGreaterThan(200);
     expectSameFigures(readFileSync(join(folder, 'run.html'), 'utf8'), json);
     expect(process.exitCode).toBe(json.verdict === 'pass' ? undefined : 1);

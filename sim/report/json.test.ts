@@ -30,6 +30,7 @@ it('has the agreed fields on one line', () => {
     longest_gap_ms: 450,
     latency_ms: { p50: 5, p99: 370, p999: 450 },
     run_hash: 'c0ffee',
+    ok: true,
   });
   expect(checks[0]).toEqual({
     check: 'availability',

@@ -24,6 +24,8 @@ export interface JsonReport {
   };
   /** A live run has no hash. */
   readonly run_hash: string | null;
+  /** True if the verdict is `pass`. All commands tell of success by this name. */
+  readonly ok: boolean;
 }
 
 export function jsonOf({ record, metrics, checks, verdict }: Report): JsonReport {
@@ -44,6 +46,7 @@ export function jsonOf({ record, metrics, checks, verdict }: Report): JsonReport
     longest_gap_ms: metrics.longestGapMs,
     latency_ms: metrics.latencyMs,
     run_hash: record.runHash,
+    ok: verdict === 'pass',
   };
 }
 

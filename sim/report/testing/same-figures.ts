@@ -5,7 +5,8 @@ import { checksOf, fieldsOf, numberOf } from './page-figures.ts';
 /** Every figure and word of the JSON line must stand on the page as it is there. */
 export function expectSameFigures(page: string, json: JsonReport): void {
   const fields = fieldsOf(page);
-  const { checks, latency_ms, ...rest } = json;
+  const { checks, latency_ms, ok, ...rest } = json;
+  expect(ok).toBe(fields.get('verdict') === 'pass');
   const flat = {
     ...rest,
     'latency_ms.p50': latency_ms.p50,
