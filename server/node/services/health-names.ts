@@ -5,8 +5,8 @@ const NAMES = ['', 'evenkeel.v1.Ledger', 'evenkeel.v1.Cluster', 'evenkeel.v1.Aud
 export type HealthName = (typeof NAMES)[number];
 
 /**
- * The health service keeps each name that was ever watched, and anybody may send one of a megabyte.
- * So it hears of all unknown services under one name.
+ * Passes every unknown service name on to the health service as `unknown`, because that service
+ * keeps each name that was ever watched, and anybody may send one of a megabyte.
  */
 export const knownHealthNames: ServerInterceptor = ({ path }, call) => {
   if (path !== '/grpc.health.v1.Health/Watch') return call as ServerInterceptingCall;
