@@ -1,9 +1,11 @@
 import { once } from 'node:events';
+import type { Socket } from 'node:net';
 import { connect } from 'node:tls';
-import { CallCredentials, ChannelCredentials, type experimental, Metadata } from '@grpc/grpc-js';
+import { CallCredentials, ChannelCredentials, Metadata } from '@grpc/grpc-js';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { ClientTls } from '../../client/connection/tls.ts';
 import type { TlsOptions } from '../../client/index.ts';
+import { OwnTlsChannel } from '../../server/node/net/own-tls-channel.ts';
 
 /** A user shows these to servers. They are options of the client too. */
 export interface UserCredentials {
@@ -19,7 +21,10 @@ export function userChannels({
   if (tls === undefined) return () => ChannelCredentials.createInsecure();
   const own = new ClientTls(tls);
   const calls = token === undefined ? CallCredentials.createEmpty() : bearer(token);
-  return (address) => new UserChannel(hostAndPort(address).host, own, calls);
+  return (address) => {
+    const { host } = hostAndPort(address);
+    return new OwnTlsChannel((tcp) => secured(tcp, host, own), calls);
+  };
 }
 
 function bearer(token: () => string): CallCredentials {
@@ -31,38 +36,10 @@ function bearer(token: () => string): CallCredentials {
 }
 
 /** The TLS of grpc-js itself can't dial an IP address. */
-class UserChannel extends ChannelCredentials {
-  readonly #host: string;
-  readonly #tls: ClientTls;
-  readonly #calls: CallCredentials;
-
-  constructor(host: string, tls: ClientTls, calls: CallCredentials) {
-    super();
-    this.#host = host;
-    this.#tls = tls;
-    this.#calls = calls;
-  }
-
-  _isSecure(): boolean {
-    return true;
-  }
-
-  _equals(other: ChannelCredentials): boolean {
-    return other === this;
-  }
-
-  _createSecureConnector(): experimental.SecureConnector {
-    return {
-      connect: async (tcp) => {
-        const socket = connect({ socket: tcp, ...this.#tls.optionsFor(this.#host) });
-        // A server that hangs in the handshake must not keep a command from ending.
-        socket.unref();
-        await once(socket, 'secureConnect');
-        return { socket, secure: true };
-      },
-      waitForReady: () => Promise.resolve(),
-      getCallCredentials: () => this.#calls,
-      destroy: () => {},
-    };
-  }
+async function secured(tcp: Socket, host: string, tls: ClientTls): Promise<Socket> {
+  const socket = connect({ socket: tcp, ...tls.optionsFor(host) });
+  // A server that hangs in the handshake must not keep a command from ending.
+  socket.unref();
+  await once(socket, 'secureConnect');
+  return socket;
 }
