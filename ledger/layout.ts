@@ -113,6 +113,8 @@ export const RuleVersion = {
   checkedTokens: 16,
   /** The books go over to format 11, which older servers don't open. */
   shortRows: 16,
+  /** Entries may be packed (packed-entry.ts). */
+  packedEntries: 16,
   /** This release can apply no newer rules. */
   last: 16,
 } as const;

@@ -1,5 +1,6 @@
 import { type Entry, EntryKind } from '../../consensus/types.ts';
-import { ENTRY_HEADER_WORDS, SUB_BATCH_HEADER_WORDS, SubBatchWord } from '../../ledger/layout.ts';
+import { readEntry } from '../../ledger/entry.ts';
+import { EntryUnpacker } from '../../ledger/packed-entry.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import type { Costs } from './costs.ts';
@@ -86,15 +87,6 @@ const NOTHING = { parts: 0, transfers: 0 };
 
 /** Parts and events of a ledger's entry that is a command. */
 function countsOf(payload: Uint8Array): { readonly parts: number; readonly transfers: number } {
-  const words = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
-  const word = (at: number) => words.getUint32(at * 4, true);
-  const end = payload.byteLength / 4;
-  let parts = 0;
-  let transfers = 0;
-  for (let at = ENTRY_HEADER_WORDS; at + SUB_BATCH_HEADER_WORDS <= end; ) {
-    parts += 1;
-    transfers += word(at + SubBatchWord.count);
-    at += SUB_BATCH_HEADER_WORDS + word(at + SubBatchWord.bodyWords);
-  }
-  return { parts, transfers };
+  const { subBatches, eventCount } = readEntry(new EntryUnpacker().wordsOf(payload));
+  return { parts: subBatches.length, transfers: eventCount };
 }

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import type { IsInside } from '../access/scope.ts';
 import { Copies } from '../catch-up/copies.ts';
@@ -104,6 +105,8 @@ export interface SharedParts {
   readonly copies: Copies;
   readonly rounds: Rounds;
   readonly isInside: IsInside;
+  /** Units apply one entry at a time, so they share the memory for it. */
+  readonly unpacker: EntryUnpacker;
 }
 
 /** `units` is filled later with all units of this server. */
@@ -159,6 +162,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       ruleVersionOf: (server) => health.ruleVersionOf(server),
       isRegistered: () => registry.topology !== null,
       isInside: shared.isInside,
+      unpacker: shared.unpacker,
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),
     },

@@ -1,4 +1,5 @@
 import type { Heartbeat, Message, ServerId } from '../../../consensus/types.ts';
+import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';
 import type { Copies } from '../catch-up/copies.ts';
 import { logForgot } from '../catch-up/start-log.ts';
@@ -131,6 +132,7 @@ export class Server implements PeerHandlers {
       ...{ options, env, cluster, health, log: this.#log, members: this.#members },
       ...{ peers: this.#peers, router: this.#router, copies: this.#copies, rounds: this.#rounds },
       isInside: this.isInside,
+      unpacker: new EntryUnpacker(),
     };
     this.registry = openRegistry(shared, registryState, groups);
     groups.push(this.registry.group);

@@ -5,10 +5,10 @@ import {
   type Membership,
   type SnapshotMark,
 } from '../../../consensus/types.ts';
-import { asEntryWords } from '../../../ledger/entry.ts';
 import type { BooksImage } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import { Machine, type MachineOptions, type Results } from '../../../ledger/machine/machine.ts';
+import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
 import { startLog } from '../catch-up/start-log.ts';
@@ -25,6 +25,7 @@ export interface AppliedStateOptions {
   readonly slots: Uint16Array;
   /** The newest rules that this server can apply. */
   readonly ruleVersion: number;
+  readonly unpacker: EntryUnpacker;
   /** The machine has applied a command. */
   applied(entry: Entry, results: Results): void;
   /** The books have caught up with a part of what is applied, so the machine may take more. */
@@ -99,7 +100,7 @@ export class AppliedState implements StateMachine {
       this.#env.applied?.(this.#unit, entry, null);
       return;
     }
-    const words = asEntryWords(entry.payload);
+    const words = this.#options.unpacker.wordsOf(entry.payload);
     const { ids, timestamps } = this.#machine.missing(words);
     const found = ids.length === 0 ? NONE_FOUND : this.books.lookUp(ids);
     const rows = timestamps.length === 0 ? NO_ROWS : this.books.rowsAt(timestamps);

@@ -3,6 +3,7 @@ import { asEntryWords, eventCount } from '../../../ledger/entry.ts';
 import { compareSubBatch, EntryBuilder, unitInitSubBatch } from '../../../ledger/entry-builder.ts';
 import { RuleVersion, SubBatchKind } from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
+import { packEntry } from '../../../ledger/packed-entry.ts';
 import { IN_FLIGHT_ENTRIES_MAX, QUEUED_BYTES_MAX, UNFOLDED_BYTES_SLOW } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
@@ -236,7 +237,8 @@ export class UnitLeader {
     for (const proposal of proposals) builder.add(proposal.words);
     const timestamp = this.#nextTimestamp();
     const payload = builder.finish(timestamp, Math.max(this.#ruleVersion, RuleVersion.common));
-    const proposed = this.#group.propose(payload);
+    const mayPack = this.#ruleVersion >= RuleVersion.packedEntries;
+    const proposed = this.#group.propose(mayPack ? packEntry(payload) : payload);
     if ('refused' in proposed) {
       this.#proposals.putBack(proposals);
       return false;

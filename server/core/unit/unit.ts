@@ -1,5 +1,6 @@
 import type { Entry, Message, ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { Machine, MachineOptions, Results } from '../../../ledger/machine/machine.ts';
+import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';
 import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
@@ -30,6 +31,7 @@ export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   readonly idFilterWindow: number;
   readonly compaction: Pick<CompactionOptions, 'keepBytes' | 'neededBytesMax' | 'pinnedAt'>;
   readonly isInside: IsInside;
+  readonly unpacker: EntryUnpacker;
   sendRaft(message: Message): void;
 }
 
@@ -75,6 +77,7 @@ export class LedgerUnit implements ProposalBlockers {
         machine: machineOptions(options),
         slots: options.slots,
         ruleVersion: options.ruleVersion,
+        unpacker: options.unpacker,
         applied: (entry, results) => this.#applied(entry, results),
         folded: () => this.#folded(),
       },

@@ -1,5 +1,6 @@
 import { type Entry, EntryKind } from '../../../consensus/types.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
+import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import { Slab } from '../../../server/core/gateway/slab.ts';
 
 export interface CommittedEntry {
@@ -26,6 +27,7 @@ export class CommittedLog {
    * has to go through.
    */
   readonly #copies = new Slab();
+  readonly #unpacker = new EntryUnpacker();
 
   get lastIndex(): number {
     return this.#entries.length - 1;
@@ -50,7 +52,10 @@ export class CommittedLog {
 
   /** The result says what differs from what another replica has applied there, or is null. */
   add(entry: Entry, results: Results | null, nowUs: number): string | null {
-    const { index, term, kind, payload } = entry;
+    const { index, term, kind } = entry;
+    // Only the commands of a ledger's unit have results. They are kept as they were applied.
+    const payload =
+      results === null ? entry.payload : bytesOf(this.#unpacker.wordsOf(entry.payload));
     const known = this.#entries[index];
     if (known === undefined) {
       const own = this.#copyOf(results === null ? NO_BYTES : bytesOf(wordsOf(results)));

@@ -1,0 +1,160 @@
+import { asEntryWords, MalformedEntryError } from './entry.ts';
+import {
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  DecideItemWord,
+  ENTRY_BYTES_MAX,
+  ENTRY_HEADER_WORDS,
+  EntryWord,
+  RECORD_WORDS,
+  SUB_BATCH_HEADER_WORDS,
+  SubBatchKind,
+  SubBatchWord,
+  WORD_BYTES,
+} from './layout.ts';
+import { copyRecord, copyWords } from './words.ts';
+
+// Most words of a record are zeros, or the same as in the record before. A leader leaves them out
+// once, and the lines, logs and caches of all replicas carry a sixth to a third of the bytes.
+//
+// A packed entry is the plain one with three changes. Its count of sub-batches has the bit PACKED.
+// The number of its plain words follows its header. Each record is a mask, whose bit i says that
+// word i differs from the entry's record before, and then those words. Zeros precede the first.
+
+const PACKED = 1 << 31;
+const PLAIN_WORDS_AT = ENTRY_HEADER_WORDS;
+const BODY_AT = PLAIN_WORDS_AT + 1;
+/** This is never written. */
+const NO_RECORD = new Uint32Array(RECORD_WORDS);
+
+/** Gives the entry as it is if packing would not make it shorter. It must be well formed. */
+export function packEntry(payload: Uint8Array): Uint8Array {
+  const plain = asEntryWords(payload);
+  const starts = recordStarts(plain);
+  const masks = new Int32Array(starts.length);
+  let length = plain.length + 1;
+  for (let i = 0; i < starts.length; i += 1) {
+    const mask = differences(plain, starts[i]!, i === 0 ? NO_RECORD : plain, starts[i - 1] ?? 0);
+    masks[i] = mask;
+    length += 1 + bitCount(mask) - RECORD_WORDS;
+  }
+  if (length >= plain.length) return payload;
+  const packed = new Uint32Array(length);
+  copyWords(plain, 0, packed, 0, ENTRY_HEADER_WORDS);
+  packed[EntryWord.subBatchCount]! |= PACKED;
+  packed[PLAIN_WORDS_AT] = plain.length;
+  writeBody(plain, starts, masks, packed);
+  return new Uint8Array(packed.buffer);
+}
+
+function writeBody(plain: Uint32Array, starts: number[], masks: Int32Array, packed: Uint32Array) {
+  let from = ENTRY_HEADER_WORDS;
+  let to = BODY_AT;
+  for (let i = 0; i < starts.length; i += 1) {
+    while (from < starts[i]!) packed[to++] = plain[from++]!;
+    packed[to++] = masks[i]!;
+    for (let mask = masks[i]!; mask !== 0; mask &= mask - 1) {
+      packed[to++] = plain[from + lowestBit(mask)]!;
+    }
+    from += RECORD_WORDS;
+  }
+  packed.set(plain.subarray(from), to);
+}
+
+/** Gives entries of either form their plain one, in memory that stays in the processor's cache. */
+export class EntryUnpacker {
+  #room = new Uint32Array(0);
+
+  /** The result is good until the next call. Throws MalformedEntryError on any misfit. */
+  wordsOf(payload: Uint8Array): Uint32Array {
+    const packed = asEntryWords(payload);
+    if (((packed[EntryWord.subBatchCount] ?? 0) & PACKED) === 0) return packed;
+    const length = packed[PLAIN_WORDS_AT] ?? 0;
+    if (length < ENTRY_HEADER_WORDS || length * WORD_BYTES > ENTRY_BYTES_MAX) misfit();
+    if (this.#room.length < length) this.#room = new Uint32Array(length);
+    const plain = this.#room.subarray(0, length);
+    copyWords(packed, 0, plain, 0, ENTRY_HEADER_WORDS);
+    plain[EntryWord.subBatchCount]! &= ~PACKED;
+    unpackBody(packed, plain);
+    return plain;
+  }
+}
+
+function unpackBody(packed: Uint32Array, plain: Uint32Array): void {
+  let from = BODY_AT;
+  let before = -1;
+  for (let to = ENTRY_HEADER_WORDS; to < plain.length; ) {
+    if (from + SUB_BATCH_HEADER_WORDS > packed.length) misfit();
+    const { words, count, first, stride } = recordsOf(packed, from);
+    const end = to + words;
+    const isWithin = count === 0 || first + (count - 1) * stride + RECORD_WORDS <= words;
+    if (end > plain.length || !isWithin) misfit();
+    for (let i = 0, start = to + first; i < count; i += 1, start += stride) {
+      while (to < start) plain[to++] = packed[from++]!;
+      if (before < 0) copyRecord(NO_RECORD, 0, plain, start);
+      else copyRecord(plain, before, plain, start);
+      for (let mask = packed[from++]! | 0; mask !== 0; mask &= mask - 1) {
+        plain[start + lowestBit(mask)] = packed[from++]!;
+      }
+      before = start;
+      to += RECORD_WORDS;
+    }
+    while (to < end) plain[to++] = packed[from++]!;
+  }
+  if (from !== packed.length) misfit();
+}
+
+/** A sub-batch of so many words has `count` records, `stride` apart, from its word `first` on. */
+interface Records {
+  readonly words: number;
+  readonly count: number;
+  readonly first: number;
+  readonly stride: number;
+}
+
+function recordsOf(entry: Uint32Array, at: number): Records {
+  const kind = entry[at + SubBatchWord.kindAndFlags]! & 0xffff;
+  const words = SUB_BATCH_HEADER_WORDS + entry[at + SubBatchWord.bodyWords]!;
+  const count = entry[at + SubBatchWord.count]!;
+  if (kind === SubBatchKind.decide) {
+    const first = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS + DecideItemWord.record;
+    return { words, count, first, stride: DECIDE_ITEM_WORDS };
+  }
+  const hasRecords = kind === SubBatchKind.createTransfers || kind === SubBatchKind.createAccounts;
+  const first = SUB_BATCH_HEADER_WORDS;
+  return { words, count: hasRecords ? count : 0, first, stride: RECORD_WORDS };
+}
+
+function recordStarts(plain: Uint32Array): number[] {
+  const starts: number[] = [];
+  for (let at = ENTRY_HEADER_WORDS; at < plain.length; ) {
+    const { words, count, first, stride } = recordsOf(plain, at);
+    for (let i = 0; i < count; i += 1) starts.push(at + first + i * stride);
+    at += words;
+  }
+  return starts;
+}
+
+/** No branch depends on the words, for the processor could not foresee it. */
+function differences(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): number {
+  let mask = 0;
+  for (let word = 0; word < RECORD_WORDS; word += 1) {
+    const bits = a[aAt + word]! ^ b[bAt + word]!;
+    mask |= ((bits | (~bits + 1)) >>> 31) << word;
+  }
+  return mask;
+}
+
+function lowestBit(mask: number): number {
+  return 31 - Math.clz32(mask & (~mask + 1));
+}
+
+function bitCount(mask: number): number {
+  let count = 0;
+  for (let rest = mask; rest !== 0; rest &= rest - 1) count += 1;
+  return count;
+}
+
+function misfit(): never {
+  throw new MalformedEntryError('malformed entry: its packed words do not fit together');
+}
