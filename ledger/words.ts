@@ -19,7 +19,7 @@ export class WordBuffer {
   addRow(rowWords: number): number {
     const at = this.#length;
     if (at + rowWords > this.#words.length) this.#grow(at + rowWords);
-    this.#words.fill(0, at, at + rowWords);
+    clearWords(this.#words, at, rowWords);
     this.#length = at + rowWords;
     return at;
   }
@@ -62,6 +62,11 @@ export function copyWords(
   count: number,
 ): void {
   for (let word = 0; word < count; word += 1) to[toAt + word] = from[fromAt + word]!;
+}
+
+/** `fill` calls out of compiled code, which costs more than a short row does. */
+export function clearWords(words: Uint32Array, at: number, count: number): void {
+  for (let word = 0; word < count; word += 1) words[at + word] = 0;
 }
 
 /**

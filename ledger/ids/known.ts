@@ -23,6 +23,8 @@ export type Known = (typeof Known)[keyof typeof Known];
 
 const KIND_SHIFT = 30;
 const PLACE_MASK = (1 << KIND_SHIFT) - 1;
+/** So many rows are brought into the cache together before they leave memory. */
+const TOUCHED_ROWS = 64;
 
 /**
  * Memory knows transfer ids and the rows behind them. Rows and burnt ids stay until the books have
@@ -46,6 +48,9 @@ export class KnownIds {
   foundAt = 0;
   /** `locate` sets this to the hash of the id, for `addRow`. */
   hash = 0;
+  /** The compiler would drop reads that only fill the cache, if they had no use. */
+  touched = 0;
+  readonly #oldestHashes = new Int32Array(TOUCHED_ROWS);
 
   constructor(hashSeed: number, residentMax: number, filter: IdFilterOptions, open: OpenPool) {
     this.left = new LeftIds(hashSeed, filter);
@@ -246,7 +251,21 @@ export class KnownIds {
     return rowHi < burntHi || (rowHi === burntHi && row[rowAt]! < burnt[burntAt]!);
   }
 
+  /** Their slots lie anywhere in the index, and the processor waits for all of them side by side. */
+  #touchOldestRows(): void {
+    const { rows } = this;
+    const hashes = this.#oldestHashes;
+    const count = Math.min(hashes.length, rows.count);
+    for (let i = 0, serial = rows.begin; i < count; i += 1, serial += 1) {
+      hashes[i] = this.#index.hashOf(rows.wordsOf(serial), rows.offsetOf(serial));
+    }
+    let touched = 0;
+    for (let i = 0; i < count; i += 1) touched ^= this.#index.touch(hashes[i]!);
+    this.touched = touched;
+  }
+
   #dropRow(): void {
+    if (this.rows.begin % TOUCHED_ROWS === 0) this.#touchOldestRows();
     const words = this.rows.wordsOf(this.rows.begin);
     const at = this.rows.offsetOf(this.rows.begin);
     this.#forget(this.rows.begin);

@@ -14,7 +14,7 @@ import {
 } from '../layout.ts';
 import { InternalStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
-import { readSafeU64, WordBuffer, writeSafeU64 } from '../words.ts';
+import { clearWords, readSafeU64, WordBuffer, writeSafeU64 } from '../words.ts';
 import { SequenceWindow } from './sequence-window.ts';
 
 /** A decision has these words in its window. */
@@ -125,7 +125,7 @@ export class Channels {
     page[row + OpenRowWord.farUnit] = channel.otherUnit;
     page[row + OpenRowWord.kindAndFlags] = (flags << 16) | kind;
     writeSafeU64(page, row + OpenRowWord.sequence, sequence);
-    page.fill(0, row + OpenRowWord.askedBy, row + OPEN_ROW_WORDS);
+    clearWords(page, row + OpenRowWord.askedBy, OPEN_ROW_WORDS - OpenRowWord.askedBy);
     const at = channel.open.add(sequence);
     channel.open.words[at] = place + 1;
     channel.openCount += 1;

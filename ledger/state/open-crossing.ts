@@ -1,7 +1,7 @@
 import type { OpenPlace } from '../handle.ts';
-import { OpenRowWord, RECORD_WORDS, RuleVersion, TransferWord } from '../layout.ts';
+import { OpenRowWord, RuleVersion, TransferWord } from '../layout.ts';
 import { isImported } from '../leg.ts';
-import { copyWords } from '../words.ts';
+import { copyRecord } from '../words.ts';
 import type { LedgerState } from './state.ts';
 
 /**
@@ -24,7 +24,7 @@ export function openCrossing(
   const page = channels.pool.pageOf(place);
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
-  copyWords(words, at, page, record, RECORD_WORDS);
+  copyRecord(words, at, page, record);
   page[row + OpenRowWord.clearing] = clearing;
   page[row + OpenRowWord.openedAt] = time.lo;
   page[row + OpenRowWord.openedAt + 1] = time.hi;

@@ -1,4 +1,5 @@
 import { invariant } from '../invariant.ts';
+import { clearWords } from '../words.ts';
 
 const CAPACITY_MIN = 16;
 /**
@@ -77,7 +78,7 @@ export class SequenceWindow {
 
   #clear(sequence: number): void {
     const at = (sequence & this.#mask) * this.#rowWords;
-    this.#words.fill(0, at, at + this.#rowWords);
+    clearWords(this.#words, at, this.#rowWords);
   }
 
   #grow(): void {

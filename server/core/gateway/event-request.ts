@@ -46,6 +46,8 @@ export class EventRequest implements RequestHandle {
   readonly #done: GatewayDone;
   #results: Uint32Array;
   #unsettled: number;
+  /** Without chains the records need not be read again, when they have long left the cache. */
+  #hasChains = false;
   /** The units of these events have to be found. */
   #withoutUnit: number[] = [];
   /** Events of chains whose posts and voids name all accounts that could be found. */
@@ -105,6 +107,7 @@ export class EventRequest implements RequestHandle {
     const found = { named: this.#named, crossing: this.#crossing };
     const routing = new Routing(this.#context, this.#kind, this.#records, this.#count, found);
     const units = routing.route();
+    this.#hasChains = routing.hasChains;
     const inChains = routing.overUnits;
     const chains = inChains === null ? [] : events.filter((event) => inChains[event] !== 0);
     if (this.#kind === 'accounts') for (const event of chains) this.#overUnits.add(event);
@@ -224,7 +227,7 @@ export class EventRequest implements RequestHandle {
     const again: number[] = [];
     for (let i = 0; i < events.length; ) {
       const first = events[i]!;
-      const end = i + chainEnd(this.#records, this.#count, first) - first;
+      const end = i + (this.#hasChains ? chainEnd(this.#records, this.#count, first) - first : 1);
       if (this.#mustGoOverUnits(results, i, end, first)) {
         const chain = events.slice(i, end);
         for (const event of chain) this.#crossing.add(event);

@@ -43,6 +43,7 @@ export class Routing {
    * there is no such chain.
    */
   overUnits: Uint8Array | null = null;
+  hasChains = false;
 
   constructor(
     context: GatewayContext,
@@ -78,6 +79,7 @@ export class Routing {
   }
 
   #routeChain(start: number, end: number): void {
+    this.hasChains = true;
     let unit = NO_UNIT;
     let crosses = this.#found.crossing.has(start);
     for (let event = start; event < end; event += 1) {
