@@ -27,8 +27,11 @@ export const UNFOLDED_BYTES_SLOW = 32 << 20;
  * A commit rewrites every account that has changed, so large ones cost less a transfer. Larger ones
  * than this save little, and hold up the logic thread for longer than a full batch does.
  */
-export const FOLD_BYTES = 4 << 20;
+export const FOLD_BYTES = 8 << 20;
 export const FOLD_AGE_MS = 500;
+/** A unit that applies this much in FOLD_AGE_MS is busy, and waits as long again, up to so often. */
+export const FOLD_BUSY_BYTES = 1 << 20;
+export const FOLD_DELAYS_MAX = 3;
 /** A gateway holds this much of unanswered requests; beyond that it reads no more. */
 export const GATEWAY_BYTES_MAX = 64 << 20;
 export const GATEWAY_REQUESTS_MAX = 65_536;

@@ -13,10 +13,11 @@ import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
 import { startLog } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
-import { FOLD_AGE_MS, FOLD_BYTES, ID_FILTER_SLICE_IDS, UNFOLDED_BYTES_MAX } from '../limits.ts';
+import { ID_FILTER_SLICE_IDS, UNFOLDED_BYTES_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { StateMachine } from '../replication/group.ts';
 import type { UnitEnvironment } from './environment.ts';
+import { FoldTimer } from './fold-timer.ts';
 import { assertKnownRules } from './known-rules.ts';
 
 export interface AppliedStateOptions {
@@ -48,7 +49,7 @@ export class AppliedState implements StateMachine {
   readonly #log: Log;
   #machine: Machine;
   #isFolding = false;
-  #foldDueMs = 0;
+  readonly #foldTimer = new FoldTimer();
   /**
    * Books that were copied from another replica, from the moment that consensus got their snapshot
    * until they are in force.
@@ -171,8 +172,7 @@ export class AppliedState implements StateMachine {
 
   #foldIsDue(nowMs: number): boolean {
     if (this.#isFolding || this.#copied !== null) return false;
-    const { unfoldedBytes } = this.#machine;
-    return unfoldedBytes > 0 && (unfoldedBytes >= FOLD_BYTES || nowMs >= this.#foldDueMs);
+    return this.#foldTimer.isDue(this.#machine.unfoldedBytes, nowMs);
   }
 
   /**
@@ -196,7 +196,7 @@ export class AppliedState implements StateMachine {
       this.markBooks({ index: fold.throughIndex, term: fold.throughTerm, membership });
       this.#afterFold?.();
       this.#afterFold = null;
-      this.#foldDueMs = this.#env.clock.monotonicMs() + FOLD_AGE_MS;
+      this.#foldTimer.folded(this.#env.clock.monotonicMs());
       this.#options.folded();
     });
     return true;

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { FOLD_BUSY_BYTES, FOLD_BYTES } from '../limits.ts';
+import { FoldTimer } from './fold-timer.ts';
+
+/** The unit applies so many bytes in each half second, evenly, and nothing from `idleMs` on. */
+function dueAfterMs(bytes: number, idleMs = Number.POSITIVE_INFINITY): number {
+  const timer = new FoldTimer();
+  timer.folded(0);
+  let nowMs = 0;
+  while (!timer.isDue((bytes * Math.min(nowMs, idleMs)) / 500, nowMs)) nowMs += 50;
+  return nowMs;
+}
+
+test('a quiet unit is folded after half a second, and a busy one after two', () => {
+  expect(dueAfterMs(FOLD_BUSY_BYTES - 1)).toBe(500);
+  expect(dueAfterMs(FOLD_BUSY_BYTES)).toBe(2_000);
+});
+
+test('a unit that falls idle does not wait on', () => {
+  expect(dueAfterMs(FOLD_BUSY_BYTES, 600)).toBe(1_000);
+});
+
+test('a full fold is due at once', () => {
+  expect(dueAfterMs(2 * FOLD_BYTES)).toBe(250);
+});
