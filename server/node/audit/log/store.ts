@@ -16,8 +16,8 @@ import { TileStore } from './tile-store.ts';
 const STORE_VERSION = 1;
 const CACHE_KIB = 2 * 1_024;
 const PAGE_BYTES = 4_096;
-/** The WAL may take 16 MiB. */
-const WAL_PAGES = 4_096;
+/** The WAL may take 4 MiB. */
+const WAL_PAGES = 1_024;
 /** This many states are read at once. */
 const STATES_READ = 4_096;
 
@@ -51,7 +51,7 @@ const TABLES = `
     number INTEGER NOT NULL,
     hashes BLOB NOT NULL,
     PRIMARY KEY (level, number)
-  ) STRICT, WITHOUT ROWID;
+  ) STRICT;
   CREATE TABLE mark (
     leaf INTEGER PRIMARY KEY,
     row INTEGER NOT NULL,

@@ -16,7 +16,7 @@ const WRITER_CACHE_KIB = 32 * 1_024;
 const WRITER_CACHES_KIB_MAX = 512 * 1_024;
 const READER_CACHE_KIB = 8 * 1_024;
 /** A WAL that grew under a long read is cut back to this size. */
-const WAL_BYTES_KEPT = 64 * 1_024 * 1_024;
+const WAL_BYTES_KEPT = 16 * 1_024 * 1_024;
 
 export function booksFile(folder: string, unit: number): string {
   return join(folder, `unit-${unit}.sqlite`);
@@ -117,7 +117,7 @@ export function addNumbers(database: Database): void {
  * A WAL of this length is copied into the file. A longer WAL would save few writes, and make reads
  * and restarts slower.
  */
-const CHECKPOINT_BYTES = 32 * 1_024 * 1_024;
+const CHECKPOINT_BYTES = 12 * 1_024 * 1_024;
 
 /** Throws if the file can't be written or synced. The process must then stop. */
 export function checkpointIfDue(database: Database): void {
