@@ -112,7 +112,7 @@ export const RuleVersion = {
   /** Page tokens and cursors end with a check, which older servers don't take. */
   checkedTokens: 16,
   /** The books go over to format 11, which older servers don't open. */
-  shortRows: 16,
+  compactBooks: 16,
   /** Entries may be packed (packed-entry.ts). */
   packedEntries: 16,
   /** This release can apply no newer rules. */

@@ -15,11 +15,14 @@ export interface BooksCheck {
 /** Ids of clearing accounts have this high half. */
 const CLEARING_PARTY = 2n ** 64n - 1n;
 
-/** The queries read all tables but the applied index, which idle entries raise too. */
+/**
+ * The queries leave out the applied index, which idle entries raise too, and the way from an id to
+ * its row, whose form depends on when each server has folded.
+ */
 const TABLES = [
   'SELECT rowid, id, row FROM account_row ORDER BY rowid',
   'SELECT timestamp, row FROM transfer_row ORDER BY timestamp',
-  'SELECT id, timestamp, burnt FROM transfer_id ORDER BY id',
+  'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',
   'SELECT timestamp, state, deadline, resolved FROM pending_row ORDER BY timestamp',
   'SELECT timestamp, amount FROM requested_row ORDER BY timestamp',
   'SELECT bits, value, timestamp FROM user_data ORDER BY bits, value, timestamp',

@@ -23,6 +23,7 @@ import {
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
+import { BulkIds } from '../write/bulk-ids.ts';
 import { BulkPending } from '../write/bulk-pending.ts';
 import { BulkTransfers } from '../write/bulk-transfers.ts';
 import { BulkUserData } from '../write/bulk-user-data.ts';
@@ -52,6 +53,7 @@ export class CopyWriter {
   readonly #totals: CopyTotals;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
+  readonly #ids: BulkIds;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #userData: BulkUserData;
@@ -89,6 +91,7 @@ export class CopyWriter {
     this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
+    this.#ids = new BulkIds(database);
     this.#userData = new BulkUserData(database);
     database.exec('BEGIN');
     this.#dropChanging();
@@ -138,7 +141,7 @@ export class CopyWriter {
         this.#bulk.insertHistory(rows);
         break;
       case CopyTable.burnt:
-        this.#bulk.insertBurnt(rows);
+        this.#ids.insertBurnt(rows, this.#format);
         break;
       case CopyTable.opened:
         this.#crossings.insertOpened(rows);
@@ -209,6 +212,7 @@ export class CopyWriter {
     this.#transfers = [];
     this.#transferRows = 0;
     this.#rows.insert(rows, this.#format);
+    this.#ids.insert(rows, this.#format);
     this.#userData.insert(rows);
   }
 

@@ -72,6 +72,14 @@ export function u64Column(rows: Uint32Array, rowWords: number, word: number): Ui
   return column;
 }
 
+/** Makes a column of the id that each row begins with. */
+export function idColumn(rows: Uint32Array, rowWords: number): Uint32Array {
+  const count = rows.length / rowWords;
+  const ids = new Uint32Array(count * (ID_BYTES / 4));
+  for (let row = 0; row < count; row++) putId(ids, row, rows, row * rowWords);
+  return ids;
+}
+
 export function u32Column(rows: Uint32Array, rowWords: number, word: number): Uint32Array {
   const count = rows.length / rowWords;
   const column = new Uint32Array(count * (NUMBER_BYTES / 4));

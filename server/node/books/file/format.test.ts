@@ -13,8 +13,8 @@ import { openToRead, prepareFile } from './connection.ts';
 import { viewsOf } from './views.ts';
 
 const UNIT = 2;
-const OLDER = RuleVersion.shortRows - 1;
-const NEWER = RuleVersion.shortRows;
+const OLDER = RuleVersion.compactBooks - 1;
+const NEWER = RuleVersion.compactBooks;
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-format-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -8,7 +8,10 @@ import { viewsOf } from './views.ts';
 
 /** Books begin in this format, which every release opens. All its rows of transfers are whole. */
 export const FIRST_FORMAT_VERSION = 10;
-/** Rows of transfers may be short (stored-row.ts), and the views read both forms. */
+/**
+ * Rows of transfers may be short (stored-row.ts), and the views read both forms. Ids may be in runs
+ * (ids/runs.ts).
+ */
 export const FORMAT_VERSION = 11;
 const FORMATS = [FIRST_FORMAT_VERSION, FORMAT_VERSION];
 
@@ -16,7 +19,8 @@ const FORMATS = [FIRST_FORMAT_VERSION, FORMAT_VERSION];
  * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
  * packed forms of ledger/layout.ts:
  * - transfer_row.row: TRANSFER_ROW_STORED_WORDS, the last of which is the CRC-32 of the others. The
- *   table has rows of all legs, whole or short; transfer_id has those that are transfers.
+ *   table has rows of all legs, whole or short; transfer_id and transfer_id_run lead to those that
+ *   are transfers.
  * - transfer_id.burnt: 0 for a transfer. For a burnt id it is 2^32 + the CRC-32 of (id, timestamp),
  *   because nothing else in the books tells what the id was.
  * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
@@ -120,6 +124,12 @@ const TABLES = `
   ) STRICT;
 `;
 
+/** `entries` have the form of ids/entries.ts, ascend, and are followed by their CRC-32. */
+const ID_RUNS = `CREATE TABLE transfer_id_run (
+    last_id BLOB PRIMARY KEY,
+    entries BLOB NOT NULL
+  ) STRICT`;
+
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
 export interface Meta extends RowSums {
   unit: number;
@@ -176,12 +186,12 @@ export function createSchema(database: Database, unit: number, clusterId: string
   create.immediate();
 }
 
-export function hasShortRows(format: number): boolean {
+export function isCompact(format: number): boolean {
   return format > FIRST_FORMAT_VERSION;
 }
 
-export function putViews(database: Database, format: number): void {
-  for (const [name, sql] of Object.entries(viewsOf(hasShortRows(format)))) {
+function putViews(database: Database, format: number): void {
+  for (const [name, sql] of Object.entries(viewsOf(isCompact(format)))) {
     database.exec(`DROP VIEW IF EXISTS ${name}`);
     database.exec(sql);
   }
@@ -193,7 +203,8 @@ export function putViews(database: Database, format: number): void {
  * must write into `meta` in the same transaction.
  */
 export function upgradeFormat(database: Database, format: number, ruleVersion: number): number {
-  if (format === FORMAT_VERSION || ruleVersion < RuleVersion.shortRows) return format;
+  if (format === FORMAT_VERSION || ruleVersion < RuleVersion.compactBooks) return format;
+  database.exec(ID_RUNS);
   putViews(database, FORMAT_VERSION);
   return FORMAT_VERSION;
 }

@@ -136,8 +136,14 @@ describe('damage that SQL could do is found too', () => {
       'has another id',
     ],
   ])('%s, by a look-up', (sql, message) => {
+    // The ids of so few transfers stand in no run.
+    const fold = maker.next({ transfers: 3 });
+    const id = fold.transfers.slice(0, 4);
+    const writer = new BooksWriter(file, UNIT);
+    writer.commit(fold);
+    writer.close();
     change(sql);
-    expect(() => reading((reader) => reader.lookUp(rows.slice(0, 4)))).toThrow(message);
+    expect(() => reading((reader) => reader.lookUp(id))).toThrow(message);
   });
 
   test('a page that SQLite itself calls malformed is named with its file', () => {

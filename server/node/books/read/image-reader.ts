@@ -10,10 +10,10 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { idWords } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { readMeta } from '../file/schema.ts';
 import { unsealRow, wordsOf } from '../file/sealed.ts';
+import { IdReader } from './id-reader.ts';
 import type { PendingReader } from './pending-reader.ts';
 
 /** A piece of an image holds this many accounts, which take 2.25 MiB. */
@@ -57,7 +57,7 @@ export function readImage(
       decisions: readSealed(file, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS),
       channels: readSealed(file, 'channel', 'other_unit', CHANNEL_ROW_WORDS),
       seals: readSeals(file),
-      maxTransferId: readMaxTransferId(file),
+      maxTransferId: new IdReader(file).greatest(),
       lastRowTimestamp: readLastRowTimestamp(file),
       accounts: readAccounts(file, () => assertIndex('accounts')),
       timeouts: pendings.timeouts(() => assertIndex('timeouts')),
@@ -123,12 +123,6 @@ export function readSeals(file: CheckedFile): Uint32Array {
   const { epoch } = readMeta(file.database);
   if (newest === epoch) return rows;
   throw file.damage('seal', `the newest is of epoch ${newest}, not ${epoch}`);
-}
-
-function readMaxTransferId(file: CheckedFile): Uint32Array {
-  const sql = 'SELECT id FROM transfer_id ORDER BY id DESC LIMIT 1';
-  const blob = file.reading('transfer_id', () => file.database.prepare(sql).pluck().get());
-  return blob === undefined ? new Uint32Array(4) : idWords(blob as Uint8Array);
 }
 
 export function readLastRowTimestamp(file: Pick<CheckedFile, 'database' | 'reading'>): bigint {

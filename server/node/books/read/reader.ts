@@ -2,15 +2,11 @@ import type { Statement } from 'better-sqlite3';
 import type { BooksImage } from '../../../../ledger/fold.ts';
 import type { HistoryBalances, LookUp, ScanQuery } from '../../../core/books/books.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { putId } from '../file/columns.ts';
-import { wordsOf } from '../file/sealed.ts';
 import { HistoryReader } from './history-reader.ts';
+import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
 import { RowReader } from './row-reader.ts';
 import { ScanReader } from './scan-reader.ts';
-
-const IDS_AFTER = `SELECT CAST(group_concat(id, '') AS BLOB) FROM
-  (SELECT id FROM transfer_id WHERE id > ? ORDER BY id LIMIT ?)`;
 
 /** Reads one unit's file over a connection of its own, and checks everything that it reads. */
 export class BooksReader {
@@ -19,7 +15,7 @@ export class BooksReader {
   readonly #scans: ScanReader;
   readonly #history: HistoryReader;
   readonly #index: Statement;
-  readonly #idsAfter: Statement;
+  readonly #ids: IdReader;
 
   constructor(file: string) {
     this.#file = new CheckedFile(file);
@@ -28,7 +24,7 @@ export class BooksReader {
     this.#history = new HistoryReader(this.#file);
     const { database } = this.#file;
     this.#index = database.prepare('SELECT applied_index FROM meta').pluck();
-    this.#idsAfter = database.prepare(IDS_AFTER).pluck();
+    this.#ids = new IdReader(this.#file);
   }
 
   get file(): string {
@@ -72,15 +68,7 @@ export class BooksReader {
   }
 
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
-    const after = new Uint32Array(4);
-    if (id !== null) putId(after, 0, id, 0);
-    const bound = id === null ? new Uint8Array(0) : after;
-    const blob = this.#file.reading('transfer_id', () => this.#idsAfter.get(bound, limit));
-    const ids = wordsOf((blob ?? new Uint8Array(0)) as Uint8Array);
-    const turned = new Uint32Array(ids.length);
-    // Turning all bytes of an id round is its own inverse.
-    for (let row = 0; row * 4 < ids.length; row++) putId(turned, row, ids, row * 4);
-    return turned;
+    return this.#ids.after(id, limit);
   }
 
   close(): void {

@@ -12,6 +12,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import type { LookUp } from '../../../core/books/books.ts';
 import { hasOwnId, isPendingTransfer, sameId } from '../../../core/books/row.ts';
+import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
   chunks,
@@ -26,6 +27,7 @@ import {
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { burntSeal, unsealRow } from '../file/sealed.ts';
+import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
 import { PendingReader } from './pending-reader.ts';
 
 /**
@@ -51,6 +53,7 @@ const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 /** Finds transfer rows by id or by row timestamp, and adds the pending state to each. */
 export class RowReader {
   readonly pendings: PendingReader;
+  readonly #runs: IdRuns;
   readonly #file: CheckedFile;
   readonly #lookUp: Statement;
   readonly #rowAt: Statement;
@@ -59,6 +62,7 @@ export class RowReader {
 
   constructor(file: CheckedFile) {
     this.pendings = new PendingReader(file);
+    this.#runs = new IdRuns(file.database);
     this.#file = file;
     const { database } = file;
     this.#lookUp = database.prepare(LOOK_UP).raw();
@@ -76,6 +80,12 @@ export class RowReader {
       for (const found of all as Found[]) {
         results[from + found[0]] = this.#known(found, ids, (from + found[0]) * 4);
       }
+    }
+    const timestamps = this.#file.reading(RUNS_TABLE, () => this.#runs.timestampsOf(ids, 4));
+    for (let i = 0; i < results.length; i++) {
+      const timestamp = u64At(timestamps, 2 * i);
+      if (timestamp !== 0n)
+        results[i] = this.#ofId(this.transferAt(timestamp), ids, i * 4, RUNS_TABLE);
     }
     return results;
   }
@@ -129,11 +139,14 @@ export class RowReader {
       if (burntSeal(sealed, 0) === burnt) return 'burnt';
       throw this.#file.damage('transfer_id', `burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
     }
-    const row = this.transfer(blob, lo, hi);
-    if (!sameId(row, 0, ids, at) || !hasOwnId(row)) {
-      throw this.#file.damage('transfer_id', `its row ${u64Of(lo, hi)} has another id`);
-    }
-    return row;
+    return this.#ofId(this.transfer(blob, lo, hi), ids, at, 'transfer_id');
+  }
+
+  /** `table` has led from the id to this row. */
+  #ofId(row: Uint32Array, ids: Uint32Array, at: number, table: string): Uint32Array {
+    if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
+    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
+    throw this.#file.damage(table, `its row ${timestamp} has another id`);
   }
 
   #at(

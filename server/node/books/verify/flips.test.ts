@@ -23,7 +23,11 @@ beforeAll(() => {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new FoldMaker(UNIT, { seed: 6 });
-  for (const size of [{ accounts: 6, transfers: 40, burnt: 2 }, { transfers: 30 }]) {
+  for (const size of [
+    { accounts: 6, transfers: 40, burnt: 2 },
+    { transfers: 30 },
+    { transfers: 8 },
+  ]) {
     writer.commit(maker.next(size));
   }
   writer.close();
@@ -45,6 +49,7 @@ const KEYS: Record<string, readonly string[]> = {
   account_row: ['rowid'],
   transfer_row: ['timestamp'],
   transfer_id: ['id'],
+  transfer_id_run: ['last_id'],
   pending_row: ['timestamp'],
   requested_row: ['timestamp'],
   user_data: ['bits', 'value', 'timestamp'],

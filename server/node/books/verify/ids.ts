@@ -1,21 +1,18 @@
 import type { Statement } from 'better-sqlite3';
-import {
-  BURNT_ROW_WORDS,
-  BurntRowWord,
-  TransferRowWord,
-  WORD_BYTES,
-} from '../../../../ledger/layout.ts';
+import { BURNT_ROW_WORDS, BurntRowWord } from '../../../../ledger/layout.ts';
 import { hasOwnId, sameId } from '../../../core/books/row.ts';
 import { addSums, burntSum } from '../../../core/books/sum.ts';
+import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { chunks, ID_BYTES, idAt, idOrder, idWords, putId, u64Of } from '../file/columns.ts';
+import { chunks, idAt, idColumn, idWords, slice, u64Of } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { burntSeal } from '../file/sealed.ts';
-import { offsetsOf, type RowChunk, rowName } from './chunk.ts';
+import { ENTRY_TIMESTAMP, ENTRY_WORDS, entriesOf } from '../ids/entries.ts';
+import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
+import type { RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { idText } from './words.ts';
 
-const ID_WORDS = ID_BYTES / WORD_BYTES;
 const TABLE = 'transfer_id';
 
 const FIND = `SELECT i, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM temp.numbers
@@ -35,56 +32,63 @@ type Found = [i: number, burnt: number, lo: number, hi: number];
 export class IdCheck {
   readonly #file: CheckedFile;
   readonly #find: Statement;
+  readonly #runs: IdRuns;
   #expected = 0;
   /** The sum of the burnt ids' checksums, known after `finish`. */
   burntSum = 0;
 
   constructor(file: CheckedFile) {
     this.#file = file;
+    this.#runs = new IdRuns(file.database);
     this.#find = file.database.prepare(FIND).raw();
   }
 
-  check(chunk: RowChunk): void {
-    const { rows } = chunk;
-    const offsets = offsetsOf(chunk, hasOwnId);
-    const ids = new Uint32Array(offsets.length * ID_WORDS);
-    for (const [i, at] of offsets.entries()) ids.set(rows.subarray(at, at + 4), i * ID_WORDS);
-    const order = idOrder(ids, ID_WORDS, offsets.length);
-    for (const [from, count] of chunks(offsets.length, NUMBERS)) {
-      const asked = order.subarray(from, from + count);
-      this.#checkSome(
-        rows,
-        Array.from(asked, (i) => offsets[i]!),
-      );
+  check({ rows }: RowChunk): void {
+    const entries = entriesOf(rows);
+    for (const [from, count] of chunks(entries.length / ENTRY_WORDS, NUMBERS)) {
+      this.#checkSome(slice(entries, ENTRY_WORDS, from, count));
     }
-    this.#expected += offsets.length;
+    this.#expected += entries.length / ENTRY_WORDS;
   }
 
   finish(burntCount: number): void {
     const count = this.#file.database.prepare('SELECT count(*) FROM transfer_id WHERE burnt = 0');
-    const found = this.#file.reading(TABLE, () => count.pluck().get() as number);
+    const singles = this.#file.reading(TABLE, () => count.pluck().get() as number);
+    const found = singles + this.#file.reading(RUNS_TABLE, () => this.#countRuns());
     if (found !== this.#expected) this.#nameLost();
     mustEqual(TABLE, 'number of transfers', this.#expected, found);
     this.#checkBurnt(burntCount);
   }
 
-  #checkSome(rows: Uint32Array, offsets: readonly number[]): void {
-    const ids = new Uint32Array(offsets.length * ID_WORDS);
-    for (const [i, at] of offsets.entries()) putId(ids, i, rows, at);
-    const bound = { ids, count: offsets.length };
+  #checkSome(entries: Uint32Array): void {
+    const count = entries.length / ENTRY_WORDS;
+    const bound = { ids: idColumn(entries, ENTRY_WORDS), count };
     const all = this.#file.reading(TABLE, () => this.#find.all(bound)) as Found[];
-    const found = new Map(all.map((entry) => [entry[0], entry]));
-    const timestamp = TransferRowWord.rowTimestamp;
-    for (const [i, at] of offsets.entries()) {
-      const entry = found.get(i);
-      const same =
-        entry?.[1] === 0 &&
-        entry[2] === rows[at + timestamp] &&
-        entry[3] === rows[at + timestamp + 1];
-      if (same) continue;
-      const text = entry === undefined ? 'no entry' : entryText(entry);
-      differ(TABLE, `id ${idText(rows, at)}`, `the transfer of ${rowName(rows, at)}`, text);
+    const singles = new Map(all.map((entry) => [entry[0], entry]));
+    const inRuns = this.#file.reading(RUNS_TABLE, () =>
+      this.#runs.timestampsOf(entries, ENTRY_WORDS),
+    );
+    for (let i = 0, at = 0; i < count; i++, at += ENTRY_WORDS) {
+      const [lo, hi] = [inRuns[2 * i]!, inRuns[2 * i + 1]!];
+      const inRun: Found | undefined = (lo | hi) === 0 ? undefined : [i, 0, lo, hi];
+      const entry = singles.get(i) ?? inRun;
+      const timestamp = at + ENTRY_TIMESTAMP;
+      const isRight =
+        entry?.[1] === 0 && entry[2] === entries[timestamp] && entry[3] === entries[timestamp + 1];
+      if (isRight) continue;
+      differ(
+        entry !== undefined && entry === inRun ? RUNS_TABLE : TABLE,
+        `id ${idText(entries, at)}`,
+        `the transfer of row ${u64At(entries, timestamp)}`,
+        entry === undefined ? 'no entry' : entryText(entry),
+      );
     }
+  }
+
+  #countRuns(): number {
+    let count = 0;
+    for (const run of this.#runs.from(new Uint32Array(4))) count += run.length / ENTRY_WORDS;
+    return count;
   }
 
   #checkBurnt(burntCount: number): void {

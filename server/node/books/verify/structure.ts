@@ -1,6 +1,7 @@
 import Sqlite from 'better-sqlite3';
+import { RuleVersion } from '../../../../ledger/layout.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { createSchema, putViews } from '../file/schema.ts';
+import { createSchema, FIRST_FORMAT_VERSION, isCompact, upgradeFormat } from '../file/schema.ts';
 import { differ, mustEqual } from './difference.ts';
 
 /** Lets SQLite check the structure of the file, and that indexes agree with their tables. */
@@ -37,7 +38,7 @@ function modelObjects(format: number): Map<string, string> {
   if (known !== undefined) return known;
   const database = new Sqlite(':memory:');
   createSchema(database, 1, 'model');
-  putViews(database, format);
+  if (isCompact(format)) upgradeFormat(database, FIRST_FORMAT_VERSION, RuleVersion.compactBooks);
   const model = objectsOf(database);
   models.set(format, model);
   database.close();

@@ -1,22 +1,10 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../../ledger/layout.ts';
-import { hasOwnId } from '../../../core/books/row.ts';
 import { addSums } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
-import {
-  chunks,
-  ID_BYTES,
-  idAt,
-  idOrder,
-  NUMBER_BYTES,
-  numberAt,
-  putId,
-  putNumber,
-  slice,
-  u64Column,
-} from '../file/columns.ts';
+import { chunks, numberAt, slice, u64Column } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { hasShortRows } from '../file/schema.ts';
+import { isCompact } from '../file/schema.ts';
 import { shortenRow, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
 
 /** A statement takes so many rows, which stay in the processor's cache while SQLite copies them. */
@@ -38,36 +26,30 @@ const APPEND = `INSERT OR FAIL INTO transfer_row (row)
   SELECT substr(:rows, i * ${ROW_BYTES} + 1, :bytes)
   FROM temp.numbers WHERE i < :count`;
 
-const INSERT_IDS = `INSERT OR FAIL INTO transfer_id (id, timestamp, burnt)
-  SELECT ${idAt('ids')}, ${numberAt('timestamps')}, 0 FROM temp.numbers WHERE i < :count`;
-
 /** The rows of one statement are given their stored form here, each in the room of a whole one. */
 const stored = new Uint32Array(STATEMENT_ROWS * TRANSFER_ROW_WORDS);
 const lengths = new Uint8Array(STATEMENT_ROWS);
 
 /**
- * Writes the rows of transfers and their ids. The caller must roll back after an error: with
+ * Writes the rows of transfers. The caller must roll back after an error: with
  * OR FAIL SQLite keeps no copies of pages by which to undo a single statement.
  */
 export class BulkTransfers {
   readonly #insert: Statement;
   readonly #append: Statement;
-  readonly #ids: Statement;
 
   constructor(database: Database) {
     this.#insert = database.prepare(INSERT);
     this.#append = database.prepare(APPEND).safeIntegers();
-    this.#ids = database.prepare(INSERT_IDS);
   }
 
   /** The rows must be newer than all in the books. Gives the sum of their CRC-32s. */
   insert(rows: Uint32Array, format: number): number {
     let sum = 0;
     for (const [from, count] of chunks(rows.length / TRANSFER_ROW_WORDS, STATEMENT_ROWS)) {
-      sum = addSums(sum, store(slice(rows, TRANSFER_ROW_WORDS, from, count), hasShortRows(format)));
+      sum = addSums(sum, store(slice(rows, TRANSFER_ROW_WORDS, from, count), isCompact(format)));
       this.#insertStored(count);
     }
-    this.#insertIds(rows);
     return sum;
   }
 
@@ -99,24 +81,6 @@ export class BulkTransfers {
     const { lastInsertRowid } = this.#append.run({ rows, bytes, count });
     const last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + rowTimestamp);
     if (lastInsertRowid !== last) throw new Error(`row ${last} does not follow those in the books`);
-  }
-
-  /** Only transfers can be found by id, so other rows get no entry. */
-  #insertIds(rows: Uint32Array): void {
-    const order = idOrder(rows, TRANSFER_ROW_WORDS, rows.length / TRANSFER_ROW_WORDS);
-    const ids = new Uint32Array((STATEMENT_ROWS * ID_BYTES) / WORD_BYTES);
-    const timestamps = new Uint32Array((STATEMENT_ROWS * NUMBER_BYTES) / WORD_BYTES);
-    for (const [from, total] of chunks(order.length, STATEMENT_ROWS)) {
-      let count = 0;
-      for (let i = from; i < from + total; i++) {
-        const at = order[i]! * TRANSFER_ROW_WORDS;
-        if (!hasOwnId(rows, at)) continue;
-        putId(ids, count, rows, at);
-        putNumber(timestamps, count, rows[at + rowTimestamp]!, rows[at + rowTimestamp + 1]!);
-        count += 1;
-      }
-      this.#ids.run({ ids, timestamps, count });
-    }
   }
 }
 

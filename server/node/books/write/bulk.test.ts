@@ -62,7 +62,6 @@ test('each row is stored under its timestamp, whatever runs the rows form', () =
       expect(all('SELECT timestamp, lower(hex(row)) FROM transfer_row')).toEqual(
         [...rows].map(([timestamp, row]) => [timestamp, storedHex(row)]),
       );
-      expect(all('SELECT timestamp FROM transfer_id').flat()).toEqual([...rows.keys()]);
     });
   });
   fc.assert(property, { numRuns: 40 });

@@ -2,8 +2,6 @@ import type { Database, Statement } from 'better-sqlite3';
 import {
   ACCOUNT_ROW_WORDS,
   AccountRowWord,
-  BURNT_ROW_WORDS,
-  BurntRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
   HISTORY_ROW_WORDS,
@@ -18,14 +16,13 @@ import {
   NUMBER_BYTES,
   numberAt,
   putId,
-  putNumber,
   slice,
   u32Column,
   u64Column,
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { burntSeal, sealRows } from '../file/sealed.ts';
+import { sealRows } from '../file/sealed.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const SEALED_HISTORY_BYTES = (HISTORY_ROW_WORDS + 1) * WORD_BYTES;
@@ -33,10 +30,6 @@ const SEALED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 const BALANCES_AT = HistoryRowWord.balances * WORD_BYTES;
-
-const INSERT_BURNT = `INSERT OR FAIL INTO transfer_id (id, timestamp, burnt)
-  SELECT ${idAt('ids')}, ${numberAt('numbers')}, ${numberAt('seals')}
-  FROM temp.numbers WHERE i < :count`;
 
 /**
  * An account keeps its id and its handle for ever. The update changes no row that says otherwise,
@@ -62,37 +55,14 @@ const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
  * of rows. The caller must roll back after an error, for a statement may have been half done.
  */
 export class BulkTables {
-  readonly #burnt: Statement;
   readonly #accounts: Statement;
   readonly #history: Statement;
   readonly #events: Statement;
 
   constructor(database: Database) {
-    this.#burnt = database.prepare(INSERT_BURNT);
     this.#accounts = database.prepare(PUT_ACCOUNTS);
     this.#history = database.prepare(INSERT_HISTORY);
     this.#events = database.prepare(INSERT_EVENTS);
-  }
-
-  insertBurnt(rows: Uint32Array): void {
-    const timestamps = u64Column(rows, BURNT_ROW_WORDS, BurntRowWord.timestamp);
-    const total = rows.length / BURNT_ROW_WORDS;
-    const ids = new Uint32Array(total * ID_WORDS);
-    const seals = new Uint32Array(total * NUMBER_WORDS);
-    for (let row = 0; row < total; row++) {
-      const at = row * BURNT_ROW_WORDS;
-      putId(ids, row, rows, at);
-      const seal = burntSeal(rows, at);
-      putNumber(seals, row, seal >>> 0, Math.floor(seal / 2 ** 32));
-    }
-    for (const [from, count] of chunks(total, NUMBERS)) {
-      this.#burnt.run({
-        ids: slice(ids, ID_WORDS, from, count),
-        numbers: slice(timestamps, NUMBER_WORDS, from, count),
-        seals: slice(seals, NUMBER_WORDS, from, count),
-        count,
-      });
-    }
   }
 
   /**

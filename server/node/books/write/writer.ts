@@ -31,6 +31,7 @@ import { readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
+import { BulkIds } from './bulk-ids.ts';
 import { BulkPending } from './bulk-pending.ts';
 import { BulkTransfers } from './bulk-transfers.ts';
 import { BulkUserData } from './bulk-user-data.ts';
@@ -49,6 +50,7 @@ export class BooksWriter {
   readonly #database: Database;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
+  readonly #ids: BulkIds;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #userData: BulkUserData;
@@ -68,6 +70,7 @@ export class BooksWriter {
     this.#database = database;
     this.#bulk = new BulkTables(database);
     this.#rows = new BulkTransfers(database);
+    this.#ids = new BulkIds(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
     this.#userData = new BulkUserData(database);
@@ -120,10 +123,11 @@ export class BooksWriter {
     const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
     this.#bulk.putAccounts(fold.accounts);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
+    this.#ids.insert(fold.transfers, formatVersion);
     this.#userData.insert(fold.transfers);
     this.#pending.putPendings(fold.pendings);
     this.#pending.insertRequested(fold.requested);
-    this.#bulk.insertBurnt(fold.burnt);
+    this.#ids.insertBurnt(fold.burnt, formatVersion);
     this.#bulk.insertHistory(fold.history);
     const decisions = this.#writeCrossings(fold);
     const { seals, slots } = fold;
