@@ -28,6 +28,8 @@ const PATH = '/evenkeel.v1.Ledger/SubmitTransfers';
 const WRITE_TRANSFERS_MAX = 4_096;
 /** Sent entries are removed from the queue in groups of this size. */
 const COMPACT_AT = 4_096;
+/** Copying a larger map would cost more than it spares the garbage collector. */
+const RENEWED_SIZE_MAX = 16_384;
 /** A message is not sent more often than this if servers answer it with a defect. */
 const DEFECTS_MAX = 3;
 
@@ -67,7 +69,7 @@ interface Stream {
    * Maps the number of each unanswered message to its entry, in the order in which they were
    * submitted.
    */
-  readonly unanswered: Map<number, Entry>;
+  unanswered: Map<number, Entry>;
   /** Counts the messages modulo 2^32. */
   sent: number;
   readonly connection: Connection;
@@ -124,11 +126,12 @@ export class Submitter {
   }
 
   submit(transfer: NewTransfer, balances: boolean, options: CallOptions): Promise<TransferResult> {
-    let settle!: Pick<Entry, 'resolve' | 'reject'>;
-    const promise = new Promise<TransferResult>((resolve, reject) => {
-      settle = { resolve, reject };
+    let resolve!: Entry['resolve'];
+    let reject!: Entry['reject'];
+    const promise = new Promise<TransferResult>((resolves, rejects) => {
+      resolve = resolves;
+      reject = rejects;
     });
-    const { resolve, reject } = settle;
     const { retryWindowMs } = this.#options;
     let encoded: Buffer;
     try {
@@ -475,6 +478,8 @@ export class Submitter {
     const stream = this.#stream;
     const [oldest] = stream?.unanswered.values() ?? [];
     if (stream === null || oldest === undefined) return;
+    // A map that has grown old in V8 keeps its former members alive until the next full collection.
+    if (stream.unanswered.size <= RENEWED_SIZE_MAX) stream.unanswered = new Map(stream.unanswered);
     // If later messages are answered, another server may reach what this one does not. A busy
     // server is slow with all of them, and asking it again would only add load.
     const silentMs = nowMs - stream.progressMs;

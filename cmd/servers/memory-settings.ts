@@ -2,7 +2,12 @@
 // V8 answers that with a full collection for every 64 MiB, and glibc gives each large buffer back to
 // the kernel. Both read their settings only when a process starts.
 
-const V8_FLAGS = ['--initial-old-space-size=256', '--min-semi-space-size=16'];
+const V8_FLAGS = [
+  '--initial-old-space-size=256',
+  '--min-semi-space-size=16',
+  // Little survives a minor collection, and on a busy machine helpers would only be waited for.
+  '--no-parallel-scavenge',
+];
 /** A Node that doesn't know a flag doesn't start, so this one is given only where it was tried. */
 const V8_FLAGS_OF_NODE_26 = ['--external-memory-accounted-in-global-limit'];
 const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128 << 20}`];

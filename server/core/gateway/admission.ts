@@ -1,6 +1,7 @@
 import { Pace, type PaceOptions } from '../../../patience/pace.ts';
 import { EvenkeelError } from '../error.ts';
 import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
+import { renewed } from '../renewed.ts';
 import { Turns, type TurnTaker } from './turns.ts';
 
 export interface AdmissionOptions {
@@ -84,7 +85,7 @@ export class Admission {
   #costUnderWay = 0;
   #costInReserve = 0;
   /** Requests are in the order in which they began. */
-  readonly #begun = new Set<Entry>();
+  #begun = new Set<Entry>();
   #waiting = 0;
   #waitingCost = 0;
   #isLettingIn = false;
@@ -171,6 +172,7 @@ export class Admission {
    */
   step(): void {
     const nowMs = this.#options.nowMs();
+    this.#begun = renewed(this.#begun);
     // A slow request may belong to a unit that stands still, and must not hold up those of all
     // others.
     for (const entry of this.#begun) {

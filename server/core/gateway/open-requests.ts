@@ -1,5 +1,6 @@
 import { EvenkeelError } from '../error.ts';
 import type { RouterDone, SentRequest } from '../peers/router.ts';
+import { renewed } from '../renewed.ts';
 import type { RequestHandle } from './api.ts';
 
 type Fail = (error: EvenkeelError) => void;
@@ -11,7 +12,7 @@ const NO_WORDS = new Uint32Array(0);
  * at once when this server is cut off, so that the clients ask another one.
  */
 export class OpenRequests {
-  readonly #fails = new Set<Fail>();
+  #fails = new Set<Fail>();
 
   /** `fail` must end its request, and take itself out. */
   add(fail: Fail): void {
@@ -20,6 +21,11 @@ export class OpenRequests {
 
   delete(fail: Fail): void {
     this.#fails.delete(fail);
+  }
+
+  /** Call this several times a second. */
+  step(): void {
+    this.#fails = renewed(this.#fails);
   }
 
   /** Nobody here knows whether the requests were done, but another server may. */

@@ -9,6 +9,7 @@ import {
   RESEND_MS_MAX,
   RESEND_MS_MIN,
 } from '../limits.ts';
+import { renewed } from '../renewed.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import { joinWords } from '../words.ts';
 import { LeaderLookup } from './leader-lookup.ts';
@@ -39,7 +40,11 @@ export interface RouterOptions {
   receive(from: ServerId, message: RequestMessage): void;
 }
 
-interface PendingRequest {
+/**
+ * The caller gets this very object. A literal with a getter in its place would be kept by V8 until
+ * the next full collection, with all that it refers to.
+ */
+interface PendingRequest extends SentRequest {
   readonly unit: number;
   readonly kind: number;
   readonly words: Uint32Array;
@@ -89,7 +94,7 @@ export class Router {
    * Requests by ref that were sent and have no answer, also those that wait to be sent again. They
    * are only walked in the order of first sending.
    */
-  readonly #sent = new Map<number, PendingRequest>();
+  #sent = new Map<number, PendingRequest>();
   #nextRef = 1;
   /** Requests that were cancelled since the last flush. */
   #cancelled: PendingRequest[] = [];
@@ -134,15 +139,11 @@ export class Router {
       sentMs: 0,
       sentTo: 0,
       tries: 0,
+      cancel: () => this.#cancel(pending),
     };
     this.#queue(unit).waiting.push(pending);
     this.#hasNew = true;
-    return {
-      get mayBeDone() {
-        return pending.mayBeDone;
-      },
-      cancel: () => this.#cancel(pending),
-    };
+    return pending;
   }
 
   #cancel(pending: PendingRequest): void {
@@ -329,6 +330,7 @@ export class Router {
     }
     if (changed.size === 0 && now < this.#resendScanDueMs) return;
     this.#resendScanDueMs = now + RESEND_SCAN_MS;
+    this.#sent = renewed(this.#sent);
     this.#forgetSilentLeaders(now);
     this.#resend(
       (pending) =>

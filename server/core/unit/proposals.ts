@@ -14,6 +14,7 @@ import type { Results } from '../../../ledger/machine/machine.ts';
 import { InternalStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
+import { renewed } from '../renewed.ts';
 import { safeIntegerAt } from '../words.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
@@ -54,6 +55,8 @@ interface Waiter {
 }
 
 const NO_RESULTS = new Uint32Array(0);
+/** A busy leader applies so many entries several times a second. */
+const RENEW_EVERY = 32;
 
 /**
  * Holds all that a leader was asked to propose: what waits, what is in the log, and what waits for
@@ -175,6 +178,7 @@ export class Proposals {
       );
     }
     this.#entries.shift();
+    if (index % RENEW_EVERY === 0) this.#crossings = renewed(this.#crossings);
     if (results.subBatches.length !== entry.proposals.length) {
       throw new Error(
         `entry ${index}: ${entry.proposals.length} sub-batches proposed, ${results.subBatches.length} applied`,

@@ -26,12 +26,7 @@ import {
   UNFINISHED_LOOK_MS,
 } from './limits.ts';
 import { toCallStatus } from './status.ts';
-import {
-  type Excess,
-  type PartialRequest,
-  Unfinished,
-  type UnfinishedLimits,
-} from './unfinished.ts';
+import { type Excess, Unfinished, type UnfinishedLimits } from './unfinished.ts';
 
 export interface FrontLimits extends UnfinishedLimits {
   readonly connections: number;
@@ -258,21 +253,12 @@ export class Front {
 
   #follow(connection: Connection, stream: ServerHttp2Stream, taken: Taken | null): void {
     const isStreaming = taken?.isStreaming ?? false;
-    const request: PartialRequest = this.#unfinished.begin({
-      connection,
-      isStreaming,
-      get isAnswered() {
-        return stream.writableEnded;
-      },
-      get isPaused() {
-        return stream.isPaused();
-      },
-      end: (excess) => {
-        const text = EXCESS_TEXTS[excess];
-        // A stream may have had other messages, of which something was begun.
-        end(stream, taken, isStreaming ? overloaded(`${text}, and ask again`) : unbegun(text));
-      },
-    });
+    const endFor = (excess: Excess) => {
+      const text = EXCESS_TEXTS[excess];
+      // A stream may have had other messages, of which something was begun.
+      end(stream, taken, isStreaming ? overloaded(`${text}, and ask again`) : unbegun(text));
+    };
+    const request = this.#unfinished.begin({ connection, isStreaming, stream, end: endFor });
     const done = () => this.#unfinished.done(request);
     stream.on('data', (chunk: Buffer) => this.#unfinished.receive(request, chunk));
     stream.once('end', done);

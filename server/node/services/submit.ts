@@ -8,6 +8,7 @@ import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import { type BundlePart, splitBundle } from '../../core/gateway/bundle.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import { renewed } from '../../core/renewed.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
@@ -21,6 +22,8 @@ import { type Report, toReportedStatus } from './unary.ts';
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
 const NO_WORDS = new Uint32Array(0);
+/** A busy stream writes so often several times a second. */
+const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
 TAKES_BUNDLES.set(BUNDLES_HEADER, '1');
 
@@ -58,13 +61,14 @@ export class SubmitStream {
   readonly #asker: Asker;
   readonly #caller: Caller;
   /** Messages wait here in order of arrival, until their answers are written. */
-  readonly #waiting = new Set<Pending>();
+  #waiting = new Set<Pending>();
   /** Messages that are done, and whose answers may overtake others. */
   #ahead: Pending[] = [];
   /** The write under way answers these messages. */
   #sending: readonly Pending[] = [];
   #recordBytes = 0;
   #received = 0;
+  #writes = 0;
   #offersBundles = false;
   #hasAnswered = false;
   #flushScheduled = false;
@@ -272,6 +276,8 @@ export class SubmitStream {
     if (this.#closed) return;
     for (const { records } of this.#sending) this.#recordBytes -= records.byteLength;
     this.#sending = [];
+    this.#writes += 1;
+    if (this.#writes % RENEW_EVERY === 0) this.#waiting = renewed(this.#waiting);
     this.#flush();
     this.#regulate();
   }

@@ -20,10 +20,12 @@ export interface Sender {
   readonly connection: object;
   /** The client sends any number of messages, each of which is handed on by itself. */
   readonly isStreaming: boolean;
-  /** The server has answered, and waits only for the client to end its side. */
-  readonly isAnswered: boolean;
-  /** The server itself reads no further for now. */
-  readonly isPaused: boolean;
+  readonly stream: {
+    /** The server has answered, and waits only for the client to end its side. */
+    readonly writableEnded: boolean;
+    /** The server itself reads no further for now. */
+    isPaused(): boolean;
+  };
   end(excess: Excess): void;
 }
 
@@ -125,7 +127,7 @@ export class PartialRequest {
   receive(chunk: Uint8Array, look: number): number {
     this.#movedLook = look;
     // grpc-js throws away what comes after the answer.
-    if (this.sender.isAnswered) return 0;
+    if (this.sender.stream.writableEnded) return 0;
     const before = this.bytes;
     const rest = this.sender.isStreaming ? this.#unfinishedOf(chunk) : chunk.length;
     if (rest < chunk.length || before === 0) {
@@ -138,7 +140,8 @@ export class PartialRequest {
 
   /** Counts the looks since when the client has owed something and sent nothing. */
   quietLooks(look: number): number {
-    const { isStreaming, isAnswered, isPaused } = this.sender;
+    const { isStreaming, stream } = this.sender;
+    const [isAnswered, isPaused] = [stream.writableEnded, stream.isPaused()];
     const isOwing = this.bytes > 0 || !isStreaming || isAnswered;
     if (isPaused) this.#sinceLook = look;
     if (isPaused || !isOwing) this.#movedLook = look;
