@@ -1,18 +1,15 @@
-import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
+import { workInBackground } from '../../priority.ts';
 import { Auditor } from './auditor.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
 /** The audit thread of a server. It answers questions between two steps of its work. */
 const port = parentPort!;
-/** Linux gives threads priorities from -20 to 19, where 19 is the lowest. Transfers come first. */
-const NICENESS = 5;
 const PROGRESS_MS = 100;
 
-// Elsewhere than on Linux this would change the priority of the whole process.
-if (process.platform === 'linux') setPriority(NICENESS);
+workInBackground();
 
 const task = workerData as AuditTask;
 const auditor = new Auditor(task, {

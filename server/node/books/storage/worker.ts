@@ -1,5 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Fold } from '../../../../ledger/fold.ts';
+import { workInBackground } from '../../priority.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
 import { BooksLocked, BooksWriter } from '../write/writer.ts';
 import { handOn } from './commit-feed.ts';
@@ -15,6 +16,8 @@ const { throttle, feed } = workerData as StorageTask;
 const writers = new Map<number, BooksWriter>();
 /** A file that another program has locked is tried again after this time. */
 const LOCK_POLL_MS = 50;
+
+workInBackground();
 
 port.on('message', (message: ToStorage) => {
   const { unit } = message;
