@@ -7,7 +7,7 @@ export interface CachedUnit {
 }
 
 /** Each entry takes about this much memory beside its payload. */
-const ENTRY_OVERHEAD_BYTES = 128;
+const ENTRY_OVERHEAD_BYTES = 512;
 
 /**
  * The cache holds recent entries of all units, and drops the oldest first once they take more than

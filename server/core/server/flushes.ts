@@ -1,6 +1,9 @@
 import type { Log, LogError } from '../log/log.ts';
 import type { AfterFlush } from '../replication/group.ts';
 
+/** A flush that has seen so many ticks has lasted for a whole one at least. */
+const SLOW_TICKS = 2;
+
 export interface FlushesOptions {
   /** The disk has begun to make something durable, or has ended it. */
   started(): void;
@@ -21,10 +24,23 @@ export class Flushes {
   /** Steps that run after the next flush. */
   #steps: AfterFlush[] = [];
   #isRequested = false;
+  #ticksUnderWay = 0;
 
   constructor(log: Log, options: FlushesOptions) {
     this.#log = log;
     this.#options = options;
+  }
+
+  /**
+   * True while a flush is under way that will probably end soon. Nothing may wait for a slow one,
+   * since the other replicas can commit without this disk.
+   */
+  get isWorthWaitingFor(): boolean {
+    return this.#log.flushing && this.#ticksUnderWay < SLOW_TICKS;
+  }
+
+  tick(): void {
+    this.#ticksUnderWay += 1;
   }
 
   runAfter(step: AfterFlush): void {
@@ -45,6 +61,7 @@ export class Flushes {
     const steps = this.#steps;
     this.#steps = [];
     this.#isRequested = false;
+    this.#ticksUnderWay = 0;
     this.#options.started();
     this.#log.flush((error) => {
       this.#options.ended();

@@ -26,6 +26,7 @@ import { MembershipReconciler } from '../replication/membership-reconciler.ts';
 import { isRemote, REGISTRY_UNIT, slotOwners } from '../topology.ts';
 import { LedgerUnit } from '../unit/unit.ts';
 import type { Environment } from './environment.ts';
+import type { Flushes } from './flushes.ts';
 import type { ServerOptions } from './options.ts';
 import type { Rounds } from './rounds.ts';
 
@@ -104,6 +105,7 @@ export interface SharedParts {
   readonly router: Router;
   readonly copies: Copies;
   readonly rounds: Rounds;
+  readonly flushes: Flushes;
   readonly isInside: IsInside;
   /** Units apply one entry at a time, so they share the memory for it. */
   readonly unpacker: EntryUnpacker;
@@ -163,6 +165,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       isRegistered: () => registry.topology !== null,
       isInside: shared.isInside,
       unpacker: shared.unpacker,
+      isFlushing: () => shared.flushes.isWorthWaitingFor,
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),
     },

@@ -131,6 +131,7 @@ export class Server implements PeerHandlers {
     const shared = {
       ...{ options, env, cluster, health, log: this.#log, members: this.#members },
       ...{ peers: this.#peers, router: this.#router, copies: this.#copies, rounds: this.#rounds },
+      flushes: this.#flushes,
       isInside: this.isInside,
       unpacker: new EntryUnpacker(),
     };
@@ -165,6 +166,7 @@ export class Server implements PeerHandlers {
   tick(): void {
     if (this.#state !== 'running') return;
     this.#ticks += 1;
+    this.#flushes.tick();
     const nowMs = this.#env.clock.monotonicMs();
     const { topology, serversIndex } = this.registry;
     if (this.#room.step(nowMs)) for (const unit of this.units) unit.diskFull = this.#room.isLow;
@@ -180,7 +182,10 @@ export class Server implements PeerHandlers {
     for (const peer of this.#peers.step(nowMs)) this.#router.connectionLost(peer);
     this.#leadership.step(nowMs, topology);
     if (topology !== null) this.#members.step(nowMs, { topology, serversIndex }, this.#groups);
-    if (isHeartbeat) this.#setPatience();
+    if (isHeartbeat) {
+      this.#setPatience();
+      this.#open.step();
+    }
     this.registry.group.raft.tick();
     this.#rounds.mark(REGISTRY_UNIT);
     for (const unit of this.units) if (unit.tick(nowMs)) this.#rounds.mark(unit.unit);
@@ -387,6 +392,7 @@ export class Server implements PeerHandlers {
       promised.group.flushed(promised);
       this.#rounds.mark(promised.group.unit);
     }
+    for (const unit of this.units) if (unit.hasWork) this.#rounds.mark(unit.unit);
     this.#env.wake();
   }
 

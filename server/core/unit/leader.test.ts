@@ -33,6 +33,7 @@ function proposedRules(ruleVersion: number, peerKnows: number): number[] {
     ruleVersion: RuleVersion.last,
     ruleVersionOf: () => peerKnows,
     isRegistered: () => true,
+    isFlushing: () => false,
     onWork: () => {},
   };
   const env = { clock: { wallNs: () => 2n }, log: () => {} };

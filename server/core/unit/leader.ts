@@ -1,7 +1,7 @@
 import type { Entry, ServerId } from '../../../consensus/types.ts';
 import { asEntryWords, eventCount } from '../../../ledger/entry.ts';
 import { compareSubBatch, EntryBuilder, unitInitSubBatch } from '../../../ledger/entry-builder.ts';
-import { RuleVersion, SubBatchKind } from '../../../ledger/layout.ts';
+import { ENTRY_BYTES_FULL, RuleVersion, SubBatchKind } from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
 import { packEntry } from '../../../ledger/packed-entry.ts';
 import { IN_FLIGHT_ENTRIES_MAX, QUEUED_BYTES_MAX, UNFOLDED_BYTES_SLOW } from '../limits.ts';
@@ -27,6 +27,8 @@ export interface UnitLeaderOptions {
    * True once the registry has said that this is the cluster which the server is configured for.
    */
   readonly isRegistered: () => boolean;
+  /** True while a new entry would have to wait for the next flush of the log anyway. */
+  readonly isFlushing: () => boolean;
   /** Something has come in by itself, so the unit must take part in the next round. */
   readonly onWork: () => void;
 }
@@ -227,9 +229,15 @@ export class UnitLeader {
       !isPaused &&
       !diskFull &&
       !auditLags &&
+      !this.#isGathering() &&
       this.#proposals.entriesInFlight < IN_FLIGHT_ENTRIES_MAX &&
       this.#state.machine.unfoldedBytes < UNFOLDED_BYTES_SLOW
     );
+  }
+
+  /** One entry for each flush commits as soon as several would, for a part of their messages. */
+  #isGathering(): boolean {
+    return this.#proposals.waitingBytes < ENTRY_BYTES_FULL && this.#options.isFlushing();
   }
 
   #proposeEntry(proposals: ReturnType<Proposals['take']>): boolean {
