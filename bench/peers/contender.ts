@@ -7,8 +7,11 @@ import type { Measured, Plan, Run } from './report.ts';
 import type { Session, Site, System } from './systems/system.ts';
 import { BATCH, type Payments, type Workload } from './workload.ts';
 
-/** Before the first turn each workload runs this long, or as long as a run if that is shorter. */
-const WARM_UP_SECONDS = 2;
+/**
+ * Before the first turn each workload runs this long, or as long as a run if that is shorter. A
+ * server of Evenkeel takes some CPU seconds to compile its code.
+ */
+const WARM_UP_SECONDS = 10;
 /** Each turn starts with this much load that isn't measured. */
 const WAKE_UP_SECONDS = 0.3;
 /** An open loop lasts this share of a run. */
