@@ -23,7 +23,7 @@ export type Known = (typeof Known)[keyof typeof Known];
 
 const KIND_SHIFT = 30;
 const PLACE_MASK = (1 << KIND_SHIFT) - 1;
-/** So many rows are brought into the cache together before they leave memory. */
+/** Rows are brought into the cache in groups of this size before they leave memory. */
 const TOUCHED_ROWS = 64;
 
 /**
@@ -251,7 +251,7 @@ export class KnownIds {
     return rowHi < burntHi || (rowHi === burntHi && row[rowAt]! < burnt[burntAt]!);
   }
 
-  /** Their slots lie anywhere in the index, and the processor waits for all of them side by side. */
+  /** The slots of rows lie anywhere in the index, so the processor waits for many side by side. */
   #touchOldestRows(): void {
     const { rows } = this;
     const hashes = this.#oldestHashes;

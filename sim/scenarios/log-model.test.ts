@@ -76,7 +76,7 @@ describe('the log beside its model', () => {
   });
 
   it('holds entries in memory up to the limit only once they are on disk', () => {
-    const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 20, cacheBytes: 1000 });
+    const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 20, cacheBytes: 1500 });
     const reads = countReads(run);
     run.log.append(1, [entry(1, 600), entry(2, 600)]);
     run.log.append(2, [entry(1, 600)]);

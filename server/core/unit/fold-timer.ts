@@ -4,7 +4,7 @@ import { FOLD_AGE_MS, FOLD_BUSY_BYTES, FOLD_BYTES, FOLD_DELAYS_MAX } from '../li
 export class FoldTimer {
   #dueMs = 0;
   #delays = 0;
-  /** So much was unfolded when the commit was last put off. */
+  /** This much was unfolded when the commit was last put off. */
   #delayedBytes = 0;
 
   isDue(unfoldedBytes: number, nowMs: number): boolean {
