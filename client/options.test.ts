@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EvenkeelClient } from './client.ts';
+import { checkCallOptions } from './options.ts';
 
 const ADDRESSES = ['127.0.0.1:7401'];
 
@@ -76,6 +77,10 @@ describe('the constructor', () => {
   });
 });
 
+it('takes the index that `map` passes for no options', () => {
+  expect(() => [1n, 2n].map((_, index) => checkCallOptions(index as never))).not.toThrow();
+});
+
 describe.each([[null], [5], ['fast'], [true]])('%j in place of an object', (value) => {
   const wrong = value as never;
   const transfer = {
@@ -88,7 +93,8 @@ describe.each([[null], [5], ['fast'], [true]])('%j in place of an object', (valu
   };
   const grant = { name: 'cert:ann', role: 'reader' } as const;
 
-  it.each<[string, (client: EvenkeelClient) => Promise<unknown>]>([
+  type Case = [string, (client: EvenkeelClient) => Promise<unknown>];
+  const asOptions: Case[] = [
     ['options', (client) => client.connect(wrong)],
     ['options', (client) => client.transfer(transfer, wrong)],
     ['options', (client) => client.createTransfers([transfer], wrong)],
@@ -96,6 +102,10 @@ describe.each([[null], [5], ['fast'], [true]])('%j in place of an object', (valu
     ['options', (client) => client.removeServers([1], wrong)],
     ['options', (client) => client.statement(1n, {}, wrong).next()],
     ['options', (client) => client.watch(wrong).next()],
+  ];
+
+  it.each<Case>([
+    ...(typeof value === 'number' ? [] : asOptions),
     ['query', (client) => client.accountTransfers(1n, wrong)],
     ['query', (client) => client.statement(1n, wrong).next()],
     ['query', (client) => client.queryAccounts(wrong).next()],

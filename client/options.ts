@@ -159,6 +159,8 @@ function bare(name: string): string {
 
 /** Throws `invalid_argument` for options of a call that are not valid. */
 export function checkCallOptions(options: CallOptions): void {
+  // The first release took any number for no options, such as the index that `map` passes.
+  if (typeof options === 'number') return;
   const { signal, timeoutMs, onSent } = checkedObject('options', options);
   warnOfMisspelt(options, CALL_OPTIONS);
   if (timeoutMs !== undefined) inRange('timeoutMs', timeoutMs, 1);
