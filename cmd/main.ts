@@ -17,6 +17,8 @@ if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
 if (process.argv[2] === 'server') {
   const { restartWithMemorySettings } = await import('./servers/memory-settings.ts');
   restartWithMemorySettings();
+  const { compileInBackground } = await import('../server/node/priority.ts');
+  compileInBackground();
 }
 const { main } = await import('./program.ts');
 await main();
