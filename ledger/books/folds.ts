@@ -111,8 +111,13 @@ export class Folds {
     invariant(count > 0, 'the books hold a fold that was not taken');
     this.#folded = this.#underWay[count - 1]!;
     this.#underWay.splice(0, count);
-    this.#state.ids.evict(this.#folded.rows, this.#folded.burnt);
+    this.evict();
     this.#state.requested.dropThrough(this.#folded.requested);
+  }
+
+  /** Call this after each entry too, or the end of a fold would drop all its rows in one pause. */
+  evict(): void {
+    this.#state.ids.evict(this.#folded.rows, this.#folded.burnt);
   }
 
   #newBytes(): number {

@@ -147,6 +147,7 @@ export class Machine {
     state.ids.lookUps.answer(found, rows);
     applyEntry(state, entry, payload, this.#results);
     state.comparison.applied(index, state.digest);
+    this.#folds.evict();
     if (entry.eventCount > 0) this.#lastTimestamp = first + BigInt(entry.eventCount) - 1n;
     return this.#results;
   }
