@@ -67,6 +67,11 @@ export const READS_SMALL = { each: 2, reserve: 4 } as const;
  */
 export const WRITES_BESIDE_SMALL_BYTES = 256 << 10;
 /**
+ * Beside a small caller a request begins its part in a further unit only while it has less than
+ * this under way. So no server applies a whole full request in one turn.
+ */
+export const PARTS_BESIDE_SMALL_BYTES = 128 << 10;
+/**
  * One sub-batch sends at most this many open crossings to a far unit, except for chains, which go
  * whole. Its bytes stay well under ENTRY_BYTES_FULL.
  */

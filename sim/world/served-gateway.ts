@@ -65,6 +65,10 @@ export class ServedGateway implements Gateway {
     this.#gateway.onRoom(callback);
   }
 
+  limitParts(bytesMax: number): void {
+    this.#gateway.limitParts(bytesMax);
+  }
+
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     return this.#write(records, count, done, (finish) =>
       this.#gateway.createAccounts(records, count, finish),

@@ -64,10 +64,15 @@ export interface Gateway {
    */
   readonly hasRoom: boolean;
   onRoom(callback: () => void): void;
+  /** From now on a request begins no further part while it has so much under way in other units. */
+  limitParts(bytesMax: number): void;
 }
 
 /** Readers and writers get this part of a gateway. */
-export type LedgerGateway = Omit<Gateway, 'openCrossings' | 'trialBalance' | 'hasRoom' | 'onRoom'>;
+export type LedgerGateway = Omit<
+  Gateway,
+  'openCrossings' | 'trialBalance' | 'hasRoom' | 'onRoom' | 'limitParts'
+>;
 
 export interface CrossingsQuery {
   /** Units are numbered from 1. */

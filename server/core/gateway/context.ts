@@ -6,6 +6,8 @@ export interface GatewayContext {
   readonly router: Router;
   /** Memory for outgoing messages is cut from this slab. */
   readonly slab: Slab;
+  /** A request begins no further part while it has this much under way in other units. */
+  partBytesMax: number;
   /** The unit that owns an account id. Call this only once the registry is known. */
   unitOf(words: Uint32Array, offset: number): number;
   /** All ledger units, in ascending order. */

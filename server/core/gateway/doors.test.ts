@@ -1,5 +1,10 @@
-import { describe, expect, it } from 'vitest';
-import { CALLER_PRESENT_MS, READS_SMALL, READS_UNDER_WAY } from '../limits.ts';
+import { describe, expect, it, vi } from 'vitest';
+import {
+  CALLER_PRESENT_MS,
+  PARTS_BESIDE_SMALL_BYTES,
+  READS_SMALL,
+  READS_UNDER_WAY,
+} from '../limits.ts';
 import type { AdmissionTicket } from './admission.ts';
 import { Doors } from './doors.ts';
 
@@ -9,7 +14,7 @@ const MIB = 1 << 20;
 /** 2 MiB of writes may be under way, and 64 MiB may wait. Each request has its own connection. */
 function setUp() {
   let nowMs = 0;
-  const gateway = { hasRoom: true, onRoom: () => {} };
+  const gateway = { hasRoom: true, onRoom: () => {}, limitParts: vi.fn() };
   const doors = new Doors(gateway, () => nowMs);
   const ask = (caller: string, count: number, bytes: number, door = doors.writes) => {
     const underWay: AdmissionTicket[] = [];
@@ -91,4 +96,17 @@ describe('small callers', () => {
     greedy.end();
     expect(greedy.underWay).toHaveLength(READS_UNDER_WAY.start / 2);
   });
+});
+
+it('has large requests go unit by unit only while a small caller is there', () => {
+  const { gateway, ask, pass } = setUp();
+  ask('greedy', 3, MIB);
+  pass(100);
+  expect(gateway.limitParts).toHaveBeenLastCalledWith(Number.POSITIVE_INFINITY);
+  ask('small', 1, 128).end();
+  pass(100);
+  expect(gateway.limitParts).toHaveBeenLastCalledWith(PARTS_BESIDE_SMALL_BYTES);
+  pass(CALLER_PRESENT_MS);
+  pass(100);
+  expect(gateway.limitParts).toHaveBeenLastCalledWith(Number.POSITIVE_INFINITY);
 });

@@ -2,6 +2,7 @@ import type { EvenkeelError } from '../error.ts';
 import {
   GATEWAY_BYTES_MAX,
   GATEWAY_REQUESTS_MAX,
+  PARTS_BESIDE_SMALL_BYTES,
   READS_ANSWER_MS_MAX,
   READS_QUANTUM,
   READS_SMALL,
@@ -14,6 +15,8 @@ import {
 } from '../limits.ts';
 import { Admission, type AdmissionTicket, type Asker, overloaded } from './admission.ts';
 import type { Gateway } from './api.ts';
+
+export type GatewayRoom = Pick<Gateway, 'hasRoom' | 'onRoom' | 'limitParts'>;
 
 /** All requests of one sort come in here. */
 export class Door {
@@ -100,8 +103,10 @@ export class Doors {
   readonly writes: Door;
   readonly reads: Door;
   readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
+  readonly #gateway: GatewayRoom;
 
-  constructor(gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>, nowMs: () => number) {
+  constructor(gateway: GatewayRoom, nowMs: () => number) {
+    this.#gateway = gateway;
     const writes = new Admission({
       nowMs,
       answerMsMax: WRITES_ANSWER_MS_MAX,
@@ -139,5 +144,8 @@ export class Doors {
     const caller = [...writes.callers, ...reads.callers].find((one) => !writes.isLarge(one));
     writes.spared =
       caller === undefined ? null : { caller, underWayMax: WRITES_BESIDE_SMALL_BYTES };
+    this.#gateway.limitParts(
+      caller === undefined ? Number.POSITIVE_INFINITY : PARTS_BESIDE_SMALL_BYTES,
+    );
   }
 }

@@ -43,7 +43,12 @@ interface TestTransfer {
 }
 
 /** A gateway whose units are the hundreds of the account ids, and whose answers the test gives. */
-function setUp(transfers: readonly TestTransfer[], balances = false, units = [1, 2, 3]) {
+function setUp(
+  transfers: readonly TestTransfer[],
+  balances = false,
+  units = [1, 2, 3],
+  partBytesMax = Number.POSITIVE_INFINITY,
+) {
   const records = new Uint32Array(transfers.length * RECORD_WORDS);
   transfers.forEach(({ id, debit, credit, flags = 0, of = 0 }, i) => {
     const at = i * RECORD_WORDS;
@@ -54,7 +59,7 @@ function setUp(transfers: readonly TestTransfer[], balances = false, units = [1,
     records[at + TransferWord.pendingId] = of;
     records[at + TransferWord.codeAndFlags] = flags << 16;
   });
-  return start('transfers', records, balances, units);
+  return start('transfers', records, balances, units, partBytesMax);
 }
 
 function start(
@@ -62,6 +67,7 @@ function start(
   records: Uint32Array,
   balances: boolean,
   units: readonly number[],
+  partBytesMax = Number.POSITIVE_INFINITY,
 ) {
   const asked: Asked[] = [];
   const later: (() => void)[] = [];
@@ -88,6 +94,7 @@ function start(
     slab: new Slab(),
     unitOf: (words, offset) => Math.max(1, Math.floor(words[offset]! / 100) % 10),
     units: () => units,
+    partBytesMax,
     checksTokens: () => true,
     nowMs: () => clock.nowMs,
     random: () => 0,
@@ -164,6 +171,22 @@ describe('a request of transfers', () => {
     expect(finished).toEqual([]);
     asked[0]!.done(ReplyOutcome.done, results([11, 13]));
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
+  });
+
+  it('goes unit by unit where its parts are limited, with the same results', () => {
+    const { asked, finished } = setUp(five, false, [1, 2, 3], 1);
+    for (const [i, statuses] of [[11, 13], [12, 15], [14]].entries()) {
+      expect(asked).toHaveLength(i + 1);
+      asked[i]!.done(ReplyOutcome.done, results(statuses));
+    }
+    expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
+  });
+
+  it('begins no further part once it is cancelled', () => {
+    const { asked, handle } = setUp(five, false, [1, 2, 3], 1);
+    handle.cancel();
+    asked[0]!.done(ReplyOutcome.done, results([11, 13]));
+    expect(asked).toHaveLength(1);
   });
 
   it('asks again, later, only for what met an open crossing of its id', () => {

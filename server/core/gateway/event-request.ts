@@ -10,6 +10,7 @@ import {
   SubBatchWord,
   TransferFlag,
   TransferWord,
+  WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { InternalStatus, TransferStatus } from '../../../ledger/status.ts';
 import { copyRecord, copyWords } from '../../../ledger/words.ts';
@@ -26,6 +27,13 @@ import { chainEnd, type EventKind, isInChain, NO_UNIT, Routing, splitByUnit } fr
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
 const NO_WORDS = new Uint32Array(0);
+
+/** These events of a request go to a unit as one sub-batch. */
+interface Part {
+  readonly unit: number;
+  readonly events: readonly number[];
+  readonly flags: number;
+}
 
 /**
  * One client request for accounts or transfers on its way through the units (routing.ts).
@@ -61,6 +69,9 @@ export class EventRequest implements RequestHandle {
    * crossing is open must not pile up.
    */
   readonly #sent = new Set<RequestHandle>();
+  /** These parts have not begun, and those that have are of so many bytes. */
+  readonly #parts: Part[] = [];
+  #bytesUnderWay = 0;
   /** Counts the proposals so far. */
   #proposed = 0;
   readonly #startMs: number;
@@ -123,7 +134,23 @@ export class EventRequest implements RequestHandle {
   }
 
   #ask(unit: number, events: readonly number[], flags: number): void {
-    this.#propose(unit, events, flags, (results) => this.#answered(events, results));
+    this.#parts.push({ unit, events, flags });
+    this.#beginParts();
+  }
+
+  /** Units have no order among them, so a part that waits changes nothing but the time. */
+  #beginParts(): void {
+    while (!this.#ended && this.#bytesUnderWay < this.#context.partBytesMax) {
+      const part = this.#parts.shift();
+      if (part === undefined) return;
+      const bytes = part.events.length * RECORD_WORDS * WORD_BYTES;
+      this.#bytesUnderWay += bytes;
+      this.#propose(part.unit, part.events, part.flags, (results) => {
+        this.#bytesUnderWay -= bytes;
+        this.#beginParts();
+        this.#answered(part.events, results);
+      });
+    }
   }
 
   #propose(

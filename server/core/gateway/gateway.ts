@@ -87,6 +87,7 @@ export class UnitGateway implements Gateway {
     this.#context = {
       router,
       slab: new Slab(),
+      partBytesMax: Number.POSITIVE_INFINITY,
       checksTokens,
       nowMs,
       random,
@@ -106,6 +107,10 @@ export class UnitGateway implements Gateway {
 
   get ends(): RequestEnds {
     return this.#ends;
+  }
+
+  limitParts(bytesMax: number): void {
+    this.#context.partBytesMax = bytesMax;
   }
 
   onRoom(callback: () => void): void {

@@ -2,14 +2,13 @@ import { performance } from 'node:perf_hooks';
 import { LOCAL } from '../../core/access/grant.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { Asker } from '../../core/gateway/admission.ts';
-import type { Gateway } from '../../core/gateway/api.ts';
-import { Doors } from '../../core/gateway/doors.ts';
+import { Doors, type GatewayRoom } from '../../core/gateway/doors.ts';
 import { LATE_LOOK_MS } from '../../core/limits.ts';
 import type { Caller } from '../access/caller.ts';
 
 export type { Door, Doors } from '../../core/gateway/doors.ts';
 
-export function openDoors(gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>): Doors {
+export function openDoors(gateway: GatewayRoom): Doors {
   const doors = new Doors(gateway, () => performance.now());
   setInterval(() => doors.step(), LATE_LOOK_MS).unref();
   return doors;

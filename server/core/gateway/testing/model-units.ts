@@ -20,6 +20,7 @@ export function contextOf(units: readonly ModelUnit[]): GatewayContext {
     router: { request },
     unitOf: () => 1,
     units: () => units.map((_, i) => i + 1),
+    partBytesMax: Number.POSITIVE_INFINITY,
     checksTokens: () => true,
     nowMs: () => 0,
     later: (_dueMs: number, callback: () => void) => queueMicrotask(callback),

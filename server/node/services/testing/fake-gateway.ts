@@ -163,6 +163,9 @@ export class FakeGateway implements Gateway {
     return this.#answer(() => done(null, this.balance ?? small), new Uint32Array(0));
   }
 
+  /** This gateway has no units, and so no parts. */
+  limitParts(): void {}
+
   onRoom(callback: () => void): void {
     this.#roomCallbacks.push(callback);
   }
