@@ -32,52 +32,51 @@ export interface AccessBenchReport {
   readonly revoke_ms_max: number;
 }
 
-const WARM_UP_SECONDS = 8;
+const WARM_UP_SECONDS = 12;
 const SEALED_MS_MAX = 120_000;
 const REVOKES = 10;
-/** Being named administrators is how the callers of the cluster with rights get certificates. */
+/** Being named administrators is how the callers of the clusters with rights get certificates. */
 const [FREE, LIMITED] = ['free', 'limited'];
 
-/** Three clusters run side by side and take turns, so that each round sees the same machine. */
+/**
+ * Each step has a cluster of its own, for on one cluster a caller would be slowed for the sake of
+ * the one before it. They take turns, so that each round sees the same machine.
+ */
 export function benchAccess(options: AccessBenchOptions): Promise<AccessBenchReport> {
-  const within = (name: string) => ({
-    ...options,
-    dataDir: mkdtempSync(join(options.dataDir, name)),
-  });
-  const [plain, tls, rights] = [within('plain'), within('tls'), within('rights')];
-  return onCluster(plain, { zones: 3, tls: false }, (plainCluster, plainClients) =>
-    onCluster(tls, { zones: 3 }, (tlsCluster) =>
-      onCluster(rights, { zones: 3, administrators: [FREE, LIMITED] }, async (cluster) => {
-        const free = clientsAs(FREE, cluster, rights.dataDir);
-        const limited = clientsAs(LIMITED, cluster, rights.dataDir);
-        await grant(free[0]!);
-        const rates = await takeTurns(options, [
-          { cluster: plainCluster, clients: plainClients },
-          { cluster: tlsCluster, clients: clientsAs(SUPERVISOR, tlsCluster, tls.dataDir) },
-          { cluster, clients: free },
-          { cluster, clients: limited },
-        ]);
-        options.progress('revoking');
-        return {
-          plaintext_per_second: Math.round(meanOf(rates[0]!)),
-          lost_by_tls: lossOf(rates[0]!, rates[1]!),
-          lost_by_rights: lossOf(rates[1]!, rates[2]!),
-          lost_by_codes: lossOf(rates[2]!, rates[3]!),
-          revoke_ms_max: await longestRevokeMs(free[0]!, limited),
-        };
-      }),
+  const step = <T>(name: string | null, work: (step: Step) => Promise<T>): Promise<T> => {
+    const dataDir = mkdtempSync(join(options.dataDir, name ?? 'plain'));
+    const administrators = name === FREE || name === LIMITED ? { administrators: [name] } : {};
+    const more = { zones: 3, tls: name !== null, ...administrators } as const;
+    return onCluster({ ...options, dataDir }, more, (cluster) => {
+      const tls = name === null ? {} : { tls: tlsFilesIn(certsFolderOf(dataDir), name) };
+      return work({ cluster, clients: loneClientsOf(cluster, tls) });
+    });
+  };
+  return step(null, (plain) =>
+    step(SUPERVISOR, (tls) =>
+      step(FREE, (free) => step(LIMITED, (limited) => measure(options, plain, tls, free, limited))),
     ),
   );
 }
 
-function clientsAs(name: string, cluster: LocalCluster, dataDir: string): EvenkeelClient[] {
-  return loneClientsOf(cluster, { tls: tlsFilesIn(certsFolderOf(dataDir), name) });
-}
-
-async function grant(administrator: EvenkeelClient): Promise<void> {
-  await administrator.grant({ name: `cert:${FREE}`, role: 'writer' });
+async function measure(
+  options: AccessBenchOptions,
+  ...steps: [plain: Step, tls: Step, free: Step, limited: Step]
+): Promise<AccessBenchReport> {
+  const [, , free, limited] = steps;
+  await free.clients[0]!.grant({ name: `cert:${FREE}`, role: 'writer' });
   const codes = [4_000, 2_000, 1].map((first) => ({ first, last: first + 99 }));
+  const administrator = limited.clients[0]!;
   await administrator.grant({ name: `cert:${LIMITED}`, role: 'writer', ledgers: [LEDGER], codes });
+  const rates = await takeTurns(options, steps);
+  options.progress('revoking');
+  return {
+    plaintext_per_second: Math.round(meanOf(rates[0]!)),
+    lost_by_tls: lossOf(rates[0]!, rates[1]!),
+    lost_by_rights: lossOf(rates[1]!, rates[2]!),
+    lost_by_codes: lossOf(rates[2]!, rates[3]!),
+    revoke_ms_max: await longestRevokeMs(administrator, limited.clients),
+  };
 }
 
 interface Step {
@@ -85,7 +84,7 @@ interface Step {
   readonly clients: readonly EvenkeelClient[];
 }
 
-/** Gives each step's rate in each round. A turn lasts until books and audit log have caught up. */
+/** Gives each step's rate in each round. Books and audit log catch up between the turns. */
 async function takeTurns(options: AccessBenchOptions, steps: readonly Step[]): Promise<number[][]> {
   const { batch, rounds, progress } = options;
   const turns: ((seconds: number) => Promise<number>)[] = [];
@@ -93,13 +92,11 @@ async function takeTurns(options: AccessBenchOptions, steps: readonly Step[]): P
   for (const { cluster, clients } of steps) {
     const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
     turns.push(async (seconds) => {
-      const startMs = performance.now();
-      const { answered } = await loadFully({ clients, accounts, batch, seconds, crossings: 0.1 });
+      const load = await loadFully({ clients, accounts, batch, seconds, crossings: 0.1 });
       await cluster.seal(SEALED_MS_MAX);
-      return (1_000 * answered) / (performance.now() - startMs);
+      return load.answered / load.seconds;
     });
-    // Two steps share the last cluster, which must not get warmer than the others.
-    await turns.at(-1)!(WARM_UP_SECONDS / steps.filter((step) => step.cluster === cluster).length);
+    await turns.at(-1)!(WARM_UP_SECONDS);
   }
   const rates = steps.map((): number[] => []);
   const order = [...steps.keys()];
