@@ -71,6 +71,8 @@ export const WRITES_BESIDE_SMALL_BYTES = 256 << 10;
  * this under way. So no server applies a whole full request in one turn.
  */
 export const PARTS_BESIDE_SMALL_BYTES = 128 << 10;
+/** A part that has waited begins after a pause as long as the one before it took, up to this. */
+export const PART_PAUSE_MS_MAX = 40;
 /**
  * One sub-batch sends at most this many open crossings to a far unit, except for chains, which go
  * whole. Its bytes stay well under ENTRY_BYTES_FULL.

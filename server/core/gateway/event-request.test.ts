@@ -16,6 +16,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../../../ledger/status.ts';
 import type { EvenkeelError } from '../error.ts';
+import { ADMISSION_HELD_MS_MAX, PART_PAUSE_MS_MAX } from '../limits.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router, RouterDone } from '../peers/router.ts';
 import { LOCATED_BURNT } from '../reads/look-ups.ts';
@@ -173,20 +174,43 @@ describe('a request of transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
   });
 
-  it('goes unit by unit where its parts are limited, with the same results', () => {
-    const { asked, finished } = setUp(five, false, [1, 2, 3], 1);
-    for (const [i, statuses] of [[11, 13], [12, 15], [14]].entries()) {
-      expect(asked).toHaveLength(i + 1);
-      asked[i]!.done(ReplyOutcome.done, results(statuses));
-    }
-    expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
-  });
+  describe('whose parts are limited', () => {
+    const limited = (transfers = five) => setUp(transfers, false, [1, 2, 3], 1);
 
-  it('begins no further part once it is cancelled', () => {
-    const { asked, handle } = setUp(five, false, [1, 2, 3], 1);
-    handle.cancel();
-    asked[0]!.done(ReplyOutcome.done, results([11, 13]));
-    expect(asked).toHaveLength(1);
+    it('goes unit by unit, and pauses as long as a part took, up to a limit', () => {
+      const { asked, clock, later, finished } = limited();
+      for (const [i, tookMs, pauseMs] of [
+        [0, 7, 7],
+        [1, 500, PART_PAUSE_MS_MAX],
+      ] as const) {
+        clock.nowMs += tookMs;
+        asked[i]!.done(ReplyOutcome.done, results([11 + i, 13 + 2 * i]));
+        expect([asked.length, clock.dueMs - clock.nowMs]).toEqual([i + 1, pauseMs]);
+        later.pop()!();
+        expect(asked).toHaveLength(i + 2);
+      }
+      asked[2]!.done(ReplyOutcome.done, results([14]));
+      expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
+    });
+
+    it('goes on to the other units if one stands still', () => {
+      const { asked, clock, runLater } = limited();
+      expect([asked.length, clock.dueMs]).toEqual([1, ADMISSION_HELD_MS_MAX]);
+      runLater();
+      expect(asked).toHaveLength(3);
+    });
+
+    it('begins no further part once it is cancelled', () => {
+      const { asked, handle, runLater } = limited();
+      handle.cancel();
+      runLater();
+      expect(asked).toHaveLength(1);
+    });
+
+    it('goes to all units at once if it is an import', () => {
+      const { asked } = limited(five.map((one) => ({ ...one, flags: TransferFlag.imported })));
+      expect(asked).toHaveLength(3);
+    });
   });
 
   it('asks again, later, only for what met an open crossing of its id', () => {

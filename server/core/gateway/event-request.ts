@@ -23,17 +23,11 @@ import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
 import { askMissingBalances } from './missing-balances.ts';
 import { nameAccounts } from './name-accounts.ts';
+import { Parts } from './parts.ts';
 import { chainEnd, type EventKind, isInChain, NO_UNIT, Routing, splitByUnit } from './routing.ts';
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
 const NO_WORDS = new Uint32Array(0);
-
-/** These events of a request go to a unit as one sub-batch. */
-interface Part {
-  readonly unit: number;
-  readonly events: readonly number[];
-  readonly flags: number;
-}
 
 /**
  * One client request for accounts or transfers on its way through the units (routing.ts).
@@ -69,9 +63,7 @@ export class EventRequest implements RequestHandle {
    * crossing is open must not pile up.
    */
   readonly #sent = new Set<RequestHandle>();
-  /** These parts have not begun, and those that have are of so many bytes. */
-  readonly #parts: Part[] = [];
-  #bytesUnderWay = 0;
+  readonly #parts: Parts;
   /** Counts the proposals so far. */
   #proposed = 0;
   readonly #startMs: number;
@@ -96,6 +88,8 @@ export class EventRequest implements RequestHandle {
     this.#flags =
       (balances ? SubBatchFlag.balances : 0) |
       ((firstFlags & IMPORTED[kind]) !== 0 ? SubBatchFlag.imported : 0);
+    // An import's crossing must not reach a unit before that unit's own, older transfers.
+    this.#parts = new Parts(context, (this.#flags & SubBatchFlag.imported) === 0);
     this.#done = done;
     this.#results = context.slab.take(count * this.#stride);
     this.#unsettled = count;
@@ -110,6 +104,7 @@ export class EventRequest implements RequestHandle {
 
   cancel(): void {
     this.#ended = true;
+    this.#parts.cancel();
     for (const sent of this.#sent) sent.cancel();
   }
 
@@ -134,23 +129,12 @@ export class EventRequest implements RequestHandle {
   }
 
   #ask(unit: number, events: readonly number[], flags: number): void {
-    this.#parts.push({ unit, events, flags });
-    this.#beginParts();
-  }
-
-  /** Units have no order among them, so a part that waits changes nothing but the time. */
-  #beginParts(): void {
-    while (!this.#ended && this.#bytesUnderWay < this.#context.partBytesMax) {
-      const part = this.#parts.shift();
-      if (part === undefined) return;
-      const bytes = part.events.length * RECORD_WORDS * WORD_BYTES;
-      this.#bytesUnderWay += bytes;
-      this.#propose(part.unit, part.events, part.flags, (results) => {
-        this.#bytesUnderWay -= bytes;
-        this.#beginParts();
-        this.#answered(part.events, results);
-      });
-    }
+    this.#parts.add(events.length * RECORD_WORDS * WORD_BYTES, (done) =>
+      this.#propose(unit, events, flags, (results) => {
+        done();
+        this.#answered(events, results);
+      }),
+    );
   }
 
   #propose(
