@@ -129,6 +129,16 @@ test('an id is not both burnt and in a run', () => {
   expect(() => book(steps(90n, 50))).toThrow('in the books already');
 });
 
+test('runs count within the commit that brings their format', () => {
+  database.exec(`BEGIN; UPDATE meta SET format_version = ${meta.formatVersion}`);
+  const upgrading = new BulkIds(database);
+  const transfers = wordsOf(steps(10n, 50), TRANSFER_ROW_WORDS);
+  transfers[TransferRowWord.rowTimestamp] = 1;
+  upgrading.insert(transfers, FORMAT_VERSION);
+  const burnt = wordsOf([10n], BURNT_ROW_WORDS);
+  expect(() => upgrading.insertBurnt(burnt, FORMAT_VERSION)).toThrow('in the books already');
+});
+
 test.each([
   "entries = CAST(substr(entries, 1, 30) || x'07' || substr(entries, 32) AS BLOB)",
   'entries = substr(entries, 25)',

@@ -12,6 +12,9 @@ export const RUNS_TABLE = 'transfer_id_run';
 
 const FROM = `SELECT last_id, entries FROM ${RUNS_TABLE} WHERE last_id >= ? ORDER BY last_id`;
 const LAST_ID = `SELECT max(last_id) FROM ${RUNS_TABLE}`;
+/** The commit that brings the table names its format last. In that format no table is an error. */
+const HAS_RUNS = `SELECT format_version = ${FORMAT_VERSION}
+  OR EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '${RUNS_TABLE}') FROM meta`;
 const CRC_BYTES = 4;
 
 type Stored = [lastId: Uint8Array, entries: Uint8Array];
@@ -22,13 +25,13 @@ type Stored = [lastId: Uint8Array, entries: Uint8Array];
  */
 export class IdRuns {
   readonly #database: Database;
-  readonly #format: Statement;
+  readonly #hasRuns: Statement;
   /** The table may come into being while this connection is open. */
   #from: Statement | null = null;
 
   constructor(database: Database) {
     this.#database = database;
-    this.#format = database.prepare('SELECT format_version FROM meta').pluck();
+    this.#hasRuns = database.prepare(HAS_RUNS).pluck();
   }
 
   /** Gives the entries of the first run that ends at this id or later, or null. */
@@ -72,7 +75,7 @@ export class IdRuns {
   }
 
   #statement(): Statement | null {
-    if (this.#from === null && this.#format.get() === FORMAT_VERSION) {
+    if (this.#from === null && this.#hasRuns.get() === 1) {
       this.#from = this.#database.prepare(FROM).raw();
     }
     return this.#from;
