@@ -119,7 +119,8 @@ export class Group {
         maxInflightBytes: 16 << 20,
         maxCatchUpBytes: 1 << 20,
         maxUncommittedBytes: 64 << 20,
-        maxCommittedBytesPerOutput: 8 << 20,
+        // An output is applied without a break, and packed entries unpack to six times their bytes.
+        maxCommittedBytesPerOutput: 2 << 20,
         random: options.random,
       },
       stored,
