@@ -36,7 +36,7 @@ const ANY_OF = `SELECT 1 FROM temp.numbers CROSS JOIN transfer_id ON id = ${idAt
 
 /**
  * Writes the ids of transfers: in runs where many lie together (ids/runs.ts), and else one by one.
- * It throws for an id that the books have in either way, and the caller must then roll back.
+ * An id that the books have in either form is an error, after which the caller must roll back.
  */
 export class BulkIds {
   readonly #database: Database;
