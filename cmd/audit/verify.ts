@@ -34,15 +34,15 @@ export function register(audit: Command): void {
         ...(json === true ? ['--json'] : []),
       ];
       process.exitCode = json
-        ? await verifyAsJson(args)
+        ? await verifyAsJson(main, args)
         : await main(args, (line: string) => console.log(colouredVerdicts(line)));
     });
 }
 
 /** Prints the verifier's report with `ok` added, and gives its exit code. */
-async function verifyAsJson(args: string[]): Promise<number> {
+export async function verifyAsJson(verify: typeof main, args: string[]): Promise<number> {
   const lines: string[] = [];
-  const code = await main(args, (line: string) => lines.push(line));
+  const code = await verify(args, (line: string) => lines.push(line));
   // The verifier stands alone, and tells of wrong usage in words only.
   if (code === EXIT_MISUSE) {
     throw new MisuseError(
