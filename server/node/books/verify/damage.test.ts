@@ -262,7 +262,8 @@ describe('damage below SQL', () => {
         const damaged = Buffer.from(content);
         damaged[at]! ^= 1 << bit;
         writeFileSync(file, damaged);
-        if (verify() === null) expect(dump(file)).toBe(before);
+        // The dumps are far too long to be shown.
+        return verify() !== null || dump(file) === before;
       }),
       { numRuns: EXHAUSTIVE ? 2_000 : 40 },
     );
@@ -289,24 +290,28 @@ describe('damage below SQL', () => {
     expect(verify()).toMatchObject({ table: expect.any(String) });
   });
 
-  test('in an index of SQLite is named', () => {
-    // The index of account ids stores each id a second time, outside the table.
+  test.each([
+    'SELECT id FROM account_row WHERE rowid = 5',
+    'SELECT last_id FROM transfer_id_run WHERE rowid = 1',
+  ])('in an index of SQLite, or in the column that it repeats, is named: %s', (sql) => {
+    // An index stores each id a second time, outside the table.
     const content = readFileSync(sound);
     const database = new Sqlite(sound, { readonly: true });
-    const id = database
-      .prepare('SELECT id FROM account_row WHERE rowid = 5')
-      .pluck()
-      .get() as Buffer;
+    const id = database.prepare(sql).pluck().get() as Buffer;
     database.close();
     const places: number[] = [];
     for (let at = content.indexOf(id); at >= 0; at = content.indexOf(id, at + 1)) places.push(at);
-    expect(places.length).toBeGreaterThanOrEqual(2);
-    for (const at of places) {
+    const before = dump(sound);
+    const named = places.filter((at) => {
       const damaged = Buffer.from(content);
       damaged[at + 15]! ^= 1;
       writeFileSync(file, damaged);
-      expect(verify()).not.toBe(null);
-    }
+      if (verify() !== null) return true;
+      // A page that was split keeps old bytes in its free space.
+      expect(dump(file) === before).toBe(true);
+      return false;
+    });
+    expect(named.length).toBeGreaterThanOrEqual(2);
   });
 });
 

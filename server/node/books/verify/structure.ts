@@ -4,18 +4,20 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { createSchema, FIRST_FORMAT_VERSION, isCompact, upgradeFormat } from '../file/schema.ts';
 import { differ, mustEqual } from './difference.ts';
 
+const INDEXED_TABLES = `SELECT DISTINCT tbl_name FROM sqlite_schema WHERE type = 'index'`;
+
 /** Lets SQLite check the structure of the file, and that indexes agree with their tables. */
 export function checkStructure(file: CheckedFile): void {
   const { database } = file;
-  // These two tables have an index of their own. For the others the quick check is complete.
-  for (const pragma of [
-    'quick_check(1)',
-    'integrity_check(account_row)',
-    'integrity_check(pending_row)',
-  ]) {
+  const mustPass = (pragma: string) => {
     const found = file.reading('file', () => database.pragma(pragma, { simple: true }));
     mustEqual('file', `PRAGMA ${pragma}`, 'ok', String(found));
-  }
+  };
+  mustPass('quick_check(1)');
+  // The quick check is complete only for tables without an index. A query that finds a column in
+  // an index never looks at the table's own copy of it.
+  const tables = file.reading('file', () => database.prepare(INDEXED_TABLES).pluck().all());
+  for (const table of tables) mustPass(`integrity_check(${table})`);
 }
 
 /** Checks that tables, indexes and views are exactly those of this format. */
