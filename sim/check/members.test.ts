@@ -33,3 +33,8 @@ it('nor leave a zone half of the votes where fewer would do', () => {
   expect(found([[1, 2, 3], 2])).toEqual([]);
   expect(found([[1, 2, 3, 4], 0])).toEqual([]);
 });
+
+it('voters that an older release chose may stand until votes change hands', () => {
+  expect(found([[1, 2, 3, 4], 0], [[1, 2, 3, 4], 2], [[1, 3, 4], 2])).toEqual([]);
+  expect(found([[1, 3, 4], 0], [[1, 2, 3, 4], 2])).toHaveLength(1);
+});

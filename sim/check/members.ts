@@ -7,7 +7,8 @@ import { unitNumbers } from './unit-copies.ts';
 
 /**
  * Each change of a unit's members follows an entry of the registry that is no older than that of
- * the change before, and leaves no zone half of the votes that could do with less.
+ * the change before. One that chooses voters leaves no zone half of the votes that could do with
+ * less.
  */
 export const members: Checker = {
   name: 'members as the registry names them',
@@ -17,6 +18,7 @@ export const members: Checker = {
     for (const unit of unitNumbers(world)) {
       made += 1;
       let before = 0;
+      let votersBefore = '';
       for (const { index, kind, payload } of watch.logs.get(unit)?.all() ?? []) {
         if (kind !== EntryKind.membership) continue;
         const membership = decodeMembership(payload);
@@ -25,8 +27,11 @@ export const members: Checker = {
         made += 1;
         if (follows < before) wrong.push(`${text}: it follows entry ${follows} after ${before}`);
         before = follows;
-        // Older releases name no entry, and let all servers vote.
-        if (follows > 0 && canDoWithLess(world, voters))
+        // Older releases name no entry, and let all servers vote. What they chose may stand for a
+        // while, since new learners come in before any vote changes hands.
+        const isChosen = follows > 0 && voters.join() !== votersBefore;
+        votersBefore = voters.join();
+        if (isChosen && canDoWithLess(world, voters))
           wrong.push(`${text}: of the voters ${voters.join(', ')} half are in one zone`);
       }
     }
