@@ -305,8 +305,9 @@ describe('members', () => {
     pause(world, 2);
     expect(change(world, { change: 'removeServers', ids: [2] })).toBe('done');
     pause(world, 2);
-    // The removed server has not heard of its removal, and leads on with the third one.
-    expect(unitsLed(2)).toBe(2);
+    // The removed server has not heard of its removal, and leads on with the third one. It may
+    // have won the unit of the server from which it is cut off, too.
+    expect(unitsLed(2)).toBeGreaterThanOrEqual(2);
     run(world, 'the removal', () => allAre(world, 3, [1, 3]) && leads(world, 2) === 0, 30);
     world.kill(2);
     const before = load.answered;
