@@ -24,12 +24,17 @@ export class ReadRounds<Read> {
     this.#waiting.push(read);
   }
 
-  ask({ raft }: Group): void {
+  ask(group: Group): void {
     if (this.#waiting.length === 0) return;
-    const context = this.#nextContext;
-    this.#nextContext += 1;
     const reads = this.#waiting;
     this.#waiting = [];
+    this.askFor(group, reads);
+  }
+
+  /** Begins a round for these reads alone. Those that wait go on waiting. */
+  askFor({ raft }: Group, reads: readonly Read[]): void {
+    const context = this.#nextContext;
+    this.#nextContext += 1;
     if (raft.requestRead(context) === undefined) this.#asked.set(context, reads);
     else reads.forEach(this.#drop);
   }

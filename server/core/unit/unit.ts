@@ -35,6 +35,8 @@ export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   sendRaft(message: Message): void;
 }
 
+type Confirmed = (isCurrent: boolean) => void;
+
 interface WaitingRead {
   readonly from: ServerId;
   readonly request: RequestMessage;
@@ -61,7 +63,9 @@ export class LedgerUnit implements ProposalBlockers {
   readonly #leader: UnitLeader;
   readonly #compaction: Compaction;
   readonly #unanswered = new UnansweredRequests();
-  readonly #readRounds = new ReadRounds<WaitingRead>((read) => this.#dropRead(read));
+  readonly #readRounds = new ReadRounds<WaitingRead | Confirmed>((read) =>
+    typeof read === 'function' ? read(false) : this.#dropRead(read),
+  );
   readonly #reads: ReadQueue<WaitingRead>;
   #differsIndex = 0;
 
@@ -88,7 +92,7 @@ export class LedgerUnit implements ProposalBlockers {
       send: (message) => options.sendRaft(message),
       onLeading: () => this.#onLeading(),
       onDeposed: () => this.#onDeposed(),
-      onRead: (context) => this.#reads.add(this.#readRounds.confirmed(context)),
+      onRead: (context) => this.#onRead(context),
       onReadDropped: (context) => this.#readRounds.dropped(context),
       onInstalled: () => this.#wake(),
     });
@@ -272,6 +276,20 @@ export class LedgerUnit implements ProposalBlockers {
       return listOpenCrossings(machine, this.#leader.completes, wallNs, query);
     }
     return kind === RequestKind.seal ? readSealPart(machine, query) : readUnit(this, kind, query);
+  }
+
+  /**
+   * Any replica may ask. The answer is true once this one has applied all that was committed when it
+   * asked, and false if it reaches no leader.
+   */
+  confirmCurrent(confirmed: Confirmed): void {
+    this.#readRounds.askFor(this.group, [confirmed]);
+  }
+
+  #onRead(context: number): void {
+    const reads = this.#readRounds.confirmed(context);
+    for (const read of reads) if (typeof read === 'function') read(true);
+    this.#reads.add(reads.filter((read) => typeof read !== 'function'));
   }
 
   #dropRead({ from, request }: WaitingRead): void {
