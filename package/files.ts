@@ -16,6 +16,7 @@ export const STORAGE_WORKER = code('server/node/books/storage/worker');
 export const COPY_WORKER = code('server/node/books/copy/worker');
 export const AUDIT_WORKER = code('server/node/audit/thread/worker');
 export const EXPORT_WORKER = code('server/node/audit/export/worker');
+export const OPENING_WORKER = code('server/node/process/opening-worker');
 export const SMALL_CLIENT_WORKER = code('bench/overload/small-client-worker');
 
 /** Each bundle for auditors gets a copy of these two. */

@@ -75,6 +75,9 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   standard('grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', 'named'),
 ]);
 
+/** Scrapes of the port for metrics are judged by this rule. */
+export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
+
 /** Nobody may call a method without a row. */
 export function ruleOf(path: string): Rule {
   return RULES.get(path) ?? { call: path, who: [] };

@@ -1,12 +1,22 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { checkConfig } from '../config/config.ts';
 import { ServerProcess } from '../process/server-process.ts';
-import { serveMetrics } from './endpoint.ts';
+import { type Pages, serveEndpoint } from './endpoint.ts';
+import { CONNECTIONS_MAX, UNANSWERED_MAX } from './limits.ts';
 import { METRICS } from './metrics.ts';
+
+const SCRAPE = 'GET /metrics HTTP/1.1\r\nhost: ledger\r\n\r\n';
+const PAGES: Pages = {
+  whyNotReady: () => null,
+  scrape: async () => ({ status: 200, body: '' }),
+  onDefect: () => {},
+};
 
 it('a server that is told to serves all metrics over HTTP, until it stops', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-metrics-'));
@@ -47,6 +57,7 @@ it('a server that is told to serves all metrics over HTTP, until it stops', asyn
       expect(text).toContain(`# TYPE ${name} ${type}\n`);
     }
     expect(text).toContain('evenkeel_unit_leader{unit="2"} 1\n');
+    await expect.poll(() => get(metrics!, '/readyz'), { timeout: 30_000 }).toEqual([200, 'ok\n']);
     expect((await fetch(url)).status).toBe(404);
     expect((await fetch(`${url}/metrics`, { method: 'POST' })).status).toBe(405);
   } finally {
@@ -56,17 +67,59 @@ it('a server that is told to serves all metrics over HTTP, until it stops', asyn
   expect(fatal).toEqual([]);
 });
 
-it('a scrape that fails is told to the server, and only that it failed to the scraper', async () => {
+async function serve(pages: Partial<Pages>): Promise<number> {
   const [port] = await freePorts(1);
-  const defects: unknown[] = [];
-  const address = `127.0.0.1:${port}`;
-  const text = () => Promise.reject(new Error('secret'));
-  const endpoint = await serveMetrics(address, text, (error) => defects.push(error));
+  const endpoint = await serveEndpoint(`127.0.0.1:${port}`, null, { ...PAGES, ...pages });
   onTestFinished(() => endpoint.close());
-  const response = await fetch(`http://${address}/metrics`);
-  expect([response.status, await response.text()]).toEqual([500, 'internal error\n']);
+  return port!;
+}
+
+async function get(port: number, path: string): Promise<[number, string]> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`);
+  return [response.status, await response.text()];
+}
+
+it('a scrape that fails is told to the server, and only that it failed to the scraper', async () => {
+  const defects: unknown[] = [];
+  const port = await serve({
+    scrape: () => Promise.reject(new Error('secret')),
+    onDefect: (error) => defects.push(error),
+  });
+  expect(await get(port, '/metrics')).toEqual([500, 'internal error\n']);
   expect(defects).toHaveLength(1);
-  await expect(serveMetrics(address, text, () => {})).rejects.toMatchObject({
+  await expect(serveEndpoint(`127.0.0.1:${port}`, null, PAGES)).rejects.toMatchObject({
     code: 'port_in_use',
   });
+});
+
+it('a server that is not ready lives, and says why', async () => {
+  const port = await serve({ whyNotReady: () => 'it waits' });
+  expect(await get(port, '/livez')).toEqual([200, 'ok\n']);
+  expect(await get(port, '/readyz?verbose')).toEqual([503, 'not ready: it waits\n']);
+});
+
+it('a probe is answered while scrapers hold all connections, and the oldest gives way', async () => {
+  let scraped = () => {};
+  const port = await serve({ scrape: () => new Promise(() => scraped()) });
+  const scrapers: Socket[] = [];
+  for (let i = 0; i < CONNECTIONS_MAX; i += 1) {
+    scrapers.push(connect(port, '127.0.0.1').resume());
+    scrapers[i]!.write(SCRAPE);
+    await new Promise<void>((resolve) => {
+      scraped = resolve;
+    });
+  }
+  const oldestClosed = once(scrapers[0]!, 'close');
+  expect(await get(port, '/livez')).toEqual([200, 'ok\n']);
+  await oldestClosed;
+  expect(scrapers.filter(({ closed }) => closed)).toHaveLength(1);
+});
+
+it('a connection that asks on without its answers is closed', async () => {
+  let scrapes = 0;
+  const port = await serve({ scrape: () => new Promise(() => (scrapes += 1)) });
+  const scraper = connect(port, '127.0.0.1').resume();
+  scraper.write(SCRAPE.repeat(UNANSWERED_MAX + 2));
+  await once(scraper, 'close');
+  expect(scrapes).toBe(UNANSWERED_MAX);
 });

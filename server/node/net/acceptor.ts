@@ -5,7 +5,7 @@ import type { ServerTls } from '../tls/server-tls.ts';
 import { type Handshake, HandshakeQueue } from './handshake-queue.ts';
 import { ARRIVAL_BYTES_MAX, ARRIVALS_MAX, HANDSHAKE_MS_MAX } from './limits.ts';
 
-/** TLS begins with a record of this type. HTTP/2 begins with the letter P. */
+/** TLS begins with a record of this type. HTTP begins with a letter. */
 const HANDSHAKE_RECORD = 0x16;
 const RECORD_HEADER_BYTES = 5;
 
@@ -21,15 +21,18 @@ interface Arrival extends Handshake {
 export class Acceptor {
   /** This server never listens, and only shakes hands. */
   readonly #server: Server;
+  /** A caller that names no protocol in its handshake speaks HTTP/1.1. */
+  readonly #needsAlpn: boolean;
   readonly #queue = new HandshakeQueue();
   readonly #arrivals = new Map<Socket, Arrival>();
   /** These have not sent their first message whole. They cost no work, and hold no place. */
   readonly #silent = new Map<Socket, NodeJS.Timeout>();
 
-  constructor(tls: ServerTls, port: Port) {
+  constructor(tls: ServerTls, port: Port, protocol: 'h2' | 'http/1.1' = 'h2') {
+    this.#needsAlpn = protocol === 'h2';
     this.#server = createServer({
       ...tls.credentials.options[port],
-      ALPNProtocols: ['h2'],
+      ALPNProtocols: [protocol],
       requestCert: true,
       rejectUnauthorized: false,
     });
@@ -83,7 +86,7 @@ export class Acceptor {
     const arrival = this.#arrivals.get(socket);
     this.#forget(socket);
     secure.on('error', () => secure.destroy());
-    if (arrival === undefined || secure.alpnProtocol !== 'h2') secure.destroy();
+    if (arrival === undefined || (this.#needsAlpn && !secure.alpnProtocol)) secure.destroy();
     else arrival.take(secure);
   }
 

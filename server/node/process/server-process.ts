@@ -11,7 +11,6 @@ import { RELEASE, type Release } from '../../core/release.ts';
 import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
-import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
 import { TokenKeys } from '../access/token-keys.ts';
 import { Audit } from '../audit/audit.ts';
@@ -27,8 +26,9 @@ import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions } from '../config/core-options.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
-import { serveMetrics } from '../metrics/endpoint.ts';
-import { type Figures, metricsText } from '../metrics/metrics.ts';
+import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
+import type { Figures } from '../metrics/metrics.ts';
+import { scrape } from '../metrics/scrape.ts';
 import { bind, checkFree } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
@@ -42,6 +42,8 @@ import { type ControlStatus, type ServerWork, startControl } from './control.ts'
 import { feedsOf } from './feeds.ts';
 import { FormerMembers } from './former-members.ts';
 import { memberChannels, membersOf, type NamedServer, openTls, peersAmong } from './members.ts';
+import { answerProbesWhileOpening } from './opening-probes.ts';
+import { Readiness } from './readiness.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 
@@ -56,6 +58,7 @@ const POLL_MS = 10;
 const HEALTH_MS = 500;
 const CUT_OFF_POLL_MS = 100;
 const PEERS_LOOK_MS = 5_000;
+const STOPPING = 'the server is stopping';
 
 /** One server as a process of its own, with files, sockets, threads and time around the core. */
 export class ServerProcess {
@@ -72,6 +75,7 @@ export class ServerProcess {
   readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
   readonly #access: Access;
+  readonly #readiness: Readiness;
   readonly #audit: Audit | null;
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
@@ -112,6 +116,7 @@ export class ServerProcess {
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
     const folder = openDataFolder(config.dataDir, identity, founders);
+    const endOpeningProbes = answerProbesWhileOpening(config, log);
     let starting: ServerProcess;
     try {
       const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
@@ -126,14 +131,17 @@ export class ServerProcess {
       );
     } catch (error) {
       folder.release();
+      await endOpeningProbes();
       throw error;
     }
     try {
       await starting.links.listen(config.peerListen);
       starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);
       await starting.#openControl();
+      await endOpeningProbes();
       await starting.#openMetrics(log);
     } catch (error) {
+      await endOpeningProbes();
       await starting.stop();
       throw error;
     }
@@ -216,7 +224,8 @@ export class ServerProcess {
       onDefect: (error) =>
         log('error', 'a request failed by a fault of ours', { error: String(error) }),
     });
-    this.#healthTimer = setInterval(() => this.#services.setServing(this.#isServing()), HEALTH_MS);
+    this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
+    this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
     this.#cutOffTimer = setInterval(
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
       CUT_OFF_POLL_MS,
@@ -235,34 +244,18 @@ export class ServerProcess {
    */
   async ready(tell: (waitsFor: string) => void = () => {}): Promise<void> {
     let told: string | null = null;
-    while (!this.#stopping && !this.#isServing()) {
-      const text = this.#waitsFor();
+    while (!this.#stopping) {
+      const text = this.#readiness.whyNotServing();
+      if (text === null) return this.#lookAtHealth();
       if (text !== told) tell(text);
       told = text;
       await sleep(POLL_MS);
     }
-    if (!this.#stopping) this.#services.setServing(true);
   }
 
-  /** Tells whether this server knows a leader and the slots of every unit. */
-  #isServing(): boolean {
-    return this.#knowsRegistry() && this.#core.units.every(isLed);
-  }
-
-  /**
-   * Rights are confirmed by an entry, for which a spent disk has no room. Such a server gives no
-   * role to anybody, but its start must end, so that `status` is asked and names the disk.
-   */
-  #knowsRegistry(): boolean {
-    const { registry, isDiskSpent } = this.#core;
-    return registry.topology !== null && (this.#access.authority.isKnown || isDiskSpent);
-  }
-
-  #waitsFor(): string {
-    const { units } = this.#core;
-    if (!this.#knowsRegistry()) return 'the registry has no leader yet';
-    const first = units.findIndex((unit) => !isLed(unit)) + 1;
-    return `unit ${first} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
+  #lookAtHealth(): void {
+    this.#services.setServing(this.#readiness.whyNotServing() === null);
+    if (this.#metrics !== null) this.#input(() => this.#readiness.askLeaders(performance.now()));
   }
 
   /**
@@ -275,7 +268,6 @@ export class ServerProcess {
     clearInterval(this.#peersTimer);
     this.#tls?.close();
     this.#control?.close();
-    this.#metrics?.close();
     this.#services.setServing(false);
     await within(HAND_OVER_MS_MAX, () => this.#core.handOver());
     // Requests that are under way are still answered. New ones go to another server.
@@ -295,6 +287,7 @@ export class ServerProcess {
     // Nothing may still be written when the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
+    this.#metrics?.close();
     await this.#access.close();
     await this.#audit?.close();
     await this.#storage.close();
@@ -323,11 +316,19 @@ export class ServerProcess {
   async #openMetrics(log: LogLine): Promise<void> {
     const { metricsListen } = this.#config;
     if (metricsListen === undefined) return;
-    this.#metrics = await serveMetrics(
-      metricsListen,
-      async () => metricsText(this.#figures()),
-      (error) => log('error', 'a scrape failed by a fault of ours', { error: String(error) }),
-    );
+    const tls = this.#tls;
+    const gate =
+      tls !== null && isGuarded(metricsListen)
+        ? { access: this.#access, tls, members: () => this.#members }
+        : null;
+    this.#metrics = await serveEndpoint(metricsListen, tls, {
+      whyNotReady: () =>
+        this.#stopping ? STOPPING : this.#readiness.whyNotReady(performance.now()),
+      scrape: async (request) =>
+        this.#stopping ? notReady(STOPPING) : scrape(request, gate, () => this.#figures()),
+      onDefect: (error) =>
+        log('error', 'a scrape or probe failed by a fault of ours', { error: String(error) }),
+    });
   }
 
   #figures(): Figures {
@@ -477,11 +478,6 @@ export class ServerProcess {
     this.#core.stop();
     this.#onFatal(error);
   }
-}
-
-/** Tells whether this server knows a leader of the unit, and its slots. */
-function isLed(unit: LedgerUnit): boolean {
-  return unit.group.leader !== 0 && unit.machine.initialised;
 }
 
 function booksFolder(dataFolder: string): string {

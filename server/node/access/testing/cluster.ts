@@ -22,6 +22,7 @@ export const ROOT = 'cert:root';
 interface Settings {
   readonly administrators?: string[];
   readonly plaintext?: 'off' | 'loopback' | 'all';
+  readonly metricsListen?: string;
 }
 
 export type Limits = Partial<
@@ -69,7 +70,8 @@ export class GuardedCluster {
     return join(this.pki.folder, name);
   }
 
-  async start(id: number, { administrators = [ROOT], plaintext = 'loopback' }: Settings = {}) {
+  async start(id: number, settings: Settings = {}) {
+    const { administrators = [ROOT], plaintext = 'loopback', ...others } = settings;
     const tokens = {
       tokenKeysFile: this.path('keys.json'),
       tokenIssuer: ISSUER,
@@ -86,6 +88,7 @@ export class GuardedCluster {
       audit: { secretFile: this.path('secret'), checkpointMs: 50 },
       tls: { ...this.pki.writeServer(id), plaintext },
       access: { administrators, ...tokens },
+      ...others,
     };
     const server = await ServerProcess.start(
       checkConfig(input, 'test'),

@@ -1,0 +1,6 @@
+/** A further connection takes the place of the one that has asked nothing for longest. */
+export const CONNECTIONS_MAX = 256;
+/** A connection is closed when nothing has passed over it for this long. */
+export const SILENCE_MS_MAX = 10_000;
+/** A connection that asks more while this many answers are not sent yet is closed. */
+export const UNANSWERED_MAX = 4;

@@ -1,0 +1,104 @@
+import type { Server } from '../../core/server/server.ts';
+import { REGISTRY_UNIT } from '../../core/topology.ts';
+import type { LedgerUnit } from '../../core/unit/unit.ts';
+import type { Authority } from '../access/authority.ts';
+
+/** A replica is level while it has applied all that its unit had committed this long ago. */
+export const LEVEL_MS_MAX = 5_000;
+/** A replica that is level asks its leader again after this long. */
+export const LEVEL_ASK_MS = 1_000;
+
+export type ReadinessCore = Pick<
+  Server,
+  'registry' | 'units' | 'isDiskSpent' | 'isCutOff' | 'recovering' | 'standbysOf'
+>;
+
+/** Says whether a server takes requests, and whether the others could do without one more. */
+export class Readiness {
+  readonly #self: number;
+  readonly #core: ReadinessCore;
+  readonly #authority: Pick<Authority, 'isKnown'>;
+  /** Each unit's replica has applied all that was committed at this time. */
+  readonly #levelAtMs = new Map<number, number>();
+  readonly #asking = new Set<number>();
+
+  constructor(self: number, core: ReadinessCore, authority: Pick<Authority, 'isKnown'>) {
+    this.#self = self;
+    this.#core = core;
+    this.#authority = authority;
+  }
+
+  /** Gives null once this server knows a leader and the slots of every unit. gRPC's health says so. */
+  whyNotServing(): string | null {
+    const { registry, units, isDiskSpent } = this.#core;
+    // Rights are confirmed by an entry, for which a spent disk has no room. Such a server gives no
+    // role to anybody, but its start must end, so that `status` is asked and names the disk.
+    if (registry.topology === null || !(this.#authority.isKnown || isDiskSpent)) {
+      return 'the registry has no leader yet';
+    }
+    const first = units.find((unit) => !isLed(unit));
+    if (first === undefined) return null;
+    return `unit ${first.unit} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
+  }
+
+  /** Gives null if this server serves, and does its whole part in every unit. */
+  whyNotReady(nowMs: number): string | null {
+    const { registry, isCutOff, isDiskSpent, recovering } = this.#core;
+    if (registry.isRemoved) return 'this server was removed from the cluster';
+    if (isDiskSpent) return 'the disk is full, so this server takes no entries';
+    if (isCutOff) return 'this server reaches no other zone';
+    if (recovering.length > 0) {
+      return `${nameOf(recovering[0]!.unit)} lacks entries, for the log is damaged`;
+    }
+    return this.whyNotServing() ?? this.#whyNotLevel(nowMs) ?? this.#whyNoVote();
+  }
+
+  /**
+   * Call this regularly. Heartbeats name no more than a follower holds, so it learns only by asking
+   * how far its unit has come.
+   */
+  askLeaders(nowMs: number): void {
+    for (const replica of this.#replicas) {
+      const { unit } = replica;
+      if (this.#asking.has(unit) || this.#ageMs(unit, nowMs) < LEVEL_ASK_MS) continue;
+      this.#asking.add(unit);
+      replica.confirmCurrent((isCurrent) => {
+        this.#asking.delete(unit);
+        if (isCurrent) this.#levelAtMs.set(unit, nowMs);
+      });
+    }
+  }
+
+  get #replicas() {
+    return [this.#core.registry, ...this.#core.units];
+  }
+
+  #ageMs(unit: number, nowMs: number): number {
+    return nowMs - (this.#levelAtMs.get(unit) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #whyNotLevel(nowMs: number): string | null {
+    const behind = this.#replicas.find(({ unit }) => this.#ageMs(unit, nowMs) > LEVEL_MS_MAX);
+    return behind === undefined ? null : `${nameOf(behind.unit)} has not caught up with its leader`;
+  }
+
+  #whyNoVote(): string | null {
+    const learning = this.#replicas.find(
+      ({ group }) =>
+        group.raft.membership.learners.includes(this.#self) &&
+        !this.#core.standbysOf(group).includes(this.#self),
+    );
+    return learning === undefined
+      ? null
+      : `this server has no vote in ${nameOf(learning.unit)} yet`;
+  }
+}
+
+/** Tells whether this server knows a leader of the unit, and its slots. */
+function isLed(unit: LedgerUnit): boolean {
+  return unit.group.leader !== 0 && unit.machine.initialised;
+}
+
+function nameOf(unit: number): string {
+  return unit === REGISTRY_UNIT ? 'the registry' : `unit ${unit}`;
+}
