@@ -23,5 +23,8 @@ export const SMALL_CLIENT_WORKER = code('bench/overload/small-client-worker');
 export const VERIFIER = new URL('ledger/audit/bundle/verify.mjs', ROOT);
 export const BUNDLE_README = new URL('ledger/audit/bundle/README.txt', ROOT);
 
+/** `init` gives each machine a copy of this file. */
+export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
+
 /** `bench calibrate` writes this file anew. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
-import { PORT_MAX } from '../../server/core/address.ts';
+import { isAddress, PORT_MAX } from '../../server/core/address.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { MisuseError } from '../terminal/exit.ts';
@@ -32,8 +32,7 @@ interface Place {
 
 /** Gives the configuration of each server, checked as that server will check it. */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
-  const places = flags.server.map(parsePlace);
-  checkAddresses(places);
+  const places = checkPlaces(flags.server);
   const shared = {
     dataDir: flags.dataDir,
     units: parseWhole('--units', flags.units, 256, 1),
@@ -65,7 +64,7 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
 
 function parsePlace(text: string): Place {
   const [, city, zone, host, portText = '7401'] = PLACE.exec(text) ?? [];
-  if (zone === undefined) {
+  if (zone === undefined || !isAddress(`${host}:1`)) {
     throw new MisuseError(
       `--server takes [CITY/]ZONE=HOST[:PORT], such as hz1=10.0.0.1, got '${text}'`,
     );
@@ -83,10 +82,13 @@ function parsePlace(text: string): Place {
   };
 }
 
-function checkAddresses(places: readonly Place[]): void {
+/** Reads values of `--server`, which need not make a whole cluster yet. */
+export function checkPlaces(texts: readonly string[]): Place[] {
+  const places = texts.map(parsePlace);
   const all = places.flatMap((place) => [place.address, place.peerAddress, place.metricsListen]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);
+  return places;
 }
 
 /** Only one city leads, so that a commit need not wait for a far zone. */

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { MisuseError } from '../terminal/exit.ts';
 import { register } from './init.ts';
 
@@ -17,19 +17,21 @@ beforeEach(() => {
   };
 });
 
-function init(folder: string, flags: string): void {
+async function init(folder: string, flags: string): Promise<void> {
   const program = new Command().exitOverride();
   register(program);
-  program.parse(['init', join(root, folder), ...flags.split(/[\s\\]+/)], { from: 'user' });
+  await program.parseAsync(['init', join(root, folder), ...flags.split(/[\s\\]+/)], {
+    from: 'user',
+  });
 }
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const config = (folder: string) => JSON.parse(read(`${folder}/config.json`));
 
-it('writes the three configurations that the manual shows', () => {
+it('writes the three configurations that the manual shows', async () => {
   const manual = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
-  const [, flags, first] = /evenkeel init retail (.*?)\n\n.*?```json(.*?)```/s.exec(manual)!;
-  init('retail', flags!);
+  const [, flags, first] = /evenkeel init retail (.*?[^\\])\n.*?```json(.*?)```/s.exec(manual)!;
+  await init('retail', flags!);
   const { clusterId } = config('retail/hz1-1');
   const rows = [...manual.matchAll(/^\| `(retail\/\S+)\/config.json` \| (\d) \| `(\S+)` \|$/gm)];
   expect(rows).toHaveLength(3);
@@ -39,16 +41,34 @@ it('writes the three configurations that the manual shows', () => {
   }
 });
 
-it('draws an id and a private secret for each cluster, and never writes over them', () => {
-  init('one', '--server a=[::1]');
-  init('two', '--server a=[::1]');
+it('draws an id and a private secret for each cluster, and never writes over them', async () => {
+  await init('one', '--server a=[::1]');
+  await init('two', '--server a=[::1]');
   const file = 'one/a-1/audit-secret.txt';
   const secret = read(file);
   expect(secret).not.toBe(read('two/a-1/audit-secret.txt'));
   expect(config('one/a-1').clusterId).not.toBe(config('two/a-1').clusterId);
   expect(statSync(join(root, file)).mode & 0o777).toBe(0o600);
-  expect(() => init('one', '--server a=[::1]')).toThrow('is no empty folder');
+  await expect(init('one', '--server a=[::1]')).rejects.toThrow('is no empty folder');
   expect(read(file)).toBe(secret);
+});
+
+it('gives each machine the unit of deploy/, which starts the configuration that it got', async () => {
+  const shipped = new URL('../../deploy/systemd/evenkeel.service', import.meta.url);
+  await init('usual', '--server a=[::1]');
+  expect(read('usual/a-1/evenkeel.service')).toBe(readFileSync(shipped, 'utf8'));
+  await init('other', '--server a=[::1] --config-dir /opt/ledger --data-dir /srv/books');
+  const unit = read('other/a-1/evenkeel.service');
+  expect(unit).toContain(' --config /opt/ledger/config.json\n');
+  expect(unit).toContain('\nReadWritePaths=/srv/books\n');
+});
+
+it.each(['data', '/srv/100%', '/srv/../books'])('says that no unit can name %s', async (dir) => {
+  const error = vi.spyOn(console, 'error').mockImplementation(() => {});
+  onTestFinished(() => error.mockRestore());
+  await init('new', `--server a=[::1] --data-dir ${dir}`);
+  expect(error.mock.calls).toEqual([[expect.stringContaining('no systemd unit')]]);
+  expect(readdirSync(join(root, 'new/a-1'))).not.toContain('evenkeel.service');
 });
 
 it.each([
@@ -60,9 +80,9 @@ it.each([
   ['a=localhost a=localhost:7431', 'two servers would listen at localhost:7431'],
   ['x/a=localhost y/a=localhost:7402', 'zone a is in two cities'],
   ['x/a=localhost b=localhost:7402', 'of every server, or of none'],
-])('refuses the servers %s, and writes nothing', (places, why) => {
-  const act = () => init('new', places.replace(/\S+/g, '--server $&'));
-  expect(act).toThrow(MisuseError);
-  expect(act).toThrow(why);
+])('refuses the servers %s, and writes nothing', async (places, why) => {
+  const act = init('new', places.replace(/\S+/g, '--server $&'));
+  await expect(act).rejects.toThrow(MisuseError);
+  await expect(act).rejects.toThrow(why);
   expect(readdirSync(root)).toEqual([]);
 });

@@ -13,10 +13,15 @@ import { addAdministrator } from '../access/administrators.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { table, toJson } from '../terminal/show.ts';
 import { configsOf, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
+import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
+import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from './systemd-unit.ts';
 
 const CONFIG_FILE = 'config.json';
 const CLIENT_FILE = 'client.json';
 const CERTS_FOLDER = 'certs';
+
+const NO_UNIT =
+  'no systemd unit was written: it needs --config-dir and --data-dir as absolute paths of letters, digits and ._@+-';
 
 const EXAMPLE = `
 Users reach a server at PORT (7401), Prometheus 30 above it, and other servers 100 above it.
@@ -30,29 +35,54 @@ interface Flags extends LayoutFlags {
   readonly json?: true;
 }
 
+type Asked = 'server' | 'administrator';
+type GivenFlags = Omit<Flags, Asked> & Partial<Pick<Flags, Asked>>;
+
 /** Adds `init`, which writes files and asks no machine. */
 export function register(program: Command): void {
   program
     .command('init <folder>')
     .description(
-      "write a new cluster's id, secret, certificates and configurations, a folder for each machine",
+      "write a new cluster's id, secret, certificates, configurations and systemd units, a folder for each machine",
     )
-    .requiredOption(
+    .option(
       '--server <place>',
-      '[CITY/]ZONE=HOST[:PORT], once for each server',
+      '[CITY/]ZONE=HOST[:PORT], once for each server; without it a terminal is asked',
       (place, places?: string[]) => [...(places ?? []), place],
     )
     .option('--units <n>', 'shards of the books, for good', '4')
-    .option('--config-dir <dir>', 'where each machine will have these files', '/etc/evenkeel')
-    .option('--data-dir <dir>', 'where each machine will keep its data', '/var/lib/evenkeel')
+    .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
+    .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
     .option(
       '--administrator <name>',
-      'who gets a certificate that may grant; repeatable (default: admin)',
+      `who gets a certificate that may grant; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
       addAdministrator,
     )
     .option('--json', 'JSON on stdout')
     .addHelpText('after', EXAMPLE)
-    .action((folder: string, flags) => init(folder, { administrator: ['admin'], ...flags }));
+    .action(async (folder: string, given: GivenFlags) => {
+      checkEmpty(folder);
+      init(folder, await completed(given));
+    });
+}
+
+async function completed(given: GivenFlags): Promise<Flags> {
+  const { server, administrator = [DEFAULT_ADMINISTRATOR] } = given;
+  if (server !== undefined) return { ...given, server, administrator };
+  if (!process.stdin.isTTY) {
+    throw new MisuseError('there is no terminal to ask: give --server once for each server');
+  }
+  const check = (places: readonly string[]) =>
+    configsOf(newClusterId(), { ...given, server: places, administrator });
+  // A wrong flag is told before the first question, for no answer could mend it.
+  check(['zone=localhost']);
+  const answers = await askForLayout({
+    input: process.stdin,
+    output: process.stderr,
+    administrators: given.administrator,
+    checkCluster: check,
+  });
+  return { ...given, ...answers };
 }
 
 function init(folder: string, flags: Flags): void {
@@ -62,7 +92,9 @@ function init(folder: string, flags: Flags): void {
     ...server,
     folder: join(folder, `${server.zone}-${server.id}`),
   }));
-  write(folder, servers, configs, flags.administrator);
+  const unit = unitFor(flags.configDir, flags.dataDir);
+  write(folder, servers, configs, flags.administrator, unit);
+  if (unit === null) console.error(NO_UNIT);
   const certsFolder = join(folder, CERTS_FOLDER);
   const clientFile = join(folder, CLIENT_FILE);
   if (flags.json) {
@@ -70,16 +102,28 @@ function init(folder: string, flags: Flags): void {
     return;
   }
   const rows = servers.map((one) => [`${one.id}`, one.zone, one.address, one.folder]);
+  const config = `--config ${join(flags.configDir, CONFIG_FILE)}`;
+  const start =
+    unit === null
+      ? `evenkeel server ${config}`
+      : `cp ${join(flags.configDir, UNIT_FILE)} /etc/systemd/system && systemctl enable --now evenkeel`;
   console.log(`cluster ${clusterId}
 ${table([['server', 'zone', 'gRPC', 'files'], ...rows])}
 
-1. Copy each server's files to ${flags.configDir} on its machine, for the user that runs it.
-2. Run there: evenkeel server --config ${join(flags.configDir, CONFIG_FILE)}
+1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
+   to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}
+2. Run there: ${start}
 3. Look from anywhere: EVENKEEL_CLIENT=${clientFile} evenkeel status
 4. That file makes you cert:${flags.administrator[0]}, who may grant. Let a program in:
    evenkeel cert client cards --dir ${certsFolder}
    evenkeel access grant cert:cards writer
 Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server is, and show them to nobody.`);
+}
+
+function checkEmpty(root: string): void {
+  if (existsSync(root) && (!statSync(root).isDirectory() || readdirSync(root).length > 0)) {
+    throw new MisuseError(`${root} is no empty folder; nothing was changed: name a new one`);
+  }
 }
 
 /** Writes all files or none, and never over others: a lost secret can't be made again. */
@@ -88,10 +132,9 @@ function write(
   servers: readonly { id: number; folder: string; address: string }[],
   configs: readonly ConfigInput[],
   administrators: readonly string[],
+  unit: string | null,
 ): void {
-  if (existsSync(root) && (!statSync(root).isDirectory() || readdirSync(root).length > 0)) {
-    throw new MisuseError(`${root} is no empty folder; nothing was changed: name a new one`);
-  }
+  checkEmpty(root);
   mkdirSync(root, { recursive: true });
   const secret = `${randomBytes(32).toString('hex')}\n`;
   const made: string[] = [];
@@ -108,6 +151,7 @@ function write(
       made.push(folder);
       writeWhole(folder, CONFIG_FILE, configs[i]);
       writeWholeText(folder, SECRET_FILE, secret, 0o600);
+      if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
       const files = tlsFilesIn(folder, SERVER_PAIR);
       writePair(issueServer(ca, [certNameOf(id), hostAndPort(address).host]), files);
       copyFileSync(caFiles.certFile, files.caFile);

@@ -1,0 +1,114 @@
+import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+import { isAddress } from '../../server/core/address.ts';
+import { configSchema } from '../../server/node/config/schema.ts';
+import { addAdministrator } from '../access/administrators.ts';
+import { InterruptedError, MisuseError } from '../terminal/exit.ts';
+import { checkPlaces } from './configs.ts';
+
+export const DEFAULT_ADMINISTRATOR = 'admin';
+
+const OPENING = `Name the servers: usually three, each in a zone (a data centre) of its own.
+The zones of the first server's city lead. Nothing is written before the last answer.
+`;
+
+/** Asks until `take` accepts an answer. `take` refuses one by throwing `MisuseError`. */
+type Ask = <T>(question: string, take: (answer: string) => T) => Promise<T>;
+
+export interface Questions {
+  readonly input: Readable;
+  readonly output: Writable;
+  /** The administrator is asked for only if there is none yet. */
+  readonly administrators: readonly string[] | undefined;
+  /** Throws `MisuseError` if these servers make no cluster. */
+  readonly checkCluster: (places: readonly string[]) => void;
+}
+
+/** Gives the answers in the form of the flags `--server` and `--administrator`. */
+export async function askForLayout(
+  questions: Questions,
+): Promise<{ server: string[]; administrator: readonly string[] }> {
+  const { input, output, administrators, checkCluster } = questions;
+  const terminal = createInterface({ input, output });
+  const lines = terminal[Symbol.asyncIterator]();
+  let end: Error = new MisuseError('the answers ended before the last one; nothing was written');
+  let isOpen = true;
+  terminal.once('close', () => {
+    isOpen = false;
+  });
+  terminal.once('SIGINT', () => {
+    end = new InterruptedError('SIGINT');
+    terminal.close();
+  });
+  const ask: Ask = async (question, take) => {
+    for (;;) {
+      terminal.setPrompt(`${question}: `);
+      if (isOpen) terminal.prompt();
+      const line = await lines.next();
+      if (line.done === true) {
+        output.write('\n');
+        throw end;
+      }
+      try {
+        return take(line.value.trim());
+      } catch (error) {
+        if (!(error instanceof MisuseError)) throw error;
+        output.write(`  ${error.message.replace(/^(--\w+:?|bad_config: .*\n)\s*/, '')}\n`);
+      }
+    }
+  };
+  try {
+    output.write(OPENING);
+    const server = await askForPlaces(ask, checkCluster);
+    const administrator =
+      administrators ??
+      (await ask(`First administrator (Enter for ${DEFAULT_ADMINISTRATOR})`, (name) =>
+        addAdministrator(name || DEFAULT_ADMINISTRATOR),
+      ));
+    return { server, administrator };
+  } finally {
+    terminal.close();
+  }
+}
+
+async function askForPlaces(ask: Ask, checkCluster: Questions['checkCluster']): Promise<string[]> {
+  const places: string[] = [];
+  const cities = new Map<string, string>();
+  for (;;) {
+    const server = `server ${places.length + 1}`;
+    const hint = places.length === 0 ? 'such as hz1' : 'Enter if there are no more';
+    const zone = await ask(`Zone of ${server} (${hint})`, (answer) => {
+      if (answer !== '' || places.length === 0) return checkedZone(answer);
+      checkCluster(places);
+      return null;
+    });
+    if (zone === null) return places;
+    const city = cities.get(zone) ?? (await askForCity(ask, zone, [...cities.values()].at(-1)));
+    cities.set(zone, city);
+    const place = await ask(`Address of ${server} (HOST or HOST:PORT)`, (address) => {
+      if (!isAddress(address) && !isAddress(`${address}:1`)) {
+        throw new MisuseError('an address is such as 10.0.0.1, [fd00::1] or hz1.bank.example:7401');
+      }
+      const text = `${city === '' ? '' : `${city}/`}${zone}=${address}`;
+      checkPlaces([...places, text]);
+      return text;
+    });
+    places.push(place);
+  }
+}
+
+function checkedZone(zone: string): string {
+  const { error } = configSchema.shape.zone.safeParse(zone);
+  if (error === undefined) return zone;
+  throw new MisuseError(`a zone's name ${error.issues[0]!.message}`);
+}
+
+/** All zones have a city, or none has: then the city is empty. */
+async function askForCity(ask: Ask, zone: string, cityBefore?: string): Promise<string> {
+  if (cityBefore === '') return '';
+  const hint = cityBefore === undefined ? 'if all zones are near each other' : `for ${cityBefore}`;
+  return ask(`City of ${zone} (Enter ${hint})`, (city) => {
+    if (/[/=]/.test(city)) throw new MisuseError("a city's name has no / and no =");
+    return city || (cityBefore ?? '');
+  });
+}

@@ -1,0 +1,21 @@
+import { readFileSync } from 'node:fs';
+import { SYSTEMD_UNIT } from '../../package/files.ts';
+
+export const UNIT_FILE = 'evenkeel.service';
+export const CONFIG_DIR = '/etc/evenkeel';
+export const DATA_DIR = '/var/lib/evenkeel';
+
+/** A unit has no folder to count from, and reads spaces, quotes, % and $ in ways of its own. */
+const PLAIN_PATH = /^\/[\p{L}\p{N}/._@+-]+$/u;
+const HOME = /^\/(home|root)(\/|$)/;
+
+/** Gives the systemd unit for these folders, or null if a unit can't name one of them. */
+export function unitFor(configDir: string, dataDir: string): string | null {
+  const folders = [configDir, dataDir];
+  if (!folders.every((folder) => PLAIN_PATH.test(folder) && !folder.includes('/..'))) return null;
+  const isInHome = folders.some((folder) => HOME.test(folder));
+  return readFileSync(SYSTEMD_UNIT, 'utf8')
+    .replace(`--config ${CONFIG_DIR}`, `--config ${configDir}`)
+    .replace(`ReadWritePaths=${DATA_DIR}`, `ReadWritePaths=${dataDir}`)
+    .replace('ProtectHome=yes', `ProtectHome=${isInHome ? 'read-only' : 'yes'}`);
+}
