@@ -12,6 +12,7 @@ import { register as unit } from './cluster/unit.ts';
 import { register as zone } from './cluster/zone.ts';
 import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
+import { register as doctor } from './doctor/doctor.ts';
 import { register as drill } from './drill/drill.ts';
 import { register as init } from './init/init.ts';
 import { register as account } from './ledger/account.ts';
@@ -58,6 +59,7 @@ export function createProgram(json: boolean): Command {
     demo,
     up,
     init,
+    doctor,
     server,
     cert,
     access,

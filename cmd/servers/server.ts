@@ -2,16 +2,14 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { configFields, loadConfig, unwrapped } from '../../server/node/config/config.ts';
+import { loadConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { createLogger } from '../../server/node/text/logger.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
+import { type ConfigFlags, withConfig } from './config-options.ts';
 
-interface Flags {
-  readonly config: string;
+interface Flags extends ConfigFlags {
   readonly supervised?: true;
-  /** The settings have the names of `ConfigField.attribute`. */
-  readonly [setting: string]: string | true | undefined;
 }
 
 /** Adds `server`, which runs one server of a cluster in this process. */
@@ -19,14 +17,8 @@ export function register(program: Command): void {
   const command = program
     .command('server')
     .description('run one server; a flag overrides the environment, which overrides the file')
-    .requiredOption('--config <file>', 'JSON; docs/configuration.md lists what it holds')
     .option('--supervised', 'stop when stdin closes: the parent has gone');
-  for (const { flag, schema, env } of configFields()) {
-    const { type } = unwrapped(schema);
-    const value = type === 'boolean' ? '' : type === 'array' ? ' <json>' : ' <value>';
-    command.option(`${flag}${value}`, `${schema.description ?? ''} (${env})`);
-  }
-  command.action(run);
+  withConfig(command).action(run);
 }
 
 async function run({ config: file, supervised, ...settings }: Flags): Promise<void> {

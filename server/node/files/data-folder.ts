@@ -106,8 +106,11 @@ export function isMemoryFileSystem(path: string): boolean {
   return type === tmpfs || type === ramfs;
 }
 
-/** Gives true if the folder belongs to this server, and false if it belongs to nobody. */
-function checkIdentity(path: string, own: LogIdentity): boolean {
+/**
+ * Gives true if the folder belongs to this server, and false if it belongs to nobody. Throws
+ * `data_folder_foreign`.
+ */
+export function checkIdentity(path: string, own: LogIdentity): boolean {
   const names = readdirSync(path);
   if (names.includes(IDENTITY_FILE)) {
     const found = readIdentity(path);

@@ -1,0 +1,40 @@
+import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import type { Visit } from '../../server/node/process/visit.ts';
+import { answersOf } from './answers.ts';
+import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+
+const SYNCHRONISE = 'see that NTP keeps the time on all machines';
+
+/**
+ * Running servers measure their clocks against each other to the millisecond. A machine whose
+ * server does not run has only the dates of their answers, which tell whole seconds.
+ */
+export function clockFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
+  const answers = answersOf(config, visits);
+  const others = answers.filter(({ topology }) => topology.serverId !== config.server);
+  if (others.length === 0 && config.servers.length === 1) {
+    return [ok('clocks', 'there is no other server to compare with')];
+  }
+  if (others.length === 0) {
+    return [warn('clocks', 'no other server answers, so none was compared', SYNCHRONISE)];
+  }
+  const findings = answers.flatMap(({ topology: { serverId, clockErrorMs }, aheadMs }) => {
+    const off = (ms: number, from: string) =>
+      fail(
+        'clocks',
+        `the clock of server ${serverId} is ${Math.abs(ms)} ms or more ${ms > 0 ? 'ahead of' : 'behind'} ${from}`,
+        SYNCHRONISE,
+      );
+    const errorMs = Number(clockErrorMs);
+    if (Math.abs(errorMs) > CLOCK_OFF_MS_MAX) return [off(errorMs, "the other servers'")];
+    const isOff = serverId !== config.server && Math.abs(aheadMs) > CLOCK_OFF_MS_MAX;
+    return isOff ? [off(aheadMs, "this machine's")] : [];
+  });
+  const own = answers.find((answer) => !others.includes(answer));
+  const text =
+    own === undefined
+      ? "this machine's agrees with the other servers', as far as whole seconds tell"
+      : `this server's is ${own.topology.clockErrorMs} ms off the others', and may be ${CLOCK_OFF_MS_MAX}`;
+  return orOk(findings, 'clocks', text);
+}

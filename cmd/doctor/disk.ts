@@ -1,0 +1,81 @@
+import { accessSync, constants, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { LOG_FORMAT_VERSION } from '../../server/core/log/log.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { checkIdentity, isMemoryFileSystem } from '../../server/node/files/data-folder.ts';
+import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+
+const MIB = 1 << 20;
+/** These are the numbers by which Linux tells NFS, SMB and CIFS. */
+const NETWORK_FILE_SYSTEMS = [0x6969, 0xfe534d42, 0xff534d42];
+const { R_OK, W_OK, X_OK } = constants;
+
+/** Checks the data folder, or the place where it will be made. Nothing is written or locked. */
+export function diskFindings(config: ServerConfig): Finding[] {
+  const path = resolve(config.dataDir);
+  let existing = path;
+  while (!existsSync(existing)) existing = dirname(existing);
+  if (!statSync(existing).isDirectory()) {
+    return [fail('disk', `${existing} is no folder`, 'correct dataDir')];
+  }
+  const folder = folderFinding(config, path, existing);
+  return [folder, roomFinding(config, existing), ...fileSystemFindings(existing)];
+}
+
+function folderFinding(config: ServerConfig, path: string, existing: string): Finding {
+  const { clusterId, server, zone } = config;
+  const hint = `make ${path} and all in it belong to the server's user`;
+  try {
+    accessSync(existing, R_OK | W_OK | X_OK);
+    if (existing !== path) return ok('disk', `${path} will be made at the first start`);
+    // A start as root leaves files behind that the server's own user can't open.
+    for (const name of readdirSync(path)) {
+      if (name !== 'lost+found') accessSync(join(path, name), R_OK | W_OK);
+    }
+  } catch (error) {
+    const { code, path: closed } = error as NodeJS.ErrnoException;
+    // A running server renames its drafts at any moment.
+    if (code !== 'ENOENT')
+      return fail('disk', `this user may not write to ${closed} (${code})`, hint);
+  }
+  try {
+    const isOwn = checkIdentity(path, {
+      clusterId,
+      server,
+      zone,
+      formatVersion: LOG_FORMAT_VERSION,
+    });
+    return ok('disk', `${path} ${isOwn ? 'belongs to this server' : 'is new'}`);
+  } catch (error) {
+    return fail('disk', reasonOf(error), 'correct dataDir');
+  }
+}
+
+function roomFinding({ limits }: ServerConfig, folder: string): Finding {
+  const { bavail, bsize } = statfsSync(folder);
+  const freeBytes = bavail * bsize;
+  const mib = (bytes: number) => `${Math.floor(bytes / MIB)} MiB`;
+  const free = `${mib(freeBytes)} are free`;
+  if (freeBytes < limits.diskReserveBytes) {
+    const reserve = `limits.diskReserveBytes (${mib(limits.diskReserveBytes)})`;
+    return fail('disk', `${free}, and below ${reserve} the server books nothing`, 'make room');
+  }
+  const neededBytes = limits.diskReserveBytes + 2 * (limits.logKeepBytes + limits.segmentBytes);
+  if (freeBytes >= neededBytes) return ok('disk', free);
+  return warn(
+    'disk',
+    `${free}, and log and reserve alone may take ${mib(neededBytes)}`,
+    'make room',
+  );
+}
+
+function fileSystemFindings(folder: string): Finding[] {
+  const hint = 'put dataDir on a disk of this machine';
+  if (isMemoryFileSystem(folder)) {
+    return [warn('disk', `${folder} is in memory, so a reboot loses all that was synced`, hint)];
+  }
+  if (!NETWORK_FILE_SYSTEMS.includes(statfsSync(folder).type)) return [];
+  return [
+    warn('disk', `${folder} is on a network file system, whose locks SQLite can't trust`, hint),
+  ];
+}

@@ -1,0 +1,52 @@
+import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
+import { membersOf } from '../../server/node/process/members.ts';
+import { visit } from '../../server/node/process/visit.ts';
+import { clockFindings } from './clocks.ts';
+import { checkCredentials } from './credentials.ts';
+import { diskFindings } from './disk.ts';
+import { exposureFindings, settingFindings } from './exposure.ts';
+import { fileFindings } from './files.ts';
+import { type Finding, fail, reasonOf, warn } from './finding.ts';
+import { openFilesFinding, openFilesMax } from './open-files.ts';
+import { portFindings } from './ports.ts';
+import { serverFindings, versionFindings } from './servers.ts';
+
+/** Makes all checks of a configuration, which is read as a server reads it. */
+export async function examine(...source: Parameters<typeof loadConfig>): Promise<Finding[]> {
+  let config: ServerConfig;
+  try {
+    config = loadConfig(...source);
+  } catch (error) {
+    const [file, ...problems] = reasonOf(error).split('\n  ');
+    const hint = 'correct it: nothing else is checked before';
+    return problems.map((problem) => fail('configuration', `${file}: ${problem}`, hint));
+  }
+  const { tls, keys, findings: credentials } = await checkCredentials(config);
+  const onMachine = [
+    ...settingFindings(config),
+    ...credentials,
+    ...fileFindings(config, source[0]),
+    ...diskFindings(config),
+    openFilesFinding(config, openFilesMax()),
+  ];
+  if (config.tls !== undefined && tls === null) {
+    const unasked = warn('servers', 'none was asked, and no port', 'mend the certificates first');
+    return [...onMachine, ...exposureFindings(config, []), unasked];
+  }
+  const members = membersOf(config, null);
+  const self = members.find(({ id }) => id === config.server)!;
+  const here = { ...self, address: config.listen, peerAddress: config.peerListen };
+  // This server is asked at its public addresses too, where they are not those that it listens at.
+  const isDirect = self.address === here.address && self.peerAddress === here.peerAddress;
+  const rows = [here, ...members.filter((row) => row !== self || !isDirect)];
+  const visits = await Promise.all(rows.map((row) => visit(row, config.server, tls)));
+  const [own, ...others] = visits;
+  return [
+    ...onMachine,
+    ...(await portFindings(config, own!)),
+    ...exposureFindings(config, visits),
+    ...serverFindings(config, keys, own!, others),
+    ...versionFindings(config, visits),
+    ...clockFindings(config, visits),
+  ];
+}

@@ -1,0 +1,64 @@
+import { isLoopback } from '../../server/node/config/checks.ts';
+import { type ServerConfig, warningsOf } from '../../server/node/config/config.ts';
+import type { Visit } from '../../server/node/process/visit.ts';
+import { answersOf } from './answers.ts';
+import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
+
+/** A server's warnings at its start begin with these words. */
+const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
+  'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
+  'no TLS yet': ['exposure', 'set tls (docs/tls.md)'],
+  drill: ['exposure', 'take drill and controlPort out'],
+  links: ['configuration', 'take links out'],
+  audit: ['configuration', 'set audit.secretFile'],
+  zones: ['configuration', 'found a cluster of three zones for real money'],
+};
+
+function warnings(config: ServerConfig, wanted: Check): Finding[] {
+  return warningsOf(config).flatMap((text) => {
+    const [check, hint] = WARNINGS[text.split(':')[0]!] ?? [
+      'configuration',
+      'see docs/configuration.md',
+    ];
+    return check === wanted ? [warn(check, text, hint)] : [];
+  });
+}
+
+export function settingFindings(config: ServerConfig): Finding[] {
+  const { server, zone, clusterId } = config;
+  const text = `server ${server} in zone ${zone} of cluster ${clusterId}`;
+  return [ok('configuration', text), ...warnings(config, 'configuration')];
+}
+
+/** Says what others can do at this server's ports, and where those who should get in can't. */
+export function exposureFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
+  const { listen, peerListen, metricsListen, tls, access } = config;
+  const row = config.servers.find(({ id }) => id === config.server)!;
+  const findings = warnings(config, 'exposure');
+  for (const [field, own, published] of [
+    ['listen', listen, row.address],
+    ['peerListen', peerListen, row.peerAddress],
+  ] as const) {
+    if (!isLoopback(own) || isLoopback(published)) continue;
+    const text = `others dial ${published}, but ${field} is ${own}, which only this machine reaches`;
+    findings.push(warn('exposure', text, `take ${field} out, unless a proxy passes them on`));
+  }
+  // A server that has not heard from the registry yet knows of no rights.
+  const knowing = answersOf(config, visits).filter(({ topology }) => topology.zones.length > 0);
+  const hasRights =
+    knowing.length === 0
+      ? access.administrators.length > 0
+      : knowing.some(({ topology }) => topology.access?.inForce === true);
+  if (tls !== undefined && !hasRights) {
+    const text = 'every client with a certificate may read, book and administer';
+    findings.push(warn('exposure', text, 'put rights in force (docs/access.md)'));
+  }
+  const open = [listen, peerListen, metricsListen].filter(
+    (one) => one !== undefined && !isLoopback(one),
+  );
+  const text =
+    open.length === 0
+      ? 'only this machine reaches the server'
+      : `others reach ${open.join(', ')}; all but probes need TLS and a name`;
+  return orOk(findings, 'exposure', text);
+}

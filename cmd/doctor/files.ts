@@ -1,0 +1,45 @@
+import { constants, existsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { type Finding, fail, orOk, warn } from './finding.ts';
+
+const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
+
+/** Checks who else may read secrets, or change what the server trusts. A group counts as chosen. */
+export function fileFindings(config: ServerConfig, configFile: string): Finding[] {
+  const { tls, audit, access, dataDir } = config;
+  const secrets = [tls?.keyFile, audit.secretFile];
+  const trusted = [configFile, tls?.certFile, tls?.caFile, tls?.clientCaFile, access.tokenKeysFile];
+  const findings: Finding[] = [];
+  for (const path of new Set([...secrets, ...trusted, dataDir])) {
+    if (path === undefined) continue;
+    const mode = modeOf(path);
+    const allows = (what: string) => `every user may ${what} ${path} (mode ${mode.toString(8)})`;
+    if (mode & S_IWOTH) findings.push(fail('files', allows('change'), `chmod o= ${path}`));
+    else if (mode & S_IROTH && secrets.includes(path)) {
+      findings.push(fail('files', allows('read'), `chmod o= ${path}`));
+    } else if (mode & S_IXOTH && path === dataDir) {
+      findings.push(warn('files', allows('look into'), `chmod o= ${path}`));
+    }
+  }
+  const caKey = tls && join(dirname(tls.caFile), 'ca.key');
+  if (caKey !== undefined && existsSync(caKey)) {
+    findings.push(
+      warn('files', `whoever has ${caKey} can be any server`, 'keep it where no server is'),
+    );
+  }
+  const modes = orOk(findings, 'files', 'secrets and data are closed to other users');
+  if (process.getuid?.() !== 0) return modes;
+  const hint =
+    "run server and doctor as a user of their own: 'runuser -u evenkeel -- evenkeel doctor'";
+  return [...modes, warn('files', 'root may open files that another user may not', hint)];
+}
+
+/** A file that can't be looked at allows nothing. The check that opens it says why. */
+function modeOf(path: string): number {
+  try {
+    return statSync(path).mode & 0o777;
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,85 @@
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { createServer } from 'node:net';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { hostAndPort } from '../../server/node/net/host-and-port.ts';
+import { ANSWER_MS_MAX, type Trouble, type Visit } from '../../server/node/process/visit.ts';
+import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+
+/** Checks that the server's own ports are free, or that this very server has them. */
+export async function portFindings(config: ServerConfig, own: Visit): Promise<Finding[]> {
+  const strange = await strangeHosts(config);
+  if (strange.length > 0) return strange;
+  const { users, peers } = own;
+  const probed =
+    config.metricsListen === undefined ? null : await askReadiness(config.metricsListen);
+  if ('topology' in users) {
+    const { clusterId, serverId } = users.topology;
+    if (clusterId !== config.clusterId || serverId !== config.server) {
+      return [taken(`server ${serverId} of cluster ${clusterId} runs at ${config.listen}`)];
+    }
+    if (typeof probed === 'string' && probed !== 'ok') return [unready(probed)];
+    return [ok('ports', `this server runs${probed === 'ok' ? ', and is ready' : ''}`)];
+  }
+  // A server that reads its log answers probes, and has not opened its other ports yet.
+  if (users.kind === 'closed' && typeof probed === 'string' && probed.includes('opens its log')) {
+    return [unready(probed)];
+  }
+  const used = (field: string, trouble: Trouble | string | null) => {
+    if (typeof trouble === 'string' || trouble === null)
+      return [taken(`the port of ${field} is in use`)];
+    return trouble.kind === 'closed'
+      ? []
+      : [taken(`the port of ${field} is in use: ${trouble.why}`)];
+  };
+  const findings = [
+    ...used('listen', users),
+    ...used('peerListen', peers),
+    ...(probed === null ? [] : used('metricsListen', probed)),
+  ];
+  return orOk(findings, 'ports', 'this server does not run, and its ports are free');
+}
+
+function taken(text: string): Finding {
+  return fail('ports', text, "see who has it ('ss -ltnp'), and stop that or take another port");
+}
+
+function unready(text: string): Finding {
+  return warn('ports', `this server runs, but is ${text}`, 'see Probes in docs/operations.md');
+}
+
+/** Listens at any free port of each host: the server's own might be wanted by a start just now. */
+async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const field of ['listen', 'peerListen', 'metricsListen'] as const) {
+    const address = config[field];
+    if (address === undefined) continue;
+    const { host } = hostAndPort(address);
+    const server = createServer().listen({ host, port: 0 });
+    await once(server, 'listening').catch(({ code }: NodeJS.ErrnoException) => {
+      const hint = `use this configuration on its own machine, or set ${field}`;
+      findings.push(
+        fail('ports', `${field}: ${host} is no address of this machine (${code})`, hint),
+      );
+    });
+    server.close();
+  }
+  return findings;
+}
+
+/** Gives the line that `/readyz` answers. */
+async function askReadiness(address: string): Promise<string | Trouble> {
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const request = get({ ...hostAndPort(address), path: '/readyz', agent: false, signal });
+  try {
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    const [chunk] = (await once(response, 'data', { signal })) as [Buffer];
+    const line = /^(ok$|not ready: .*)/m.exec(chunk.toString())?.[0];
+    return line ?? { kind: 'wrong', why: `${address} knows no /readyz` };
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return { kind: code === 'ECONNREFUSED' ? 'closed' : 'wrong', why: `${address}: ${message}` };
+  } finally {
+    request.on('error', () => {}).destroy();
+  }
+}

@@ -1,0 +1,103 @@
+import type { AuditKeys } from '../../server/node/audit/signing/keys.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { VERSION } from '../../server/node/process/version.ts';
+import type { Answer, Trouble, Visit } from '../../server/node/process/visit.ts';
+import { answersOf } from './answers.ts';
+import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+
+/** Checks that the configured servers can be reached from here, and agree with this configuration. */
+export function serverFindings(
+  config: ServerConfig,
+  keys: AuditKeys | null,
+  own: Visit,
+  others: readonly Visit[],
+): Finding[] {
+  const answers = answersOf(config, [own, ...others]);
+  const ownKeys = keys?.verifierKeys(config.clusterId, config.units) ?? null;
+  // The configuration names the founders for good, and some may have been removed since.
+  const hasLeft = ({ row }: Visit) =>
+    row.id !== config.server &&
+    answers.length > 0 &&
+    answers.every(({ topology }) => topology.servers.every(({ id }) => id !== row.id));
+  const reached = others.flatMap((one) =>
+    hasLeft(one)
+      ? [ok('servers', `server ${one.row.id} is no member any more`)]
+      : visitFindings(config, one),
+  );
+  return [...reached, ...answers.flatMap((answer) => answerFindings(config, ownKeys, answer))];
+}
+
+function visitFindings({ clusterId, join }: ServerConfig, { row, users, peers }: Visit): Finding[] {
+  const name = `server ${row.id}`;
+  if (!('topology' in users)) return [troubleFinding(name, users, join)];
+  const { topology } = users;
+  if (topology.clusterId !== clusterId || topology.serverId !== row.id) {
+    const text = `${name}: server ${topology.serverId} of cluster ${topology.clusterId} answers at ${row.address}`;
+    return [fail('servers', text, 'correct clusterId or servers where they are wrong')];
+  }
+  if (peers === null)
+    return [ok('servers', `${name} answers at ${row.address} and ${row.peerAddress}`)];
+  const hint = 'correct its peerAddress, or open that port in the firewalls';
+  return [fail('servers', `${name} runs, but not for other servers: ${peers.why}`, hint)];
+}
+
+function troubleFinding(name: string, { kind, why }: Trouble, joins: boolean): Finding {
+  const text = `${name}: ${why}`;
+  switch (kind) {
+    case 'closed':
+      return warn('servers', text, 'start it');
+    case 'silent':
+      return warn('servers', text, 'start its machine, or open the port in the firewalls');
+    case 'unknown':
+      return fail('names', text, 'correct the name, or enter it in DNS');
+    case 'refused':
+      return joins
+        ? warn('servers', text, "check again after 'evenkeel member add'")
+        : fail('servers', text, 'give this server a pair of a CA that the other one trusts');
+    case 'wrong':
+      return fail(
+        'servers',
+        text,
+        'see that the address is right, and both have files of one cluster',
+      );
+  }
+}
+
+function answerFindings(
+  config: ServerConfig,
+  ownKeys: readonly string[] | null,
+  { topology, logKeys }: Answer,
+): Finding[] {
+  const name = `server ${topology.serverId}`;
+  const findings = topology.refusedPeers
+    .filter(({ serverId }) => serverId === config.server)
+    .map(({ reason }) =>
+      fail(
+        'servers',
+        `${name} and this one refuse each other: ${reason}`,
+        'see docs/operations.md',
+      ),
+    );
+  if (topology.units.length !== config.units) {
+    const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
+    findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));
+  } else if (ownKeys !== null && logKeys !== null && logKeys.join() !== ownKeys.join()) {
+    // While keys are changed, one file has a line more than the other.
+    const isSameSecret = logKeys[0] === ownKeys[0];
+    const text = `${name} has other lines in its audit secret`;
+    findings.push((isSameSecret ? warn : fail)('servers', text, 'give all servers the same file'));
+  }
+  return findings;
+}
+
+/** Compares the installed program with those that run, this server's own among them. */
+export function versionFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
+  const answers = answersOf(config, visits);
+  const findings = answers.flatMap(({ topology: { serverId, program } }) => {
+    if (program?.version === VERSION) return [];
+    const text = `server ${serverId} runs ${program?.version ?? 'the first release'}, and ${VERSION} is installed here`;
+    return [warn('versions', text, 'finish the upgrade, one server at a time')];
+  });
+  const same = answers.length === 0 ? '' : '; all servers that answer run the same Evenkeel';
+  return orOk(findings, 'versions', `Evenkeel ${VERSION} on Node ${process.versions.node}${same}`);
+}
