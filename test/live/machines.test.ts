@@ -1,4 +1,3 @@
-import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -10,51 +9,13 @@ import {
 } from '../../server/node/access/testing/provider.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { guard } from './support/guard.ts';
+import { connectMachines, MACHINES, mayIsolate, on } from './support/networks.ts';
 import { findPython } from './support/python.ts';
-
-/** Each zone has a network of its own. The office routes between them, and nothing leads outside. */
-const MACHINES = [
-  { place: 'hangzhou/hz1', folder: 'hz1-1', network: '10.0.0' },
-  { place: 'hangzhou/hz2', folder: 'hz2-2', network: '10.0.1' },
-  { place: 'shanghai/sh1', folder: 'sh1-3', network: '10.1.0' },
-];
-
-const spaceOf = (machine: string) => `evenkeel-${process.pid}-${machine}`;
-const on = (machine: string) => ['ip', 'netns', 'exec', spaceOf(machine)];
-
-function connectMachines(): void {
-  const ip = (machine: string, line: string) =>
-    execFileSync('ip', ['-n', spaceOf(machine), ...line.split(' ')]);
-  for (const machine of ['office', ...MACHINES.map(({ folder }) => folder)]) {
-    execFileSync('ip', ['netns', 'add', spaceOf(machine)]);
-    const guarded = guard('ip netns delete "$1"', spaceOf(machine));
-    onTestFinished(() => {
-      execFileSync('ip', ['netns', 'delete', spaceOf(machine)]);
-      guarded.release();
-    });
-    ip(machine, 'link set lo up');
-  }
-  execFileSync('ip', [
-    ...on('office').slice(1),
-    'sh',
-    '-c',
-    'echo 1 >/proc/sys/net/ipv4/ip_forward',
-  ]);
-  for (const { folder, network } of MACHINES) {
-    ip('office', `link add ${folder} up type veth peer name eth0 netns ${spaceOf(folder)}`);
-    ip('office', `address add ${network}.254/24 dev ${folder}`);
-    ip(folder, `address add ${network}.1/24 dev eth0`);
-    ip(folder, 'link set eth0 up');
-    ip(folder, `route add default via ${network}.254`);
-  }
-}
 
 test('three machines serve Python by certificate and by token, and nobody else', async ({
   skip,
 }) => {
-  const mayIsolate = spawnSync('unshare', ['--net', 'ip', 'link']).status === 0;
-  skip(!mayIsolate, 'network namespaces need root, and the command ip');
+  skip(!mayIsolate(), 'network namespaces need root, and the command ip');
   connectMachines();
   const root = tempFolder(onTestFinished);
   const inOffice = async (program: readonly string[], line: string) => {

@@ -1,0 +1,141 @@
+import { spawnSync } from 'node:child_process';
+import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { SYSTEMD_UNIT } from '../../package/files.ts';
+import { Command, EVENKEEL } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+import { connectMachines, MACHINES, mayIsolate, on } from './support/networks.ts';
+
+const CHECKOUT = dirname(dirname(import.meta.dirname));
+const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+const SOON = { timeout: 60_000, interval: 200 };
+
+/** Runs a line of shell on a machine, and gives its exit code and all that it has said. */
+type Shell = (line: string) => Promise<{ code: number | null; said: string }>;
+
+/** Reads the numbered steps of the page: where each is typed, and its lines. */
+function stepsOfRunbook(): { isOnServers: boolean; lines: string[] }[] {
+  const page = readFileSync(join(CHECKOUT, 'docs/operations.md'), 'utf8');
+  const [section] = /^## Three machines$.*?^#/ms.exec(page)!;
+  return section
+    .split(/^\*\*\d+\. /m)
+    .slice(1)
+    .map((step) => ({
+      isOnServers: step.startsWith("On each server's machine"),
+      lines: step.match(/(?<=^ {4})\S(.*\\\n)*.*/gm)!,
+    }));
+}
+
+function shellOf(enter: readonly string[], path: string, folder: string): Shell {
+  const exported: string[] = [];
+  return async (line) => {
+    const program = [...enter, 'env', '-i', `PATH=${path}:${SYSTEM_PATH}`, 'sh', '-ec'];
+    const command = new Command(
+      onTestFinished,
+      [[...exported, line].join('\n')],
+      {},
+      folder,
+      program,
+    );
+    if (line.startsWith('export ')) exported.push(line);
+    return { code: (await command.ended).code, said: command.stdout + command.stderr };
+  };
+}
+
+async function bootMachine(root: string, { folder, network }: (typeof MACHINES)[number]) {
+  mkdirSync(join(root, folder));
+  const script = join(import.meta.dirname, 'support/machine.sh');
+  const machine = new Command(
+    onTestFinished,
+    [CHECKOUT, process.execPath, join(root, folder)],
+    {},
+    '/',
+    [...on(folder), ...['unshare', '--mount', '--propagation', 'private', 'sh', script]],
+  );
+  await machine.says('stdout', /^up$/m, 20_000);
+  symlinkSync(`/proc/${machine.pid}/root`, join(root, `root@${network}.1:`));
+  return shellOf(['nsenter', '--target', `${machine.pid}`, '--mount', '--net'], '/run/bin', '/');
+}
+
+function openOffice(root: string): Shell {
+  const install = (name: string, line: string) =>
+    writeFileSync(join(root, 'bin', name), `#!/bin/sh\n${line}\n`, { mode: 0o755 });
+  mkdirSync(join(root, 'bin'));
+  install('evenkeel', `NODE_COMPILE_CACHE=cache exec '${EVENKEEL.join("' '")}' "$@"`);
+  // Each machine's files are linked under the name that scp has for them.
+  install('scp', 'exec cp "$@"');
+  return shellOf(on('office'), join(root, 'bin'), root);
+}
+
+function mayOverlay(): boolean {
+  const line = `mount -t tmpfs t /run && mkdir /run/a /run/b &&
+    mount -t overlay -o lowerdir=/etc,upperdir=/run/a,workdir=/run/b t /etc &&
+    for tool in curl useradd runuser setpriv nsenter; do command -v $tool || exit 1; done`;
+  return spawnSync('unshare', ['--mount', 'sh', '-c', line]).status === 0;
+}
+
+test('the runbook for three machines works line by line', async ({ skip }) => {
+  skip(
+    !mayIsolate() || !mayOverlay(),
+    'it needs root, overlayfs, ip, curl, useradd and util-linux',
+  );
+  connectMachines();
+  const root = tempFolder(onTestFinished);
+  mkdirSync(join(root, 'cache'));
+  chmodSync(join(root, 'cache'), 0o1777);
+  const servers = await Promise.all(MACHINES.map((machine) => bootMachine(root, machine)));
+  const office = openOffice(root);
+
+  let transcript = '';
+  const type = async (shell: Shell, lines: readonly string[]) => {
+    for (const line of lines) {
+      let end = await shell(line);
+      // A young cluster moves its leaders to their zones, and `status` may meet such a moment.
+      const tries = line === 'evenkeel status' ? 5 : 0;
+      for (let i = 0; i < tries && end.code !== 0; i += 1) end = await shell(line);
+      transcript += `$ ${line}\n${end.said}`;
+      expect(end.code, transcript).toBe(0);
+    }
+  };
+  for (const { isOnServers, lines } of stepsOfRunbook()) {
+    await Promise.all((isOnServers ? servers : [office]).map((shell) => type(shell, lines)));
+  }
+  expect(transcript.match(/ports +this server does not run/g), transcript).toHaveLength(3);
+  expect(transcript.match(/^ok$/gm), transcript).toHaveLength(3);
+  expect(transcript).toContain('created, 0.01');
+
+  const doctor = 'runuser -u evenkeel -- evenkeel doctor --config /etc/evenkeel/config.json';
+  const { code, said } = await servers[0]!(doctor);
+  expect(code, said).toBe(0);
+  expect(said).toMatch(/^ok +servers +server 3 answers.*^ok +clocks/ms);
+
+  const curl = async (words: string) =>
+    (await office(`curl -s -w '%{http_code}' --cacert retail/certs/ca.crt ${words}`)).said;
+  const ann = '--cert retail/certs/ann.crt --key retail/certs/ann.key';
+  const ask = (path: string) => curl(`https://10.0.0.1:7431${path}`);
+  expect(await ask('/metrics')).toMatch(/^unauthenticated: .*\n401$/);
+
+  // The first machine loses its quorum, and must neither be restarted for it nor go dark.
+  await type(office, ['ip link set hz2-2 down', 'ip link set sh1-3 down']);
+  await expect
+    .poll(() => ask('/readyz'), SOON)
+    .toBe('not ready: this server reaches no other zone\n503');
+  expect(await ask('/livez')).toBe('ok\n200');
+  expect(await curl(`${ann} https://10.0.0.1:7431/metrics`)).toMatch(/^# HELP evenkeel_.*\n200$/s);
+  await type(office, ['ip link set hz2-2 up', 'ip link set sh1-3 up']);
+  await expect.poll(() => ask('/readyz'), SOON).toBe('ok\n200');
+}, 240_000);
+
+test('systemd finds no fault in the unit', ({ skip }) => {
+  const { error, status, stdout, stderr } = spawnSync(
+    'systemd-analyze',
+    ['verify', fileURLToPath(SYSTEMD_UNIT)],
+    { encoding: 'utf8' },
+  );
+  skip(error !== undefined, 'the command systemd-analyze is missing');
+  // A setting that systemd doesn't know is only a warning, beside those about the machine's own units.
+  expect(stdout + stderr).not.toContain('evenkeel.service');
+  expect(status).toBe(0);
+});

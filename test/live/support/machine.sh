@@ -1,0 +1,37 @@
+#!/bin/sh
+# Gives a new mount namespace the files of a fresh machine that has Evenkeel installed, and keeps it
+# open. What is written to /etc, /run and /var there never reaches the machine that runs the test.
+set -eu
+checkout=$1 node=$2 disk=$3
+
+mount -t tmpfs -o mode=755 machine /run
+mkdir /run/bin /run/checkout /run/etc /run/etc-work /run/cache
+# The server's user may not be allowed into the folders that hold the checkout and Node.
+touch /run/bin/node
+mount --bind "$node" /run/bin/node
+mount --rbind "$checkout" /run/checkout
+mount --bind "$disk/../cache" /run/cache
+mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/etc-work machine /etc
+mkdir -p /etc/systemd/system "$disk/lib" "$disk/log"
+mount --bind "$disk" /var
+
+cat >/run/bin/evenkeel <<'END'
+#!/bin/sh
+NODE_COMPILE_CACHE=/run/cache exec node /run/checkout/cmd/main.ts "$@"
+END
+
+# This starts the installed unit's command, as its user and with its mask for new files.
+cat >/run/bin/systemctl <<'END'
+#!/bin/sh
+set -eu
+[ "$1 $2" = 'enable --now' ]
+unit=$(cat "/etc/systemd/system/$3.service")
+setting() { echo "$unit" | sed -n "s/^$1=//p"; }
+umask "$(setting UMask)"
+setpriv --reuid "$(setting User)" --regid "$(setting User)" --init-groups --no-new-privs \
+  $(setting ExecStart) >/var/log/journal 2>&1 &
+END
+chmod 755 /run/bin/evenkeel /run/bin/systemctl
+
+echo up
+exec sleep infinity
