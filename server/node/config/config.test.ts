@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { checkConfig, configFields, loadConfig, type ServerConfig, warningsOf } from './config.ts';
 import { configurationMarkdown } from './docs.ts';
 import type { ConfigInput } from './schema.ts';
+import { serviceLinks } from './testing/service-links.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -85,6 +86,36 @@ describe('a field', () => {
     expect(load(GOOD, {}, env).servers).toEqual(GOOD.servers);
     const servers = JSON.stringify([server(1, 'hz1'), server(2, 'hz2'), server(4, 'sh1')]);
     expect(load(GOOD, {}, { EVENKEEL_SERVERS: servers }).servers[2]?.id).toBe(4);
+  });
+
+  const ports = [
+    { name: 'grpc-users', port: 7401, protocol: 'TCP' },
+    { port: 53, protocol: 'UDP' },
+  ];
+
+  test.each([
+    ['evenkeel', '10.96.0.7'],
+    ['evenkeel-hz1', 'fd00::7'],
+    ['evenkeel-control', '10.96.0.7'],
+  ])('is not taken from what Kubernetes sets for the Service %s', (service, clusterIp) => {
+    expect(load(GOOD, {}, serviceLinks(service, clusterIp, ports))).toEqual(load(GOOD));
+  });
+
+  test('is taken from the environment though a Service has its name', () => {
+    const links = serviceLinks('evenkeel-control', '10.96.0.7', ports);
+    const env = { ...links, EVENKEEL_DRILL: 'true', EVENKEEL_CONTROL_PORT: '7421' };
+    expect(load(GOOD, {}, env).controlPort).toBe(7421);
+  });
+
+  test.each([
+    'EVENKEEL_UNIT',
+    'EVENKEEL_PORT',
+    'EVENKEEL_SERVICE_NAME',
+    'EVENKEEL_METRICS_PORT',
+    'EVENKEEL_PEER_SERVICE_PORT',
+  ])('that is mistyped as %s is refused beside the variables of a Service', (name) => {
+    const env = { ...serviceLinks('evenkeel', '10.96.0.7', ports), [name]: '7401' };
+    expect(() => load(GOOD, {}, env)).toThrow(`${name}: no such field`);
   });
 
   test('that is a list is JSON in the environment', () => {

@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { readTextFile } from '../text/text-file.ts';
 import { addressesOf, isLoopback, problemsOf } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
+import { type Environment, withoutServiceLinks } from './service-links.ts';
 
 /** The configuration of one server, checked and complete. */
 export type ServerConfig = ConfigFields &
@@ -32,12 +33,12 @@ const ENV_PREFIX = 'EVENKEEL_';
 export function loadConfig(
   file: string,
   flags: Readonly<Record<string, string | number | boolean | undefined>> = {},
-  environment: Readonly<Record<string, string | undefined>> = process.env,
+  environment: Environment = process.env,
 ): ServerConfig {
   const problems: string[] = [];
   const input = readFile(file);
   const fields = configFields();
-  const env = withoutClientSettings(environment);
+  const env = withoutClientSettings(withoutServiceLinks(environment));
   for (const name of Object.keys(env)) {
     if (!name.startsWith(ENV_PREFIX) || fields.some((field) => field.env === name)) continue;
     problems.push(`${name}: no such field in the environment`);
@@ -66,9 +67,7 @@ export function loadConfig(
  * Leaves out what a shell has set for the commands that ask servers: the file EVENKEEL_CLIENT, and
  * EVENKEEL_SERVERS as a list of host:port. Written as JSON that is the server's own `servers`.
  */
-function withoutClientSettings(
-  env: Readonly<Record<string, string | undefined>>,
-): Readonly<Record<string, string | undefined>> {
+function withoutClientSettings(env: Environment): Environment {
   const { EVENKEEL_CLIENT: _, EVENKEEL_SERVERS: servers, ...others } = env;
   const isForClients = servers?.split(',').every((address) => isAddress(address.trim())) ?? true;
   return isForClients ? others : { ...others, EVENKEEL_SERVERS: servers };

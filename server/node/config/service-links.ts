@@ -1,0 +1,27 @@
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+const HOST_SUFFIX = '_SERVICE_HOST';
+/** These follow the name of a Service in all of its variables but `NAME_PORT`. */
+const SUFFIX = /^_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/;
+const PORT_URL = /^(tcp|udp|sctp):\/\//;
+
+/**
+ * Leaves out the variables that Kubernetes gives a container for each Service of its namespace.
+ * Those of a Service named evenkeel, or evenkeel-something, look like settings.
+ */
+export function withoutServiceLinks(env: Environment): Environment {
+  const services = Object.keys(env)
+    .filter((name) => name.endsWith(HOST_SUFFIX))
+    .map((name) => name.slice(0, -HOST_SUFFIX.length));
+  return Object.fromEntries(
+    Object.entries(env).filter(
+      ([name, value = '']) => !services.some((service) => isLinkTo(service, name, value)),
+    ),
+  );
+}
+
+function isLinkTo(service: string, name: string, value: string): boolean {
+  // Only its value tells the setting EVENKEEL_CONTROL_PORT from the Service evenkeel-control.
+  if (name === `${service}_PORT`) return PORT_URL.test(value);
+  return name.startsWith(service) && SUFFIX.test(name.slice(service.length));
+}
