@@ -1,0 +1,15 @@
+# Three zones with a server each: `kubectl apply -k deploy/kubernetes`. Name your image here, and
+# your zones in zones/. docs/deployment.md has the other steps.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: evenkeel
+images:
+  - name: evenkeel
+    newName: registry.example/evenkeel
+    newTag: 0.1.0
+resources:
+  - namespace.yaml
+  - disruption-budget.yaml
+  - zones/a
+  - zones/b
+  - zones/c
