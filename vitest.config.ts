@@ -12,7 +12,7 @@ export default defineConfig({
     setupFiles: ['test/seed.ts'],
     include: ['**/*.test.ts'],
     // Live tests start real processes and inject real faults: they have a command of their own.
-    exclude: ['**/node_modules/**', 'test/live/**', 'test/install/**'],
+    exclude: ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'],
     // Processes, not threads: native addons and process-wide handlers stay apart.
     pool: 'forks',
     maxWorkers: 2,

@@ -1,0 +1,177 @@
+import { beforeAll, describe, expect, test } from 'vitest';
+import { forFile } from '../live/support/defer.ts';
+import { CONTROL_PLANE, type Kubectl, startControlPlane } from './control-plane.ts';
+import { MANIFESTS } from './manifests.ts';
+import { documented } from './page.ts';
+import { lacks, POLL, titled } from './tools.ts';
+
+const ZONE_LABEL = 'topology.kubernetes.io/zone';
+/** No server belongs in zone d. */
+const NODES = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2', 'd1'];
+const PODS = ['evenkeel-a-0', 'evenkeel-b-0', 'evenkeel-c-0'] as const;
+const [A, B, C] = PODS;
+const OVER_BUDGET = "would violate the pod's disruption budget";
+
+const defer = forFile();
+const whyNot = lacks(...CONTROL_PLANE);
+let kubectl: Kubectl;
+
+describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot), () => {
+  beforeAll(async () => {
+    kubectl = await startControlPlane(defer);
+    const items = [STORAGE_CLASS, ...NODES.flatMap(nodeWithDisk)];
+    await kubectl('create --filename=-', { apiVersion: 'v1', kind: 'List', items });
+    await kubectl(`apply --validate=strict --warnings-as-errors --kustomize=${MANIFESTS}`);
+  });
+
+  test('admits the pods as restricted, and places each in its zone', async () => {
+    expect(await field('namespace/evenkeel', '.metadata.labels')).toContain('restricted');
+    await allRun();
+    const nodes = await Promise.all(PODS.map(nodeOf));
+    expect(nodes.map((node) => node[0])).toEqual(['a', 'b', 'c']);
+  });
+
+  test('has a Service for each server', async () => {
+    await allRun();
+    for (const pod of PODS) {
+      const labels = JSON.parse(await field(`service/${pod.slice(0, -2)}`, '.spec.selector'));
+      const selector = Object.entries(labels).map((pair) => pair.join('='));
+      expect(await kubectl(`get pods -o name -l ${selector.join(',')}`)).toBe(`pod/${pod}\n`);
+    }
+  });
+
+  test('evicts one zone, and no other until that is ready again on its disk', async () => {
+    await allRun();
+    const node = await nodeOf(A);
+    await evict(A);
+    await expect(evict(B)).rejects.toThrow(OVER_BUDGET);
+
+    await hasStopped(A);
+    await runs(A, 'False');
+    expect(await nodeOf(A)).toBe(node);
+    await expect(evict(C)).rejects.toThrow(OVER_BUDGET);
+
+    await allRun();
+    await evict(B);
+    await hasStopped(B);
+  });
+
+  test('evicts no zone while another has no pod at all', async () => {
+    await allRun();
+    await kubectl('scale statefulset/evenkeel-c --replicas=0');
+    await expect.poll(() => field(`pod/${C}`, '.metadata.deletionTimestamp'), POLL).not.toBe('');
+    await hasStopped(C);
+    await expect.poll(() => budget('expectedPods'), POLL).toBe('2');
+    await expect(evict(A)).rejects.toThrow(OVER_BUDGET);
+    await kubectl('scale statefulset/evenkeel-c --replicas=1');
+  });
+
+  test('restarts a server for a new image only when it is evicted', async () => {
+    await allRun();
+    await kubectl('set image statefulsets --all server=evenkeel:next');
+    await expect
+      .poll(() => eachOf('statefulsets', '.status.observedGeneration'), POLL)
+      .toBe(await eachOf('statefulsets', '.metadata.generation'));
+    expect(await eachOf('pods', '.metadata.deletionTimestamp')).toBe('');
+
+    await evict(C);
+    await hasStopped(C);
+    await allRun();
+    const images = (await eachOf('pods', '.spec.containers[0].image')).split(' ');
+    expect(images.map((image) => image === 'evenkeel:next')).toEqual([false, false, true]);
+  });
+
+  test('gives no node to a second replica of a server', async () => {
+    await allRun();
+    await kubectl('scale statefulset/evenkeel-a --replicas=2');
+    await expect.poll(() => whyPending('evenkeel-a-1'), POLL).toContain('anti-affinity');
+    await kubectl('scale statefulset/evenkeel-a --replicas=1');
+    await kubectl('wait --for=delete pod/evenkeel-a-1');
+  });
+
+  test('lets a server join its own zone, and not the place of another zone', async () => {
+    await allRun();
+    const { kind, apiVersion, metadata, spec } = JSON.parse(
+      await kubectl('get statefulset/evenkeel-b -o json'),
+    );
+    const add = (name: string, place: string) => {
+      const copy = JSON.parse(JSON.stringify(spec).replaceAll(metadata.name, name));
+      copy.template.spec.nodeSelector[ZONE_LABEL] = place;
+      return kubectl('create --filename=-', { kind, apiVersion, metadata: { name }, spec: copy });
+    };
+    await add('misplaced', 'zone-c');
+    await expect.poll(() => whyPending('misplaced-0'), POLL).toContain('anti-affinity');
+    await add('joining', 'zone-b');
+    await expect.poll(() => nodeOf('joining-0'), POLL).toMatch(/^b/);
+  });
+});
+
+const field = (object: string, path: string) => kubectl(`get ${object} -o jsonpath={${path}}`);
+const eachOf = (kind: string, path: string) => field(kind, `.items[*]${path}`);
+const nodeOf = (pod: string) => field(`pod/${pod}`, '.spec.nodeName');
+const whyPending = (pod: string) => field(`pod/${pod}`, '.status.conditions[*].message');
+const budget = (name: string) => field('poddisruptionbudget/evenkeel', `.status.${name}`);
+
+/** Asks for an eviction with the command of the documentation. */
+function evict(pod: string): Promise<string> {
+  const line = documented('/eviction').replaceAll('$pod', pod);
+  const [, body, command] = /^echo "(.*)" \| kubectl (.*)$/.exec(line)!;
+  return kubectl(command!, JSON.parse(body!.replaceAll('\\"', '"')));
+}
+
+/** Tells what a kubelet would tell of a pod that it has started. */
+async function runs(pod: string, ready: 'True' | 'False'): Promise<void> {
+  await expect.poll(() => nodeOf(pod), POLL).not.toBe('');
+  const status = { phase: 'Running', conditions: [{ type: 'Ready', status: ready }] };
+  await kubectl(`patch pod/${pod} --subresource=status --patch=${JSON.stringify({ status })}`);
+}
+
+async function allRun(): Promise<void> {
+  for (const pod of PODS) await runs(pod, 'True');
+  await expect.poll(() => budget('disruptionsAllowed'), POLL).toBe('1');
+}
+
+/** Does what a kubelet would do once the containers of a deleted pod have ended. */
+async function hasStopped(pod: string): Promise<void> {
+  // A budget that has missed the deletion takes the next pod of this name for evicted, for minutes.
+  await expect.poll(() => budget('disruptedPods'), POLL).not.toContain(pod);
+  await kubectl(`delete pod/${pod} --force --wait=false`);
+}
+
+const STORAGE_CLASS = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: {
+    name: 'local',
+    annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' },
+  },
+  provisioner: 'kubernetes.io/no-provisioner',
+  volumeBindingMode: 'WaitForFirstConsumer',
+};
+
+/** The first letter of a node's name is its zone. */
+function nodeWithDisk(name: string): object[] {
+  const hostLabel = 'kubernetes.io/hostname';
+  const room = { cpu: '8', memory: '32Gi', pods: '10' };
+  const here = { matchExpressions: [{ key: hostLabel, operator: 'In', values: [name] }] };
+  return [
+    {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name, labels: { [hostLabel]: name, [ZONE_LABEL]: `zone-${name[0]}` } },
+      status: { capacity: room, allocatable: room },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name },
+      spec: {
+        storageClassName: STORAGE_CLASS.metadata.name,
+        capacity: { storage: '1Ti' },
+        accessModes: ['ReadWriteOnce'],
+        local: { path: '/mnt/disk' },
+        nodeAffinity: { required: { nodeSelectorTerms: [here] } },
+      },
+    },
+  ];
+}
