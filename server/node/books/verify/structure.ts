@@ -17,7 +17,7 @@ export function checkStructure(file: CheckedFile): void {
   // The quick check is complete only for tables without an index. A query that finds a column in
   // an index never looks at the table's own copy of it.
   const tables = file.reading('file', () => database.prepare(INDEXED_TABLES).pluck().all());
-  for (const table of tables) mustPass(`integrity_check(${table})`);
+  for (const table of tables as string[]) mustPass(`integrity_check(${table})`);
 }
 
 /** Checks that tables, indexes and views are exactly those of this format. */
