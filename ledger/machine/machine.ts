@@ -22,7 +22,7 @@ import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
-import { finishedThrough } from '../state/channels.ts';
+import { type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
@@ -345,6 +345,11 @@ export class Machine {
    */
   sealOf(epoch: number): Uint32Array | 'gone' | null {
     return this.#state.seals.find(epoch);
+  }
+
+  /** All crossings as of each seal that this machine has made and keeps, by the seal's epoch. */
+  get sealedCrossings(): ReadonlyMap<number, CrossingRows> {
+    return this.#state.seals.crossings;
   }
 
   get slots(): Uint16Array | null {

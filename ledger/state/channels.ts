@@ -70,6 +70,9 @@ export interface CrossingChanges {
   readonly channels: Uint32Array;
 }
 
+/** All that a unit knows of crossings at one moment, as OPEN, DECISION and CHANNEL rows. */
+export type CrossingRows = Omit<CrossingChanges, 'closed'>;
+
 /** A unit has its open crossings, decisions and channels here. */
 export class Channels {
   readonly pool = new OpenPool();
@@ -211,17 +214,28 @@ export class Channels {
     return rows.take();
   }
 
+  /** Copies everything, but for the kinds of decisions, which memory does not keep. */
+  copyAll(): CrossingRows {
+    const channels = new WordBuffer();
+    for (const channel of this.#all) addChannel(channels, channel);
+    // The open row of a chain that goes on tells that its decision is yet to come.
+    const decisions = this.copyDecided((status) => status !== InternalStatus.crossing_opened);
+    return { opened: this.copyOpen(false), decisions, channels: channels.take() };
+  }
+
   /**
-   * Copies the decisions of that status that are not forgotten, as DECISION rows without their
-   * kinds, ascending by home unit and sequence.
+   * Copies the decisions that are not forgotten and have a wanted status, as DECISION rows without
+   * their kinds, ascending by home unit and sequence.
    */
-  copyDecided(status: number): Uint32Array {
+  copyDecided(isWanted: (status: number) => boolean): Uint32Array {
     const rows = new WordBuffer();
     for (const channel of this.#all) {
       const { decided } = channel;
       for (let sequence = decided.first; sequence < decided.end; sequence += 1) {
         const at = decided.find(sequence);
-        if (at < 0 || decided.words[at + DecidedWord.status] !== status) continue;
+        if (at < 0) continue;
+        const status = decided.words[at + DecidedWord.status]!;
+        if (!isWanted(status)) continue;
         const lo = decided.words[at + DecidedWord.timestamp]!;
         const hi = decided.words[at + DecidedWord.timestamp + 1]!;
         addDecision(rows, channel, sequence, 0, status, lo, hi);
@@ -235,11 +249,7 @@ export class Channels {
     const channels = new WordBuffer();
     for (const channel of this.#all) {
       if (!channel.changed) continue;
-      const row = channels.addRow(CHANNEL_ROW_WORDS);
-      channels.words[row + ChannelRowWord.otherUnit] = channel.otherUnit;
-      writeSafeU64(channels.words, row + ChannelRowWord.lastSequence, channel.lastSequence);
-      writeSafeU64(channels.words, row + ChannelRowWord.forgottenThrough, channel.forgottenThrough);
-      writeSafeU64(channels.words, row + ChannelRowWord.chained, channel.chained);
+      addChannel(channels, channel);
       channel.changed = false;
       channel.takenThrough = channel.lastSequence;
     }
@@ -341,6 +351,14 @@ export class Channels {
     }
     return kept.take();
   }
+}
+
+function addChannel(rows: WordBuffer, channel: Channel): void {
+  const row = rows.addRow(CHANNEL_ROW_WORDS);
+  rows.words[row + ChannelRowWord.otherUnit] = channel.otherUnit;
+  writeSafeU64(rows.words, row + ChannelRowWord.lastSequence, channel.lastSequence);
+  writeSafeU64(rows.words, row + ChannelRowWord.forgottenThrough, channel.forgottenThrough);
+  writeSafeU64(rows.words, row + ChannelRowWord.chained, channel.chained);
 }
 
 function addDecision(

@@ -1,4 +1,10 @@
-import { BODY_WORDS, RECORD_KIND, SealBodyWord, SlotsBodyWord } from '../audit-layout.ts';
+import {
+  AuditRecordWord,
+  BODY_WORDS,
+  RECORD_KIND,
+  SealBodyWord,
+  SlotsBodyWord,
+} from '../audit-layout.ts';
 import type { AccountHandle } from '../handle.ts';
 import {
   BurntRowWord,
@@ -118,6 +124,26 @@ export function takeKey(state: LedgerState, words: Uint32Array, at: number): num
     state.digest.mix(words[at + word]!);
   }
   return CREATED;
+}
+
+/**
+ * Adds the event that a record of the audit log was made of. A seal and a slot map come with their
+ * content.
+ */
+export function noteRecord(
+  state: LedgerState,
+  kind: number,
+  record: Uint32Array,
+  content: Uint32Array | null,
+): void {
+  if (kind === RECORD_KIND.seal) noteSeal(state, content!);
+  else if (kind === RECORD_KIND.slots) noteSlots(state, content!);
+  else {
+    const body = note(state, kind);
+    const { words } = state.events.rows;
+    copyRecord(record, AuditRecordWord.body, words, body);
+    words[body - EventRowWord.body + EventRowWord.leg] = record[AuditRecordWord.leg]!;
+  }
 }
 
 /** Adds a row, with its content in the rows behind it. */

@@ -13,6 +13,7 @@ import {
 } from '../layout.ts';
 import { CREATED } from '../status.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
+import type { CrossingRows } from './channels.ts';
 import { noteSeal } from './events.ts';
 import type { LedgerState } from './state.ts';
 
@@ -29,13 +30,19 @@ export class Seals {
   #kept: Uint32Array[] = [];
   /** These seals were made since the last fold. */
   #fresh: Uint32Array[] = [];
+  /**
+   * A seal lists only the crossings that move money, and a backup needs all of them. These are kept
+   * in memory alone, by the epoch of their seal, for a backup asks right after it has sealed.
+   */
+  readonly crossings = new Map<number, CrossingRows>();
 
   get freshBytes(): number {
     return bytesOf(this.#fresh);
   }
 
   get bytes(): number {
-    return bytesOf(this.#kept);
+    const crossings = [...this.crossings.values()].flatMap((rows) => Object.values(rows));
+    return bytesOf([...this.#kept, ...crossings]);
   }
 
   /**
@@ -44,11 +51,18 @@ export class Seals {
    */
   reach(epoch: number, state: LedgerState): void {
     if (epoch <= this.epoch) return;
-    const seal = sealOf(state, epoch, this.epoch);
+    const crossings = state.channels.copyAll();
+    const seal = sealOf(state, crossings.opened, epoch, this.epoch);
     for (const word of seal.subarray(0, SEAL_HEADER_WORDS)) state.digest.mix(word);
     for (const word of readSeal(seal).totals) state.digest.mix(word);
     noteSeal(state, seal);
-    this.epoch = epoch;
+    this.crossings.set(epoch, crossings);
+    this.add(seal);
+  }
+
+  /** Makes this the newest seal. */
+  add(seal: Uint32Array): void {
+    this.epoch = seal[SealWord.epoch]!;
     this.#fresh.push(seal);
     this.#keep(seal);
   }
@@ -85,7 +99,7 @@ export class Seals {
 
   #keep(seal: Uint32Array): void {
     this.#kept.push(seal);
-    if (this.#kept.length > SEALS_KEPT) this.#kept.shift();
+    if (this.#kept.length > SEALS_KEPT) this.crossings.delete(this.#kept.shift()![SealWord.epoch]!);
   }
 }
 
@@ -125,10 +139,10 @@ export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Arra
   return rows.slice(from);
 }
 
-function sealOf(state: LedgerState, epoch: number, after: number): Uint32Array {
+function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: number): Uint32Array {
   const totals = state.accounts.totals.copy();
-  const opened = transfersOf(state.channels.copyOpen(false));
-  const decisions = state.channels.copyDecided(CREATED);
+  const opened = transfersOf(open);
+  const decisions = state.channels.copyDecided((status) => status === CREATED);
   const length = SEAL_HEADER_WORDS + totals.length + opened.length + decisions.length;
   const seal = new Uint32Array(Math.ceil(length / SEAL_PART_WORDS) * SEAL_PART_WORDS);
   seal[SealWord.epoch] = epoch;

@@ -1,0 +1,66 @@
+import { AUDIT_RECORD_WORDS, HASH_BYTES, SALT_BYTES } from '../audit-layout.ts';
+import { emptyRoot, nodeHash } from './hash.ts';
+import { HASHER_START, type Hasher } from './hasher.ts';
+import { saltsFrom } from './salts.ts';
+
+const LEAF = 0;
+const NODE = 1;
+/** A whole subtree of up to so many leaves is hashed at once. */
+const SUBTREE_MAX = 1_024;
+// The hasher's memory has the hashes of a subtree with room for three more, its salts and its records.
+const SALTS = HASHER_START + (SUBTREE_MAX + 4) * HASH_BYTES;
+const RECORDS = SALTS + SUBTREE_MAX * SALT_BYTES;
+
+/**
+ * Follows the root of a unit's log over its records. It keeps no more than the roots of the largest
+ * full subtrees, so it can check a log of any length, and prove nothing.
+ */
+export class Frontier {
+  readonly #hasher: Hasher;
+  readonly #saltKey: Uint8Array;
+  readonly #subtrees: Uint8Array[];
+  #size: number;
+
+  /** Goes on from a log of `size` leaves, whose `subtrees` are those that `frontierAt` gives. */
+  constructor(hasher: Hasher, saltKey: Uint8Array, size = 0, subtrees: readonly Uint8Array[] = []) {
+    this.#hasher = hasher;
+    this.#saltKey = saltKey;
+    this.#size = size;
+    this.#subtrees = [...subtrees];
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  root(): Uint8Array {
+    if (this.#subtrees.length === 0) return emptyRoot();
+    return this.#subtrees.reduceRight((right, left) => nodeHash(left, right));
+  }
+
+  add(records: Uint32Array): void {
+    for (let at = 0; at < records.length; ) {
+      const left = (records.length - at) / AUDIT_RECORD_WORDS;
+      let count = SUBTREE_MAX;
+      while (count > left || this.#size % count !== 0) count /= 2;
+      let root = this.#rootOf(records.subarray(at, at + count * AUDIT_RECORD_WORDS), count);
+      for (let before = this.#size / count; before % 2 === 1; before = (before - 1) / 2) {
+        root = nodeHash(this.#subtrees.pop()!, root);
+      }
+      this.#subtrees.push(root);
+      this.#size += count;
+      at += count * AUDIT_RECORD_WORDS;
+    }
+  }
+
+  #rootOf(records: Uint32Array, count: number): Uint8Array {
+    const hasher = this.#hasher;
+    hasher.bytes.set(saltsFrom(this.#saltKey, this.#size, count), SALTS);
+    hasher.words.set(records, RECORDS / 4);
+    hasher.hashEntries(LEAF, SALTS, RECORDS, HASHER_START, count);
+    for (let pairs = count / 2; pairs >= 1; pairs /= 2) {
+      hasher.hash(NODE, 2 * HASH_BYTES, HASHER_START, HASHER_START, pairs);
+    }
+    return hasher.bytes.slice(HASHER_START, HASHER_START + HASH_BYTES);
+  }
+}

@@ -1,0 +1,42 @@
+import type { CrossingRows } from '../state/channels.ts';
+import { joinRows } from '../state/seals.ts';
+
+// A backup is a chain of cuts. Each has the records of all units' audit logs from the cut before it
+// up to the seals of one epoch. docs/backup.md has the format.
+
+export const BACKUP_FORMAT = 1;
+
+/** The backup so far is of this cluster, and ends with this epoch; with 0 there is none yet. */
+export interface BackupRequest {
+  readonly clusterId: string;
+  readonly fromEpoch: number;
+}
+
+/** The files of a cut, but for its blocks. A server sends them in this order, the blocks between. */
+export const CutFile = {
+  about: 'cut.json',
+  checkpoint: 'checkpoint',
+  policy: 'policy',
+  crossings: (unit: number) => `unit-${unit}/crossings.bin`,
+  manifest: 'MANIFEST',
+} as const;
+
+/** Blocks are numbered from 1 in each cut. */
+export function blockFile(unit: number, block: number): string {
+  return `unit-${unit}/block-${block}.bin`;
+}
+
+/** Three lengths in words come first, and then the three tables. */
+export function encodeCrossings({ channels, opened, decisions }: CrossingRows): Uint32Array {
+  const tables = [channels, opened, decisions];
+  return joinRows([Uint32Array.from(tables, ({ length }) => length), ...tables]);
+}
+
+export function decodeCrossings(words: Uint32Array): CrossingRows {
+  let at = 3;
+  const next = (length: number) => {
+    at += length;
+    return words.slice(at - length, at);
+  };
+  return { channels: next(words[0]!), opened: next(words[1]!), decisions: next(words[2]!) };
+}

@@ -1,0 +1,156 @@
+import { Effect, effectOf } from '../audit/effect.ts';
+import { AuditRecordWord } from '../audit-layout.ts';
+import { writeClearingId } from '../clearing-id.ts';
+import type { AccountHandle } from '../handle.ts';
+import { invariant } from '../invariant.ts';
+import { Leg, PendingState, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
+import { HotWord } from '../state/account-store.ts';
+import type { LedgerState } from '../state/state.ts';
+import {
+  addToColumn,
+  bookMovement,
+  notePending,
+  noteResolved,
+  setClosed,
+  takeFromColumn,
+} from '../transfers/posting.ts';
+
+const F = TransferFlag;
+const BODY = AuditRecordWord.body;
+
+/** The two accounts of this unit that a row moves money between. */
+interface Sides {
+  readonly debit: AccountHandle;
+  readonly credit: AccountHandle;
+  /** These are bits of Effect. */
+  readonly effect: number;
+}
+
+/**
+ * Books the `transfer` records of an audit log once more, by the steps that booked them first. No
+ * rule is asked, for the log holds only what was allowed.
+ */
+export class Rebooking {
+  readonly #state: LedgerState;
+  /** The rows of pending transfers that nothing has resolved so far, by id. */
+  readonly #pending = new Map<string, Uint32Array>();
+
+  constructor(state: LedgerState) {
+    this.#state = state;
+  }
+
+  book(records: Uint32Array, at: number): void {
+    const state = this.#state;
+    const body = at + BODY;
+    const legWord = records[at + AuditRecordWord.leg]!;
+    const leg = legWord & 0xff;
+    const flags = records[body + TransferWord.codeAndFlags]! >>> 16;
+    const sides = this.#sidesOf(records, at);
+    const ending = endingOf(leg, flags);
+    const idWord = ending === PendingState.expired ? TransferWord.id : TransferWord.pendingId;
+    const pending = ending === null ? null : this.#takePending(records, body + idWord);
+
+    // A post gives back all that was pending before its row is booked, whatever it posts of it.
+    if (pending !== null) this.#move(takeFromColumn, sides, false, pending, 0);
+    else if (sides.effect & Effect.takesPending)
+      this.#move(takeFromColumn, sides, false, records, body);
+    if (sides.effect & Effect.addsPending) this.#move(addToColumn, sides, false, records, body);
+    if (sides.effect & Effect.addsPosted) this.#move(addToColumn, sides, true, records, body);
+    if (pending === null) this.#close(sides, flags, leg !== Leg.release);
+    else if (ending !== PendingState.posted)
+      this.#close(sides, pending[TransferWord.codeAndFlags]! >>> 16, false);
+
+    state.time.set(records[at + AuditRecordWord.time]!, records[at + AuditRecordWord.time + 1]!);
+    state.outcome.takeTimestamp(records, body + TransferWord.timestamp);
+    const { debit, credit } = sides;
+    const serial = bookMovement(
+      state,
+      records,
+      body,
+      debit,
+      credit,
+      legWord & 0xffff,
+      legWord >>> 16,
+    );
+    if (pending !== null) {
+      this.#setDeadline(pending);
+      noteResolved(state, pending, 0, ending!);
+    } else if (leg <= Leg.far && (flags & F.pending) !== 0) this.#keepPending(serial, leg);
+  }
+
+  #sidesOf(records: Uint32Array, at: number): Sides {
+    const { accounts, clearingRecord } = this.#state;
+    const effect = effectOf(records, at);
+    if (effect & (Effect.clearsDebit | Effect.clearsCredit)) {
+      const ledger = records[at + BODY + TransferWord.ledger]!;
+      writeClearingId(records[at + AuditRecordWord.leg]!, ledger, clearingRecord, 0);
+    }
+    const find = (clears: number, word: number) =>
+      effect & clears ? accounts.find(clearingRecord, 0) : accounts.find(records, at + BODY + word);
+    const debit = find(Effect.clearsDebit, TransferWord.debitAccountId);
+    const credit = find(Effect.clearsCredit, TransferWord.creditAccountId);
+    invariant(debit >= 0 && credit >= 0, 'a record moves an account that is not there');
+    return { debit, credit, effect };
+  }
+
+  #move(
+    step: typeof addToColumn,
+    { debit, credit }: Sides,
+    isPosted: boolean,
+    transfer: Uint32Array,
+    at: number,
+  ): void {
+    const state = this.#state;
+    const amount = at + TransferWord.amount;
+    step(state, debit, isPosted ? HotWord.debitsPosted : HotWord.debitsPending, transfer, amount);
+    step(
+      state,
+      credit,
+      isPosted ? HotWord.creditsPosted : HotWord.creditsPending,
+      transfer,
+      amount,
+    );
+  }
+
+  /** A clearing account is never closed. */
+  #close({ debit, credit, effect }: Sides, flags: number, isClosed: boolean): void {
+    if (flags & F.closingDebit && !(effect & Effect.clearsDebit))
+      setClosed(this.#state, debit, isClosed);
+    if (flags & F.closingCredit && !(effect & Effect.clearsCredit))
+      setClosed(this.#state, credit, isClosed);
+  }
+
+  #keepPending(serial: number, leg: number): void {
+    const { rows } = this.#state.ids;
+    const at = rows.offsetOf(serial);
+    const row = rows.wordsOf(serial).slice(at, at + TRANSFER_ROW_WORDS);
+    this.#pending.set(keyOf(row, TransferWord.id), row);
+    this.#setDeadline(row);
+    // A pending transfer that has crossed expires in its home unit alone.
+    notePending(this.#state, row[TransferWord.timeout] !== 0 && leg !== Leg.far);
+  }
+
+  #takePending(words: Uint32Array, id: number): Uint32Array {
+    const key = keyOf(words, id);
+    const row = this.#pending.get(key);
+    invariant(row !== undefined, 'a record ends a transfer that is not pending');
+    this.#pending.delete(key);
+    return row;
+  }
+
+  #setDeadline(pending: Uint32Array): void {
+    const { timestamp, timeout } = TransferWord;
+    this.#state.deadline.set(pending[timestamp]!, pending[timestamp + 1]!, pending[timeout]!);
+  }
+}
+
+/** Tells what a row makes of a pending transfer; null if it ends none. */
+function endingOf(leg: number, flags: number): PendingState | null {
+  if (leg >= Leg.expiry) return PendingState.expired;
+  if (flags & F.postPendingTransfer) return PendingState.posted;
+  return flags & F.voidPendingTransfer ? PendingState.voided : null;
+}
+
+function keyOf(words: Uint32Array, at: number): string {
+  return words.subarray(at, at + 4).join();
+}

@@ -1,0 +1,150 @@
+import { kindAt } from '../audit/log.ts';
+import { bytesOf } from '../audit/sum-node.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
+import { slotsAt } from '../entry.ts';
+import { EMPTY_DIGEST, type Fold } from '../fold.ts';
+import type { RowRing } from '../ids/row-ring.ts';
+import { invariant } from '../invariant.ts';
+import { AccountWord, BURNT_ROW_WORDS, SealWord } from '../layout.ts';
+import type { CrossingRows } from '../state/channels.ts';
+import { noteRecord } from '../state/events.ts';
+import { readSeal } from '../state/seals.ts';
+import { LedgerState } from '../state/state.ts';
+import { noteRequested } from '../transfers/posting.ts';
+import { isZero } from '../u128.ts';
+import { copyWords, readSafeU64, WordBuffer } from '../words.ts';
+import type { Block } from './block.ts';
+import { Rebooking } from './rebook.ts';
+
+/** The log of a restored unit begins in this term, behind its books. */
+export const RESTORED_TERM = 1;
+
+const BODY = AuditRecordWord.body;
+const NO_ROWS = new Uint32Array(0);
+const NO_CROSSINGS: CrossingRows = { channels: NO_ROWS, opened: NO_ROWS, decisions: NO_ROWS };
+/** No id is looked up, so none is kept in memory. */
+const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
+
+/**
+ * Makes a unit's books anew from the records of its audit log. They end exactly at a seal, even
+ * where the unit reached that in the middle of an entry, as no books of a running server do.
+ */
+export class Rebuild {
+  readonly #state: LedgerState;
+  readonly #rebooking: Rebooking;
+  readonly #burnt = new WordBuffer();
+  /** Folds count as entries, for each must advance the books. */
+  #index = 0;
+  /** This is null unless the last record was a seal. */
+  #lastSeal: Uint32Array | null = null;
+
+  /** `hashSeed` is that of MachineOptions, and decides no result. */
+  constructor(unit: number, hashSeed: number) {
+    this.#state = new LedgerState({ unit, hashSeed, ...NO_IDS });
+    this.#rebooking = new Rebooking(this.#state);
+  }
+
+  /** Takes the next records, and gives what the books get of them. */
+  add({ records, contents, zeroVoids }: Block): Fold {
+    let [content, zeroVoid] = [0, 0];
+    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+      const kind = kindAt(records, at);
+      this.#lastSeal = null;
+      if (kind !== RECORD_KIND.transfer) {
+        const hasContent = kind === RECORD_KIND.seal || kind === RECORD_KIND.slots;
+        const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
+        this.#addEvent(kind, record, hasContent ? contents[content++]!.slice() : null);
+        continue;
+      }
+      this.#rebooking.book(records, at);
+      const isZeroVoid = zeroVoids[zeroVoid] === at;
+      if (isZeroVoid) zeroVoid += 1;
+      const requested = at + AuditRecordWord.requested;
+      if (isZeroVoid || !isZero(records, requested)) noteRequested(this.#state, records, requested);
+    }
+    return this.#fold(this.#index + 1, 0n, NO_CROSSINGS);
+  }
+
+  /**
+   * Gives the last fold, once the records have ended with a seal. The unit goes on from the index
+   * and the time of that seal.
+   */
+  finish(crossings: CrossingRows, membership: Uint8Array): Fold {
+    const seal = this.#lastSeal;
+    invariant(seal !== null, 'the records do not end with a seal');
+    const index = Math.max(this.#index + 1, readSafeU64(seal, SealWord.index));
+    return { ...this.#fold(index, readSeal(seal).timestamp, crossings), membership };
+  }
+
+  #addEvent(kind: number, record: Uint32Array, content: Uint32Array | null): void {
+    const state = this.#state;
+    switch (kind) {
+      case RECORD_KIND.account: {
+        const timestamp = BODY + AccountWord.timestamp;
+        state.accounts.create(record, BODY, record[timestamp]!, record[timestamp + 1]!);
+        break;
+      }
+      case RECORD_KIND.burnt: {
+        const row = this.#burnt.addRow(BURNT_ROW_WORDS);
+        copyWords(record, BODY, this.#burnt.words, row, BURNT_ROW_WORDS);
+        break;
+      }
+      case RECORD_KIND.slots:
+        state.slots = slotsAt(content!, 0);
+        break;
+      case RECORD_KIND.rules:
+        state.ruleVersion = record[BODY]!;
+        break;
+      case RECORD_KIND.keys:
+        state.keyGeneration = record[BODY]!;
+        break;
+      case RECORD_KIND.seal:
+        this.#addSeal(content!);
+        break;
+    }
+    noteRecord(state, kind, record, content);
+  }
+
+  #addSeal(seal: Uint32Array): void {
+    const { accounts, seals } = this.#state;
+    const differs = Buffer.compare(bytesOf(accounts.totals.copy()), bytesOf(readSeal(seal).totals));
+    invariant(differs === 0, 'the records do not add up to the totals of their seal');
+    seals.add(seal);
+    this.#lastSeal = seal;
+  }
+
+  #fold(index: number, lastTimestamp: bigint, crossings: CrossingRows): Fold {
+    const state = this.#state;
+    const afterIndex = this.#index;
+    this.#index = index;
+    return {
+      unit: state.unit,
+      afterIndex,
+      throughIndex: index,
+      throughTerm: RESTORED_TERM,
+      lastTimestamp,
+      // The digest tells whether replicas apply the same entries, and the new ones have had none.
+      digest: EMPTY_DIGEST,
+      ruleVersion: state.ruleVersion,
+      membership: null,
+      slots: state.slots?.slice() ?? null,
+      accounts: state.accounts.takeChanged(),
+      transfers: takeAll(state.ids.rows),
+      pendings: state.pendings.take(),
+      requested: takeAll(state.requested),
+      history: state.history.take(),
+      burnt: this.#burnt.take(),
+      ...crossings,
+      closed: NO_ROWS,
+      seals: state.seals.takeFresh(),
+      events: state.events.rows.take(),
+      keyGeneration: state.keyGeneration,
+    };
+  }
+}
+
+function takeAll(ring: RowRing): Uint32Array {
+  const rows = ring.copyFrom(ring.begin);
+  ring.dropThrough(ring.end);
+  return rows;
+}
