@@ -23,6 +23,7 @@ export interface Verdict {
 
 export interface VerifyOptions {
   readonly policy?: Uint8Array | undefined;
+  readonly formerPolicy?: Uint8Array | undefined;
   readonly since?: readonly Uint8Array[];
   readonly explain?: boolean;
 }

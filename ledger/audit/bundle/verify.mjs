@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] [--policy FILE] [--since CHECKPOINT]... [--explain] [--json]
+// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] [--policy FILE] [--since CHECKPOINT]... [--former-policy FILE] [--explain] [--json]
 // Needs nothing but Node 18 or later, or a browser (see verifyBundle). What the bytes mean: docs/audit-format.md.
 //
 // Exit 0: VERIFIED, by keys from outside the bundle. 3: SELF-CONSISTENT, but only by keys that the bundle names itself.
@@ -1460,20 +1460,30 @@ async function checkBound(logs, size, areAll) {
   return [`the first ${size} epochs bind what the units' logs begin with`];
 }
 
-async function checkSince(logs, bytes) {
-  const { origin, size, root } = parseCheckpoint(utf8.encode(keptText(bytes)));
-  const log = [...logs.values()].find(({ checkpoint }) => checkpoint.origin === origin);
+/** A cluster that was restored from a backup goes on with the former one's logs, under other names. `former`: the policy of that one. */
+async function checkSince(logs, bytes, former) {
+  const checkpoint = parseCheckpoint(utf8.encode(keptText(bytes)));
+  const { origin, size, root } = checkpoint;
+  let log = [...logs.values()].find((one) => one.checkpoint.origin === origin);
+  if (log === undefined && former !== undefined) {
+    await verifyCheckpoint(checkpoint, parsePolicy(former));
+    log = logs.get(origin.slice(origin.lastIndexOf('/') + 1));
+  }
   must(log !== undefined, 'log_foreign', origin);
   await log.holds(size, root);
   if (log.folder === 'epochs') await checkBound(logs, size);
-  return [`the ${size} leaves of ${origin} are still the first of it`];
+  const whose = log.checkpoint.origin === origin ? 'it' : log.checkpoint.origin;
+  return [`the ${size} leaves of ${origin} are still the first of ${whose}`];
 }
 
 /**
  * `policy`: bytes of a policy from outside the bundle, without which nothing says whose books these are. `since`: older
- * checkpoints, bytes. `explain`: go on after a changed file, to tell what it changes.
+ * checkpoints, bytes. `formerPolicy`: that of the cluster from whose backup this one was restored. `explain`: go on after a changed file, to tell what it changes.
  */
-export async function verifyBundle(bundle, { policy, since = [], explain = false } = {}) {
+export async function verifyBundle(
+  bundle,
+  { policy, formerPolicy, since = [], explain = false } = {},
+) {
   const claims = new Claims();
   const used = new Set();
   const read = (path, at, length) => {
@@ -1530,7 +1540,7 @@ export async function verifyBundle(bundle, { policy, since = [], explain = false
     return checkBound(logs, size, kind === 'consistency');
   });
   for (const bytes of since)
-    await claims.check('older checkpoint', 'since', () => checkSince(logs, bytes));
+    await claims.check('older checkpoint', 'since', () => checkSince(logs, bytes, formerPolicy));
   if (kind === 'transfer') {
     for (const { unit } of info.units) {
       const log = logs.get(`unit-${unit}`);
@@ -1618,19 +1628,16 @@ async function readPolicy(file) {
 }
 
 /** An older checkpoint that makes sense by itself: what is wrong with the auditor's own copy says nothing of the bank. */
-async function readSince(file, policy) {
+async function readSince(file, { policy, formerPolicy }) {
   const { readFile } = await import('node:fs/promises');
   const bytes = await readFile(file);
   try {
     const { origin, note } = parseCheckpoint(utf8.encode(keptText(bytes)));
     if (policy !== undefined) {
-      const { logs, witnesses } = parsePolicy(policy);
-      must(
-        logs.some(({ name }) => name === origin),
-        'log_unknown',
-        origin,
-      );
-      await signersOf(note, [...logs, ...witnesses.values()]);
+      const policies = [policy, formerPolicy ?? policy].map(parsePolicy);
+      const own = policies.find(({ logs }) => logs.some(({ name }) => name === origin));
+      must(own !== undefined, 'log_unknown', origin);
+      await signersOf(note, [...own.logs, ...own.witnesses.values()]);
     }
   } catch (error) {
     throw new Error(`${file} is no checkpoint to compare with: ${error.message}`);
@@ -1651,6 +1658,7 @@ async function parseArguments(args) {
     if (args[i] === '--explain') options.explain = true;
     else if (args[i] === '--json') options.json = true;
     else if (args[i] === '--policy') options.policy = await readPolicy(next());
+    else if (args[i] === '--former-policy') options.formerPolicy = await readPolicy(next());
     else if (args[i] === '--since') options.since.push(next());
     else if (!args[i].startsWith('-')) {
       // It would seem to have been checked too.
@@ -1658,12 +1666,12 @@ async function parseArguments(args) {
       options.folder = args[i];
     } else
       throw new Error(
-        `${args[i]} is no option; there are --policy FILE, --since FILE, --explain and --json`,
+        `${args[i]} is no option; there are --policy FILE, --since FILE, --former-policy FILE, --explain and --json`,
       );
   }
   options.folder ??= '.';
   for (const file of outside) await mustLieOutside(options.folder, file);
-  const since = await Promise.all(options.since.map((file) => readSince(file, options.policy)));
+  const since = await Promise.all(options.since.map((file) => readSince(file, options)));
   return { ...options, since, files: await openFolder(options.folder) };
 }
 

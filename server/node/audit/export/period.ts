@@ -44,16 +44,24 @@ export function assertScope({ ledgers }: ExportedLogs, scope: BundleScope): void
   throw new EvenkeelError('ledger_not_found', message);
 }
 
-/** Tells which log an older checkpoint belongs to, and the size of that log then. */
+/**
+ * Tells which log an older checkpoint belongs to, and the size of that log then. A cluster that was
+ * restored from a backup goes on with the logs of the former one, under names of its own.
+ */
 export function sinceOf(
-  { clusterId, units }: ExportedLogs,
+  { clusterId, epochs, units }: ExportedLogs,
   note: string,
 ): { folder: string; size: number } {
-  const { origin, size } = parseCheckpoint(parseNote(note).text);
-  const folders = ['epochs', ...units.map(({ unit }) => `unit-${unit}`)];
-  const folder = folders.find((one) => origin === `evenkeel/${clusterId}/${one}`);
-  if (folder !== undefined) return { folder, size };
-  const message = `log_unknown: the checkpoint is of ${origin}, which is no log of this cluster`;
+  const { origin, size, root } = parseCheckpoint(parseNote(note).text);
+  const [, cluster, folder = ''] = /^evenkeel\/([^/]+)\/(.+)$/.exec(origin) ?? [];
+  const store =
+    folder === 'epochs' ? epochs : units.find(({ unit }) => folder === `unit-${unit}`)?.store;
+  if (store !== undefined) {
+    const isBeginning = () =>
+      size > 0 && size <= store.checkpointSize && Buffer.compare(store.rootAt(size), root) === 0;
+    if (cluster === clusterId || isBeginning()) return { folder, size };
+  }
+  const message = `log_unknown: the checkpoint is of ${origin}, which is no log of this cluster, nor the beginning of one`;
   throw new EvenkeelError('log_unknown', message);
 }
 

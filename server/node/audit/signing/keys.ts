@@ -24,23 +24,38 @@ export function cosignerName(clusterId: string, zone: string, server: number): s
   return `evenkeel/${clusterId}/${zone}/server-${server}`;
 }
 
+const SALT_LINE = /^salt (unit-\d+) ([0-9a-f]{64})\s*$/i;
+
+/** Writes the line of a secret file by which a unit's log keeps the salts of a former cluster. */
+export function saltLine(unit: number, key: Uint8Array): string {
+  return `salt unit-${unit} ${Buffer.from(key).toString('hex')}\n`;
+}
+
 /** All servers of a cluster derive these keys from the secret that they share. */
 export class AuditKeys {
   readonly #secrets: readonly Buffer[];
+  /** The keys of salts by the last part of their log's origin, where they are not derived. */
+  readonly #saltKeys = new Map<string, Uint8Array>();
 
   /**
-   * `text` has a line of 64 hex digits for each generation, the first one first. Throws
-   * `bad_secret`.
+   * `text` has a line of 64 hex digits for each generation, the first one first, and in a
+   * restored cluster a `saltLine` for each unit. Throws `bad_secret`.
    */
   constructor(text: string, source: string) {
-    const lines = text.split('\n').filter((line) => line.trim() !== '');
-    const wrong = lines.findIndex((line) => !/^[0-9a-f]{64}\s*$/i.test(line));
+    const all = text.split('\n').filter((line) => line.trim() !== '');
+    const lines = all.filter((line) => !SALT_LINE.test(line));
+    const wrong = all.findIndex(
+      (line) => !/^[0-9a-f]{64}\s*$/i.test(line) && !SALT_LINE.test(line),
+    );
     if (lines.length === 0 || wrong >= 0) {
       const which = wrong >= 0 ? `line ${wrong + 1} is none` : 'it has no line';
       const message = `bad_secret: ${source}: ${which}; each must have 64 hex digits, as 'openssl rand -hex 32' writes them`;
       throw new EvenkeelError('bad_secret', message);
     }
     this.#secrets = lines.map((line) => Buffer.from(line.trim(), 'hex'));
+    for (const [, log, key] of all.map((line) => SALT_LINE.exec(line) ?? [])) {
+      if (key !== undefined) this.#saltKeys.set(log!, Buffer.from(key, 'hex'));
+    }
   }
 
   /** Throws `bad_secret` if the file can't be read, or its text is none. */
@@ -60,9 +75,15 @@ export class AuditKeys {
     return this.#secrets.length;
   }
 
+  /** True if the cluster was founded from a backup. */
+  get isRestored(): boolean {
+    return this.#saltKeys.size > 0;
+  }
+
   /** Gives 32 bytes that never change: the salt of a leaf may not change with the keys. */
   saltKey(origin: string): Uint8Array {
-    return this.#derive(0, `evenkeel salt\n${origin}`);
+    const kept = this.#saltKeys.get(origin.slice(origin.lastIndexOf('/') + 1));
+    return kept ?? this.#derive(0, `evenkeel salt\n${origin}`);
   }
 
   /** Throws `no_secret` if the file has no line for this generation. */
