@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QiiAEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNIhwKC1NlYWxSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNIh0KDFNlYWxSZXNwb25zZRINCgVlcG9jaBgBIAEoDSKAAgoNRXhwb3J0UmVxdWVzdBINCgNhbGwYASABKAhIABIQCgZsZWRnZXIYAiABKA1IABIRCgdhY2NvdW50GAMgASgMSAASEQoHYmFsYW5jZRgEIAEoDEgAEhcKDXRyaWFsX2JhbGFuY2UYBSABKAhIABISCgh0cmFuc2ZlchgGIAEoDEgAEhUKC2NvbnNpc3RlbmN5GAcgASgISAASJgoEZnJvbRgIIAEoCzIYLmV2ZW5rZWVsLnYxLkV4cG9ydFBvaW50EiQKAnRvGAkgASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSDQoFc2luY2UYCiADKAlCBwoFc2NvcGUiPAoLRXhwb3J0UG9pbnQSDwoFZXBvY2gYASABKA1IABITCgl0aW1lc3RhbXAYAiABKAZIAEIHCgVwb2ludCIvCg5FeHBvcnRSZXNwb25zZRIMCgRwYXRoGAEgASgJEg8KB2NvbnRlbnQYAiABKAwiEwoRUm90YXRlS2V5c1JlcXVlc3QiKAoSUm90YXRlS2V5c1Jlc3BvbnNlEhIKCmdlbmVyYXRpb24YASABKA0iMgoHTG9nSGVhZBILCgNsb2cYASABKA0SDAoEc2l6ZRgCIAEoBBIMCgRyb290GAMgASgMIjQKDUNvc2lnblJlcXVlc3QSIwoFaGVhZHMYASADKAsyFC5ldmVua2VlbC52MS5Mb2dIZWFkIkAKDkNvc2lnblJlc3BvbnNlEi4KDGNvc2lnbmF0dXJlcxgBIAMoCzIYLmV2ZW5rZWVsLnYxLkNvc2lnbmF0dXJlIk4KC0Nvc2lnbmF0dXJlEgwKBGxpbmUYASABKAkSDwoHZGlmZmVycxgCIAEoCBILCgNrZXkYAyABKAkSEwoLc2lnbmVkX3NpemUYBCABKAQiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTKmBAoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QiiAEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNIhwKC1NlYWxSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNIh0KDFNlYWxSZXNwb25zZRINCgVlcG9jaBgBIAEoDSKAAgoNRXhwb3J0UmVxdWVzdBINCgNhbGwYASABKAhIABIQCgZsZWRnZXIYAiABKA1IABIRCgdhY2NvdW50GAMgASgMSAASEQoHYmFsYW5jZRgEIAEoDEgAEhcKDXRyaWFsX2JhbGFuY2UYBSABKAhIABISCgh0cmFuc2ZlchgGIAEoDEgAEhUKC2NvbnNpc3RlbmN5GAcgASgISAASJgoEZnJvbRgIIAEoCzIYLmV2ZW5rZWVsLnYxLkV4cG9ydFBvaW50EiQKAnRvGAkgASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSDQoFc2luY2UYCiADKAlCBwoFc2NvcGUiPAoLRXhwb3J0UG9pbnQSDwoFZXBvY2gYASABKA1IABITCgl0aW1lc3RhbXAYAiABKAZIAEIHCgVwb2ludCIvCg5FeHBvcnRSZXNwb25zZRIMCgRwYXRoGAEgASgJEg8KB2NvbnRlbnQYAiABKAwiNwoNQmFja3VwUmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEhIKCmZyb21fZXBvY2gYAiABKA0iEwoRUm90YXRlS2V5c1JlcXVlc3QiKAoSUm90YXRlS2V5c1Jlc3BvbnNlEhIKCmdlbmVyYXRpb24YASABKA0iMgoHTG9nSGVhZBILCgNsb2cYASABKA0SDAoEc2l6ZRgCIAEoBBIMCgRyb290GAMgASgMIjQKDUNvc2lnblJlcXVlc3QSIwoFaGVhZHMYASADKAsyFC5ldmVua2VlbC52MS5Mb2dIZWFkIkAKDkNvc2lnblJlc3BvbnNlEi4KDGNvc2lnbmF0dXJlcxgBIAMoCzIYLmV2ZW5rZWVsLnYxLkNvc2lnbmF0dXJlIk4KC0Nvc2lnbmF0dXJlEgwKBGxpbmUYASABKAkSDwoHZGlmZmVycxgCIAEoCBILCgNrZXkYAyABKAkSEwoLc2lnbmVkX3NpemUYBCABKAQiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTLrBAoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -289,6 +289,34 @@ export const ExportResponseSchema: GenMessage<ExportResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 8);
 
 /**
+ * Both fields are left out for the first cut of a backup.
+ *
+ * @generated from message evenkeel.v1.BackupRequest
+ */
+export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
+  /**
+   * The backup so far is of this cluster.
+   *
+   * @generated from field: string cluster_id = 1;
+   */
+  clusterId: string;
+
+  /**
+   * The backup so far ends with this epoch, and only later records are sent.
+   *
+   * @generated from field: uint32 from_epoch = 2;
+   */
+  fromEpoch: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.BackupRequest.
+ * Use `create(BackupRequestSchema)` to create a new message.
+ */
+export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 9);
+
+/**
  * @generated from message evenkeel.v1.RotateKeysRequest
  */
 export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
@@ -299,7 +327,7 @@ export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
  * Use `create(RotateKeysRequestSchema)` to create a new message.
  */
 export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 9);
+  messageDesc(file_evenkeel_v1_audit, 10);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysResponse
@@ -318,7 +346,7 @@ export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
  * Use `create(RotateKeysResponseSchema)` to create a new message.
  */
 export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 10);
+  messageDesc(file_evenkeel_v1_audit, 11);
 
 /**
  * The first leaves of a log, and the root over them.
@@ -347,7 +375,7 @@ export type LogHead = Message<"evenkeel.v1.LogHead"> & {
  * Use `create(LogHeadSchema)` to create a new message.
  */
 export const LogHeadSchema: GenMessage<LogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 11);
+  messageDesc(file_evenkeel_v1_audit, 12);
 
 /**
  * @generated from message evenkeel.v1.CosignRequest
@@ -364,7 +392,7 @@ export type CosignRequest = Message<"evenkeel.v1.CosignRequest"> & {
  * Use `create(CosignRequestSchema)` to create a new message.
  */
 export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 12);
+  messageDesc(file_evenkeel_v1_audit, 13);
 
 /**
  * @generated from message evenkeel.v1.CosignResponse
@@ -383,7 +411,7 @@ export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
  * Use `create(CosignResponseSchema)` to create a new message.
  */
 export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 13);
+  messageDesc(file_evenkeel_v1_audit, 14);
 
 /**
  * @generated from message evenkeel.v1.Cosignature
@@ -424,7 +452,7 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
  * Use `create(CosignatureSchema)` to create a new message.
  */
 export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 14);
+  messageDesc(file_evenkeel_v1_audit, 15);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
@@ -441,7 +469,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 15);
+  messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -454,7 +482,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 16);
+  messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
  * The audit log: what auditors can check without trusting the bank's servers; docs/audit-format.md says what it holds.
@@ -505,6 +533,17 @@ export const Audit: GenService<{
   export: {
     methodKind: "server_streaming";
     input: typeof ExportRequestSchema;
+    output: typeof ExportResponseSchema;
+  },
+  /**
+   * Seals a new epoch, and gives the files of its cut for `evenkeel backup`: docs/backup.md says what they hold. It fails as Export does,
+   * and with INVALID_ARGUMENT `backup_foreign` if the backup so far is of another cluster.
+   *
+   * @generated from rpc evenkeel.v1.Audit.Backup
+   */
+  backup: {
+    methodKind: "server_streaming";
+    input: typeof BackupRequestSchema;
     output: typeof ExportResponseSchema;
   },
   /**

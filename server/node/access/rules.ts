@@ -49,6 +49,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     getAuditKeys: ['auditor', 'administrator', 'server'],
     seal: ['auditor'],
     export: ['auditor'],
+    backup: ['auditor'],
     rotateKeys: ['administrator'],
     cosign: ['server'],
     keepCheckpoints: ['server'],

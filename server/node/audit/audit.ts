@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -157,6 +158,29 @@ export class Audit {
   /** Whoever asks for an export must close it. */
   export(request: BundleRequest): ExportThread {
     return new ExportThread({ place: this.#place, request });
+  }
+
+  /**
+   * Seals a new epoch, and exports its cut. Whoever asks must close the export. Throws
+   * `backup_foreign`, and `unavailable` as `seal` does.
+   */
+  async backup({ clusterId, fromEpoch }: BackupRequest): Promise<ExportThread> {
+    const place = this.#place;
+    if (fromEpoch > 0 && clusterId !== place.clusterId) {
+      const text = `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
+      throw new EvenkeelError('backup_foreign', text);
+    }
+    const epoch = await this.seal(0);
+    const { registry, units } = this.#core;
+    // This replica must know every ledger in which anything was booked before the seal.
+    if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
+      throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
+    }
+    const { fourEyes, grants } = registry.access;
+    const crossings = units.map(({ machine }) => machine.sealedCrossings);
+    const { ledgers } = registry.topology!;
+    const cut = { fromEpoch, epoch, crossings, registry: { ledgers, fourEyes, grants } };
+    return new ExportThread({ place, cut });
   }
 
   /** Nothing reads the books any more once this resolves. */

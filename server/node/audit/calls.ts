@@ -1,5 +1,6 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import { messageOf } from './export/request.ts';
@@ -59,6 +60,16 @@ export class AuditCalls extends ServerCalls {
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
     const pieces = this.stream(address, method.export, messageOf(request), signal);
+    for await (const { path, content } of pieces) yield { path, bytes: content };
+  }
+
+  /** Yields the files of a backup's next cut in pieces, as `export` does. */
+  async *backup(
+    address: string,
+    request: BackupRequest,
+    signal: AbortSignal,
+  ): AsyncGenerator<BundlePart> {
+    const pieces = this.stream(address, method.backup, request, signal);
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
 }

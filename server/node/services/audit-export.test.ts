@@ -27,6 +27,10 @@ class FakeAudit implements Exporting {
     return Promise.resolve(40 + this.sealed);
   }
 
+  backup() {
+    return Promise.resolve(this.export(ALL));
+  }
+
   export(request: BundleRequest) {
     this.requests.push(request);
     const { refusal } = this;

@@ -1,6 +1,11 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
-import { ExportRequestSchema, ExportResponseSchema } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import type { BackupRequest } from '../../../ledger/backup/cut.ts';
+import {
+  BackupRequestSchema,
+  ExportRequestSchema,
+  ExportResponseSchema,
+} from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
@@ -15,10 +20,29 @@ type Pieces = Pick<ExportThread, 'next' | 'close'>;
 /** Exports need only this much of Audit. */
 export interface Exporting extends Pick<Audit, 'seal'> {
   export(request: BundleRequest): Pieces;
+  backup(request: BackupRequest): Promise<Pieces>;
 }
 
+interface Begun {
+  readonly thread: Pieces;
+  readonly piece: BundlePart | null;
+}
+
+/** Reads a request, and gives what begins its stream. */
+type Reading = (request: Buffer) => (audit: Exporting) => Promise<Begun>;
+
+const readExport: Reading = (bytes) => {
+  const request = requestOf(decodeRequest(ExportRequestSchema, bytes, NOTE_BYTES_MAX));
+  return (audit) => begin(audit, request);
+};
+
+const readBackup: Reading = (bytes) => {
+  const { clusterId, fromEpoch } = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
+  return async (audit) => withFirst(await audit.backup({ clusterId, fromEpoch }));
+};
+
 /**
- * Serves all Export streams of this server. Of each one piece is on its way: the next is made once
+ * Serves all Export and Backup streams of this server. Of each one piece is on its way: the next is made once
  * that has left.
  */
 export class ExportStreams {
@@ -31,17 +55,23 @@ export class ExportStreams {
     this.#report = report;
   }
 
-  readonly open = (call: Call, caller: Pick<Caller, 'onRefused'>): void => {
+  readonly open = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
+    this.#open(call, caller, readExport);
+
+  readonly openBackup = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
+    this.#open(call, caller, readBackup);
+
+  #open(call: Call, caller: Pick<Caller, 'onRefused'>, read: Reading): void {
     this.#count += 1;
-    this.#serve(call, caller)
+    this.#serve(call, caller, read)
       .then(() => call.end())
       .catch((error: unknown) => call.emit('error', toReportedStatus(error, this.#report)))
       .finally(() => {
         this.#count -= 1;
       });
-  };
+  }
 
-  async #serve(call: Call, caller: Pick<Caller, 'onRefused'>): Promise<void> {
+  async #serve(call: Call, caller: Pick<Caller, 'onRefused'>, read: Reading): Promise<void> {
     let refusal: Error | null = null;
     const left = new Promise<'left'>((resolve) => {
       caller.onRefused = (error) => {
@@ -50,14 +80,14 @@ export class ExportStreams {
       };
       for (const event of ['cancelled', 'close', 'error']) call.on(event, () => resolve('left'));
     });
-    const request = requestOf(decodeRequest(ExportRequestSchema, call.request, NOTE_BYTES_MAX));
+    const begin = read(call.request);
     const audit = this.#audit;
     if (audit === null) throw new EvenkeelError('audit_off', 'audit_off: this server has none');
     if (this.#count > EXPORTS_MAX) {
       const text = `this server has ${EXPORTS_MAX} exports under way, as many as it may; ask another one`;
       throw new EvenkeelError('overloaded', text);
     }
-    let { thread, piece } = await begin(audit, request);
+    let { thread, piece } = await begin(audit);
     try {
       while (piece !== null && refusal === null) {
         const sent = new Promise((resolve) => call.write(encode(piece!), resolve));
@@ -75,22 +105,20 @@ function encode({ path, bytes }: BundlePart): Buffer {
   return encodeMessage(ExportResponseSchema, { path, content: bytes });
 }
 
+async function withFirst(thread: Pieces): Promise<Begun> {
+  try {
+    return { thread, piece: await thread.next() };
+  } catch (error) {
+    thread.close();
+    throw error;
+  }
+}
+
 /** Gives the export with its first piece. Books that no seal covers yet are sealed before. */
-async function begin(
-  audit: Exporting,
-  request: BundleRequest,
-): Promise<{ thread: Pieces; piece: BundlePart | null }> {
+async function begin(audit: Exporting, request: BundleRequest): Promise<Begun> {
   const { to } = request;
   if (to === null) return begin(audit, { ...request, to: { epoch: await audit.seal(0) } });
-  const first = async () => {
-    const thread = audit.export(request);
-    try {
-      return { thread, piece: await thread.next() };
-    } catch (error) {
-      thread.close();
-      throw error;
-    }
-  };
+  const first = () => withFirst(audit.export(request));
   try {
     return await first();
   } catch (error) {

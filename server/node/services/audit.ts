@@ -14,6 +14,8 @@ export function auditHandlers(deps: ServiceDeps) {
   const exports = new ExportStreams(deps.audit, deps.onDefect);
   return {
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
+    Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
+      exports.openBackup(call, callerOf(call)),
     GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
       const note = await auditOf(deps).thread.ask('checkpoint', log);
       if (note !== null) return { note };

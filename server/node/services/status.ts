@@ -40,6 +40,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'not_signed':
     case 'unknown_log':
     case 'log_unknown':
+    case 'backup_foreign':
     case 'bad_range':
       return { code: status.INVALID_ARGUMENT, details };
     case 'ledger_differs':

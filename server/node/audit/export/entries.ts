@@ -24,6 +24,8 @@ export interface LoggedUnit {
    * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
    */
   rowOf(transfer: bigint): bigint | null;
+  /** Gives the requested amounts of rows, as `Books.requestedAt` does. */
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /** Counts the transfers that the unit has booked after the row with this timestamp. */
   readonly transfersAfter: (row: bigint) => number;
 }

@@ -2,12 +2,12 @@ import { Worker } from 'node:worker_threads';
 import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
 import { EXPORT_WORKER } from '../../../../package/files.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import type { CutTask } from './cut.ts';
 import type { LogsPlace } from './open-logs.ts';
 
-export interface ExportTask {
-  readonly place: LogsPlace;
-  readonly request: BundleRequest;
-}
+export type ExportTask =
+  | { readonly place: LogsPlace; readonly request: BundleRequest }
+  | { readonly place: LogsPlace; readonly cut: CutTask };
 
 export type ToExport = 'next' | 'close';
 /** A piece that is null ends the export. */

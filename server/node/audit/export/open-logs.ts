@@ -55,7 +55,8 @@ export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): 
       store: openStore(unit),
       source,
       saltKey,
-      rowOf: (id) => rowOf(file, id),
+      rowOf: (id) => reading(file, (books) => rowOf(books, id)),
+      requestedAt: (timestamps) => reading(file, (books) => books.requestedAt(timestamps)),
       transfersAfter: (row) => source.transfersAfter(row),
     };
   };
@@ -86,13 +87,17 @@ ${keys.map((key) => `log ${key}\n`).join('')}quorum none
 `;
 }
 
-function rowOf(file: string, transfer: bigint): bigint | null {
-  const reader = new BooksReader(file);
+function reading<T>(file: string, read: (books: BooksReader) => T): T {
+  const books = new BooksReader(file);
   try {
-    const words = [0n, 32n, 64n, 96n].map((bits) => Number((transfer >> bits) & 0xffff_ffffn));
-    const [found] = reader.lookUp(Uint32Array.from(words));
-    return found instanceof Uint32Array ? u64At(found, TransferRowWord.rowTimestamp) : null;
+    return read(books);
   } finally {
-    reader.close();
+    books.close();
   }
+}
+
+function rowOf(books: BooksReader, transfer: bigint): bigint | null {
+  const words = [0n, 32n, 64n, 96n].map((bits) => Number((transfer >> bits) & 0xffff_ffffn));
+  const [found] = books.lookUp(Uint32Array.from(words));
+  return found instanceof Uint32Array ? u64At(found, TransferRowWord.rowTimestamp) : null;
 }

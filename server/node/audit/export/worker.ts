@@ -1,6 +1,7 @@
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { exportBundle } from './bundle.ts';
+import { exportCut } from './cut.ts';
 import type { ExportTask, FromExport, ToExport } from './export-thread.ts';
 import { openLogs } from './open-logs.ts';
 import { inPieces } from './pieces.ts';
@@ -16,10 +17,10 @@ const NICENESS = 15;
 
 if (process.platform === 'linux') setPriority(NICENESS);
 
-function* piecesOf({ place, request }: ExportTask) {
-  const logs = openLogs(place);
+function* piecesOf(task: ExportTask) {
+  const logs = openLogs(task.place);
   try {
-    yield* inPieces(exportBundle(logs, request));
+    yield* inPieces('cut' in task ? exportCut(logs, task.cut) : exportBundle(logs, task.request));
   } finally {
     logs.close();
   }

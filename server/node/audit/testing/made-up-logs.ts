@@ -76,7 +76,8 @@ interface Sums {
 }
 
 /** The part of a unit's books that its audit log needs. */
-export type UnitBooks = AuditSource & Pick<LoggedUnit, 'unit' | 'rowOf' | 'transfersAfter'>;
+export type UnitBooks = AuditSource &
+  Pick<LoggedUnit, 'unit' | 'rowOf' | 'requestedAt' | 'transfersAfter'>;
 
 /** Gives records of one unit as its books would. */
 export class MadeUpUnit implements UnitBooks {
@@ -201,6 +202,10 @@ export class MadeUpUnit implements UnitBooks {
     return found === undefined ? null : timeOf(found);
   }
 
+  requestedAt(timestamps: Uint32Array): null[] {
+    return Array.from({ length: timestamps.length / 2 }, () => null);
+  }
+
   transfersAfter(row: bigint): number {
     const isAfter = (record: Uint32Array) =>
       kindOf(record) === RECORD_KIND.transfer && timeOf(record) > row;
@@ -251,7 +256,8 @@ export function madeUpLogs(
     const rowOf = (transfer: bigint) => source.rowOf(transfer);
     const transfersAfter = (row: bigint) => source.transfersAfter(row);
     const saltKey = keys.saltKey(origin);
-    return { unit: source.unit, store, source, saltKey, rowOf, transfersAfter };
+    const requestedAt = (timestamps: Uint32Array) => source.requestedAt(timestamps);
+    return { unit: source.unit, store, source, saltKey, rowOf, requestedAt, transfersAfter };
   });
   const epochs = AuditStore.openToWrite(IN_MEMORY, 'epochs');
   for (let e = 1; e <= epoch; e += 1) {

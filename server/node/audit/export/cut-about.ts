@@ -1,0 +1,48 @@
+import { z } from 'zod';
+import { BACKUP_FORMAT } from '../../../../ledger/backup/cut.ts';
+import { ROLES } from '../../../core/access/grant.ts';
+
+const count = z.int().min(0);
+const hash = z.base64().length(44);
+const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
+
+const unitSchema = z.strictObject({
+  saltKey: hash,
+  /** The unit's log had so many leaves at the cut before, and `frontier` were its subtrees. */
+  fromSize: count,
+  frontier: list(hash),
+  /** The unit's log has this size and root with the seal of the cut. */
+  size: count,
+  root: hash,
+});
+
+const grantSchema = z.strictObject({
+  name: z.string(),
+  role: z.enum(ROLES),
+  ledger: count,
+  codes: list(z.strictObject({ first: count, last: count })),
+  transfersPerSecond: count,
+  connections: count,
+});
+
+/** The file cut.json of a backup's cut. */
+export const cutAboutSchema = z.strictObject({
+  format: z.literal(BACKUP_FORMAT),
+  cluster: z.string(),
+  /** The cut before this one has this epoch; 0 if there is none. */
+  fromEpoch: count,
+  epoch: count,
+  /** The last of all units sealed the epoch in this millisecond. */
+  time: z.iso.datetime({ precision: 3 }),
+  /** These hashes lead from the epoch's entry to the root in the cut's checkpoint. */
+  proof: list(hash),
+  units: list(unitSchema),
+  /** No audit log has what the registry holds, so only the manifest vouches for it. */
+  registry: z.strictObject({
+    ledgers: list(z.strictObject({ ledger: count, currency: z.string(), scale: count })),
+    fourEyes: z.boolean(),
+    grants: list(grantSchema),
+  }),
+});
+
+export type CutAbout = z.output<typeof cutAboutSchema>;

@@ -1,0 +1,158 @@
+import type { BundleScope } from '../ledger/audit/bundle/request.ts';
+import { KEYS_WORDS, RECORD_WORDS, TransferRowWord } from '../ledger/layout.ts';
+import { readSeal } from '../ledger/state/seals.ts';
+import type { Random } from '../ledger/testing/random.ts';
+import { getWords, idWords } from '../ledger/testing/records.ts';
+import type { BooksOffer, BooksState } from '../server/core/books/copy.ts';
+import { isClearing } from '../server/node/audit/export/scope.ts';
+import type { UnitBooks } from '../server/node/audit/testing/made-up-logs.ts';
+import { settled } from '../sim/check/settle.ts';
+import { startLoad } from '../sim/load/load.ts';
+import type { LoadPlan } from '../sim/plan/plan.ts';
+import { World } from '../sim/world/world.ts';
+
+export const UNITS = [1, 2, 3];
+const STEPS = 70;
+const STEP_MS = 60;
+const LOAD: LoadPlan = {
+  perSecond: 40,
+  accounts: 18,
+  popularity: 'uniform',
+  crossings: 0.5,
+  twoPhase: 0.3,
+  chains: 0.2,
+  wideChains: 0.5,
+  special: 0.2,
+  newAccounts: 0.1,
+  spread: 0.2,
+  reads: 0,
+  repeats: 0.1,
+  shape: 'steady',
+};
+const SERVER = 1;
+/** Only its generation counts here. */
+const SECOND_KEY = new Uint32Array(KEYS_WORDS).fill(1);
+export const EVER = {
+  fromTimestamp: 0n,
+  toTimestamp: 2n ** 63n - 1n,
+  reversed: false,
+  limit: 100_000,
+};
+
+/**
+ * Three units that have booked transfers of every kind, sealed now and then, also while money was
+ * between them, and given new keys.
+ */
+export function worldAfter(seed: number, random: Random, { endsWithSeal = false } = {}): World {
+  const world = new World({ seed, units: UNITS.length });
+  const { scheduler } = world;
+  world.start();
+  const load = startLoad(world, {
+    drill: 'bundles',
+    seed,
+    topology: '1-1-1',
+    weights: '1:1:0',
+    units: UNITS.length,
+    durationMs: STEPS * STEP_MS,
+    load: { ...LOAD, imports: 0.3 * random.below(2) },
+    faults: [],
+  });
+  for (let step = 0; step < STEPS; step += 1) {
+    const { gateway, changes } = world.host(SERVER).server!;
+    if (step === STEPS / 2) {
+      for (const unit of UNITS) changes.changeAuditKey(unit, SECOND_KEY, () => {});
+    }
+    const seal = () => void gateway.trialBalance(0, () => {});
+    if (step % 10 === 0) scheduler.after(random.below(30_000), 'seal', seal);
+    scheduler.run(scheduler.nowUs + STEP_MS * 1_000);
+  }
+  scheduler.run(scheduler.nowUs + 60_000_000, () => load.idle && settled(world));
+  const { gateway, units } = world.host(SERVER).server!;
+  const hasSealedAll = ({ machine }: (typeof units)[number]) =>
+    readSeal(machine.sealOf(machine.epoch) as Uint32Array).timestamp === machine.lastTimestamp;
+  // Pending transfers go on expiring, so one seal may not be the last thing that happens.
+  while (endsWithSeal && !units.every(hasSealedAll)) {
+    let isSealed = false;
+    gateway.trialBalance(0, () => {
+      isSealed = true;
+    });
+    scheduler.run(scheduler.nowUs + 60_000_000, () => isSealed && settled(world));
+  }
+  return world;
+}
+
+export class BookedUnit implements UnitBooks {
+  readonly unit: number;
+  readonly books;
+  readonly machine;
+  readonly #world: World;
+
+  constructor(world: World, unit: number) {
+    const { books, server } = world.host(SERVER);
+    this.unit = unit;
+    this.#world = world;
+    this.books = books.get(unit)!;
+    this.machine = server!.units[unit - 1]!.machine;
+  }
+
+  get epoch(): number {
+    return this.machine.epoch;
+  }
+
+  /** Gives what the books would tell a replica that copies them. */
+  state(): BooksState {
+    const { scheduler } = this.#world;
+    const offers: BooksOffer[] = [];
+    const reading = this.books.copy(null, null);
+    reading.open((_, offer) => offers.push(offer!));
+    scheduler.run(scheduler.nowUs + 60_000_000, () => offers.length > 0);
+    reading.close();
+    return offers[0]!.state;
+  }
+
+  read(...[after, limit]: Parameters<UnitBooks['read']>): ReturnType<UnitBooks['read']> {
+    return this.books.audit.read(after, limit);
+  }
+
+  rowOf(id: bigint): bigint | null {
+    const [found] = this.books.lookUp(idWords(id));
+    return found instanceof Uint32Array ? timeOf(found) : null;
+  }
+
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return this.books.requestedAt(timestamps);
+  }
+
+  transfersAfter(row: bigint): number {
+    return this.#rows().filter((one) => timeOf(one) > row).length;
+  }
+
+  /**
+   * Asks for accounts that were there before the first seal, for a bundle of any epoch has them, and
+   * for transfers that are booked by now.
+   */
+  scopes(): BundleScope[] {
+    const ids = this.#rows().map((row) => getWords(row, 0, 4));
+    const transfers = ids.filter((id) => this.rowOf(id) !== null);
+    const words = new Uint32Array(RECORD_WORDS);
+    const { timestamp } = readSeal(this.machine.sealOf(1) as Uint32Array);
+    const length = this.machine.firstAccountFrom(timestamp);
+    const accounts = Array.from({ length }, (_, handle) => {
+      this.machine.readAccount(handle, words, 0);
+      return getWords(words, 0, 4);
+    });
+    return [
+      ...transfers.map((transfer) => ({ kind: 'transfer', transfer }) as const),
+      ...accounts.map((account) => ({ kind: 'account', account }) as const),
+      ...accounts.map((account) => ({ kind: 'balance', account }) as const),
+    ].filter((scope) => !isClearing(scope));
+  }
+
+  #rows(): Uint32Array[] {
+    return this.books.scan({ source: { kind: 'all' }, ...EVER });
+  }
+}
+
+function timeOf(row: Uint32Array): bigint {
+  return getWords(row, TransferRowWord.rowTimestamp, 2);
+}
