@@ -63,7 +63,7 @@ function openOffice(root: string): Shell {
   const install = (name: string, line: string) =>
     writeFileSync(join(root, 'bin', name), `#!/bin/sh\n${line}\n`, { mode: 0o755 });
   mkdirSync(join(root, 'bin'));
-  install('evenkeel', `NODE_COMPILE_CACHE=cache exec '${EVENKEEL.join("' '")}' "$@"`);
+  install('evenkeel', `exec '${EVENKEEL.join("' '")}' "$@"`);
   // Each machine's files are linked under the name that scp has for them.
   install('scp', 'exec cp "$@"');
   return shellOf(on('office'), join(root, 'bin'), root);
@@ -100,7 +100,10 @@ test('the runbook for three machines works line by line', async ({ skip }) => {
     }
   };
   for (const { isOnServers, lines } of stepsOfRunbook()) {
-    await Promise.all((isOnServers ? servers : [office]).map((shell) => type(shell, lines)));
+    // The first machine compiles the command for all three.
+    const [first, ...others] = isOnServers ? servers : [office];
+    await type(first!, lines);
+    await Promise.all(others.map((shell) => type(shell, lines)));
   }
   expect(transcript.match(/ports +this server does not run/g), transcript).toHaveLength(3);
   expect(transcript.match(/^ok$/gm), transcript).toHaveLength(3);
