@@ -11,7 +11,8 @@ export function asWords(bytes: Uint8Array): Uint32Array {
   if (bytes.byteOffset % 4 === 0) {
     return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
   }
-  return new Uint32Array(bytes.slice().buffer);
+  // The `slice` of a Buffer is no copy.
+  return new Uint32Array(new Uint8Array(bytes).buffer);
 }
 
 /** A u64 takes two words, the lower one first. */
