@@ -17,13 +17,16 @@ export const CutFile = {
   about: 'cut.json',
   checkpoint: 'checkpoint',
   policy: 'policy',
-  crossings: (unit: number) => `unit-${unit}/crossings.bin`,
+  crossings: (unit: number) => `unit-${unit}/crossings.zst`,
   manifest: 'MANIFEST',
 } as const;
 
+/** No file of a cut is larger, even unpacked. Only seals with very many open crossings come near. */
+export const CUT_FILE_BYTES_MAX = 1 << 30;
+
 /** Blocks are numbered from 1 in each cut. */
 export function blockFile(unit: number, block: number): string {
-  return `unit-${unit}/block-${block}.bin`;
+  return `unit-${unit}/block-${block}.zst`;
 }
 
 /** Three lengths in words come first, and then the three tables. */

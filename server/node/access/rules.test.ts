@@ -36,6 +36,7 @@ const TABLE = `
   Audit/GetAuditKeys           .      .     .      .      .        x       x             x
   Audit/Seal                   .      .     .      .      .        x       .             .
   Audit/Export                 .      .     .      .      .        x       .             .
+  Audit/Backup                 .      .     .      .      .        x       .             .
   Audit/RotateKeys             .      .     .      .      .        .       x             .
   Audit/Cosign                 .      .     .      .      .        .       .             x
   Audit/KeepCheckpoints        .      .     .      .      .        .       .             x

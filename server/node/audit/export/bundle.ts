@@ -16,6 +16,8 @@ import { exportUnit, hasAccount, hasMoreClearing } from './unit.ts';
 /** Everything that a bundle is made of. */
 export interface ExportedLogs {
   readonly clusterId: string;
+  /** The cluster was founded from a backup, so its logs begin with those of another one. */
+  readonly isRestored: boolean;
   readonly epochs: AuditStore;
   /** The first one is unit 1. */
   readonly units: readonly LoggedUnit[];

@@ -1,3 +1,4 @@
+import { constants, zstdCompressSync } from 'node:zlib';
 import { toBase64 } from '../../../../ledger/audit/base64.ts';
 import { Manifest } from '../../../../ledger/audit/bundle/files.ts';
 import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
@@ -91,7 +92,7 @@ function* filesOf(logs: ExportedLogs, task: CutTask, blockBytes: number): Genera
   yield text(CutFile.policy, logs.policy);
   for (const { logged, seal, crossings, first } of units) {
     yield* blocksOf(logged, entriesOf(logged, first, seal.leaf + 1), blockBytes);
-    yield { path: CutFile.crossings(logged.unit), bytes: bytesOf(encodeCrossings(crossings)) };
+    yield { path: CutFile.crossings(logged.unit), bytes: packed(encodeCrossings(crossings)) };
   }
 }
 
@@ -123,7 +124,12 @@ function blockOf(logged: LoggedUnit, runs: readonly LoggedEntries[]): Uint8Array
   const requested = voids.length === 0 ? [] : logged.requestedAt(timestamps);
   const zeroVoids = Uint32Array.from(voids.filter((_, i) => requested[i] !== null));
   const contents = runs.flatMap((run) => run.contents);
-  return bytesOf(encodeBlock({ records, contents, zeroVoids }));
+  return packed(encodeBlock({ records, contents, zeroVoids }));
+}
+
+/** Every byte of a cut passes the thread that answers clients, so it is packed before. */
+function packed(words: Uint32Array): Uint8Array {
+  return zstdCompressSync(bytesOf(words), { params: { [constants.ZSTD_c_compressionLevel]: 1 } });
 }
 
 function text(path: string, content: string): BundlePart {

@@ -66,6 +66,7 @@ export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): 
     const generations = logged.map(({ store }) => store.newestSeal()?.generation ?? 0);
     return {
       clusterId,
+      isRestored: keys.isRestored,
       epochs,
       units: logged,
       ledgers: readLedgers(dataDir),

@@ -49,7 +49,7 @@ export function assertScope({ ledgers }: ExportedLogs, scope: BundleScope): void
  * restored from a backup goes on with the logs of the former one, under names of its own.
  */
 export function sinceOf(
-  { clusterId, epochs, units }: ExportedLogs,
+  { clusterId, isRestored, epochs, units }: ExportedLogs,
   note: string,
 ): { folder: string; size: number } {
   const { origin, size, root } = parseCheckpoint(parseNote(note).text);
@@ -59,7 +59,7 @@ export function sinceOf(
   if (store !== undefined) {
     const isBeginning = () =>
       size > 0 && size <= store.checkpointSize && Buffer.compare(store.rootAt(size), root) === 0;
-    if (cluster === clusterId || isBeginning()) return { folder, size };
+    if (cluster === clusterId || (isRestored && isBeginning())) return { folder, size };
   }
   const message = `log_unknown: the checkpoint is of ${origin}, which is no log of this cluster, nor the beginning of one`;
   throw new EvenkeelError('log_unknown', message);

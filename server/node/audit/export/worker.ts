@@ -1,10 +1,6 @@
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
-import { exportBundle } from './bundle.ts';
-import { exportCut } from './cut.ts';
 import type { ExportTask, FromExport, ToExport } from './export-thread.ts';
-import { openLogs } from './open-logs.ts';
-import { inPieces } from './pieces.ts';
 
 /** Makes one export, a piece each time it is asked for one. */
 const port = parentPort!;
@@ -16,6 +12,12 @@ const port = parentPort!;
 const NICENESS = 15;
 
 if (process.platform === 'linux') setPriority(NICENESS);
+
+// Loading these takes longer than a small export does, so it comes after the priority is lowered.
+const { exportBundle } = await import('./bundle.ts');
+const { exportCut } = await import('./cut.ts');
+const { openLogs } = await import('./open-logs.ts');
+const { inPieces } = await import('./pieces.ts');
 
 function* piecesOf(task: ExportTask) {
   const logs = openLogs(task.place);

@@ -280,6 +280,7 @@ export function madeUpLogs(
 
   return {
     clusterId: CLUSTER,
+    isRestored: false,
     epochs,
     units: logged,
     ledgers: ['CNY', 'EUR', 'USD'].map((currency, i) => ({ ledger: i + 1, currency, scale: 2 })),
