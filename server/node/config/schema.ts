@@ -241,7 +241,7 @@ export const configSchema = z.strictObject({
   }),
   metricsListen: address().exactOptional().meta({
     description:
-      'host:port to serve Prometheus at, as `http://host:port/metrics`. Without it there is none.',
+      'host:port to serve `/metrics`, `/livez` and `/readyz` at. With `tls` an address beyond loopback serves HTTPS, and `/metrics` asks for a name. Without it there is none.',
   }),
   drill: z.boolean().default(false).meta({
     description:
