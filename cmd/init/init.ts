@@ -1,27 +1,21 @@
 import { randomBytes } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { hostAndPort } from '../../client/connection/address.ts';
-import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
-import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
-import { issueCa, issueClient, issueServer } from '../../server/node/tls/issue.ts';
-import { writePair } from '../../server/node/tls/pem.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { table, toJson } from '../terminal/show.ts';
-import { configsOf, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
+import {
+  CERTS_FOLDER,
+  CLIENT_FILE,
+  CONFIG_FILE,
+  serversIn,
+  writeClusterFiles,
+} from './cluster-files.ts';
+import { configsOf, type LayoutFlags, SECRET_FILE } from './configs.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from './systemd-unit.ts';
-
-const CONFIG_FILE = 'config.json';
-const CLIENT_FILE = 'client.json';
-const CERTS_FOLDER = 'certs';
-
-const NO_UNIT =
-  'no systemd unit was written: it needs --config-dir and --data-dir as absolute paths of letters, digits and ._@+-';
 
 const EXAMPLE = `
 Users reach a server at PORT (7401), Prometheus 30 above it, and other servers 100 above it.
@@ -88,13 +82,11 @@ async function completed(given: GivenFlags): Promise<Flags> {
 function init(folder: string, flags: Flags): void {
   const clusterId = newClusterId();
   const configs = configsOf(clusterId, flags);
-  const servers = configs[0]!.servers.map((server) => ({
-    ...server,
-    folder: join(folder, `${server.zone}-${server.id}`),
-  }));
+  const servers = serversIn(folder, configs);
   const unit = unitFor(flags.configDir, flags.dataDir);
-  write(folder, servers, configs, flags.administrator, unit);
-  if (unit === null) console.error(NO_UNIT);
+  // A terminal may have been asked for long, and a lost secret can't be made again.
+  checkEmpty(folder);
+  writeClusterFiles(folder, configs, flags, `${randomBytes(32).toString('hex')}\n`);
   const certsFolder = join(folder, CERTS_FOLDER);
   const clientFile = join(folder, CLIENT_FILE);
   if (flags.json) {
@@ -123,45 +115,5 @@ Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server
 function checkEmpty(root: string): void {
   if (existsSync(root) && (!statSync(root).isDirectory() || readdirSync(root).length > 0)) {
     throw new MisuseError(`${root} is no empty folder; nothing was changed: name a new one`);
-  }
-}
-
-/** Writes all files or none, and never over others: a lost secret can't be made again. */
-function write(
-  root: string,
-  servers: readonly { id: number; folder: string; address: string }[],
-  configs: readonly ConfigInput[],
-  administrators: readonly string[],
-  unit: string | null,
-): void {
-  checkEmpty(root);
-  mkdirSync(root, { recursive: true });
-  const secret = `${randomBytes(32).toString('hex')}\n`;
-  const made: string[] = [];
-  try {
-    const certs = join(root, CERTS_FOLDER);
-    mkdirSync(certs);
-    made.push(certs);
-    const ca = issueCa(`Evenkeel CA ${configs[0]!.clusterId}`);
-    const caFiles = tlsFilesIn(certs, 'ca');
-    writePair(ca, caFiles);
-    for (const name of administrators) writePair(issueClient(ca, name), tlsFilesIn(certs, name));
-    for (const [i, { id, folder, address }] of servers.entries()) {
-      mkdirSync(folder);
-      made.push(folder);
-      writeWhole(folder, CONFIG_FILE, configs[i]);
-      writeWholeText(folder, SECRET_FILE, secret, 0o600);
-      if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
-      const files = tlsFilesIn(folder, SERVER_PAIR);
-      writePair(issueServer(ca, [certNameOf(id), hostAndPort(address).host]), files);
-      copyFileSync(caFiles.certFile, files.caFile);
-    }
-    writeWhole(root, CLIENT_FILE, {
-      servers: servers.map(({ address }) => address),
-      tls: tlsFilesIn(CERTS_FOLDER, administrators[0]!),
-    });
-  } catch (error) {
-    for (const folder of made) rmSync(folder, { recursive: true, force: true });
-    throw error;
   }
 }

@@ -1,0 +1,65 @@
+import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { hostAndPort } from '../../client/connection/address.ts';
+import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
+import { issueCa, issueClient, issueServer } from '../../server/node/tls/issue.ts';
+import { writePair } from '../../server/node/tls/pem.ts';
+import { type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
+import { UNIT_FILE, unitFor } from './systemd-unit.ts';
+
+export const CONFIG_FILE = 'config.json';
+export const CLIENT_FILE = 'client.json';
+export const CERTS_FOLDER = 'certs';
+
+const NO_UNIT =
+  'no systemd unit was written: it needs --config-dir and --data-dir as absolute paths of letters, digits and ._@+-';
+
+/** Lists the servers, each with the folder of its files. */
+export function serversIn(root: string, configs: readonly ConfigInput[]) {
+  return configs[0]!.servers.map((server) => ({
+    ...server,
+    folder: join(root, `${server.zone}-${server.id}`),
+  }));
+}
+
+/** Writes the certificates of a new cluster and the files of each machine: all, or none. */
+export function writeClusterFiles(
+  root: string,
+  configs: readonly ConfigInput[],
+  { administrator: administrators, configDir, dataDir }: LayoutFlags,
+  secret: string,
+): void {
+  const servers = serversIn(root, configs);
+  const unit = unitFor(configDir, dataDir);
+  mkdirSync(root, { recursive: true });
+  const made: string[] = [];
+  try {
+    const certs = join(root, CERTS_FOLDER);
+    mkdirSync(certs);
+    made.push(certs);
+    const ca = issueCa(`Evenkeel CA ${configs[0]!.clusterId}`);
+    const caFiles = tlsFilesIn(certs, 'ca');
+    writePair(ca, caFiles);
+    for (const name of administrators) writePair(issueClient(ca, name), tlsFilesIn(certs, name));
+    for (const [i, { id, folder, address }] of servers.entries()) {
+      mkdirSync(folder);
+      made.push(folder);
+      writeWhole(folder, CONFIG_FILE, configs[i]);
+      writeWholeText(folder, SECRET_FILE, secret, 0o600);
+      if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
+      const files = tlsFilesIn(folder, SERVER_PAIR);
+      writePair(issueServer(ca, [certNameOf(id), hostAndPort(address).host]), files);
+      copyFileSync(caFiles.certFile, files.caFile);
+    }
+    writeWhole(root, CLIENT_FILE, {
+      servers: servers.map(({ address }) => address),
+      tls: tlsFilesIn(CERTS_FOLDER, administrators[0]!),
+    });
+  } catch (error) {
+    for (const folder of made) rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+  if (unit === null) console.error(NO_UNIT);
+}
