@@ -15,9 +15,11 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'server/node': ['server/core', 'consensus', 'ledger', 'package', 'proto'],
   client: ['patience', 'proto'],
   sim: ['server/core', 'consensus', 'ledger', 'patience', 'page'],
+  backup: ['server/node', 'server/core', 'consensus', 'ledger'],
   live: ['server/node', 'server/core', 'consensus', 'ledger', 'client'],
   bench: ['live', 'server/node', 'server/core', 'consensus', 'ledger', 'client', 'package', 'page'],
   cmd: [
+    'backup',
     'bench',
     'live',
     'sim',

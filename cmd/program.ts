@@ -2,6 +2,8 @@ import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
 import { register as access } from './access/access.ts';
 import { register as audit } from './audit/audit.ts';
+import { register as backup } from './backup/backup.ts';
+import { register as restore } from './backup/restore.ts';
 import { register as generateBank } from './bank/generate-bank.ts';
 import { register as replay } from './bank/replay.ts';
 import { register as bench } from './bench/bench.ts';
@@ -78,6 +80,8 @@ export function createProgram(json: boolean): Command {
     replay,
     generateBank,
     verifyBooks,
+    backup,
+    restore,
     audit,
     bench,
     drill,

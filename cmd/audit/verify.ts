@@ -6,6 +6,7 @@ import { addValue } from '../terminal/parse.ts';
 
 interface Flags {
   readonly policy?: string;
+  readonly formerPolicy?: string;
   readonly since: readonly string[];
   readonly explain?: true;
   readonly json?: true;
@@ -23,12 +24,17 @@ export function register(audit: Command): void {
       addValue,
       [],
     )
+    .option(
+      '--former-policy <file>',
+      'after a restore: take checkpoints of the former cluster by these keys',
+    )
     .option('--explain', 'tell more of what failed')
     .option('--json', 'JSON on stdout')
-    .action(async (folder: string, { policy, since, explain, json }: Flags) => {
+    .action(async (folder: string, { policy, formerPolicy, since, explain, json }: Flags) => {
       const args = [
         folder,
         ...(policy === undefined ? [] : ['--policy', policy]),
+        ...(formerPolicy === undefined ? [] : ['--former-policy', formerPolicy]),
         ...since.flatMap((file) => ['--since', file]),
         ...(explain === true ? ['--explain'] : []),
         ...(json === true ? ['--json'] : []),

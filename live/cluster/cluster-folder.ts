@@ -19,6 +19,10 @@ const clusterSchema = z.strictObject({
   units: z.int(),
   /** Each server has the zone at its place in this list. */
   zones: z.array(z.string()),
+  /** A cluster that was restored from a backup has begun with these, and not with the default ones. */
+  ledgers: z
+    .array(z.strictObject({ ledger: z.int(), currency: z.string(), scale: z.int() }))
+    .optional(),
 });
 type ClusterFile = z.infer<typeof clusterSchema>;
 
@@ -46,11 +50,15 @@ export function clusterIn(root: string, units: number, zones: readonly string[])
  * Writes what a new folder lacks. An audit secret that is there stays, for another secret would
  * mean another audit log.
  */
-export function writeCluster(root: string, cluster: ClusterFile): void {
+export function writeCluster(
+  root: string,
+  cluster: ClusterFile,
+  secret = `${randomBytes(32).toString('hex')}\n`,
+): void {
   mkdirSync(root, { recursive: true });
   if (!existsSync(join(root, CLUSTER_FILE))) writeWhole(root, CLUSTER_FILE, cluster);
   if (existsSync(secretFileOf(root))) return;
-  writeWholeText(root, SECRET_FILE, `${randomBytes(32).toString('hex')}\n`, 0o600);
+  writeWholeText(root, SECRET_FILE, secret, 0o600);
 }
 
 export function secretFileOf(root: string): string {

@@ -24,7 +24,7 @@ import { freePorts, isFree } from './free-ports.ts';
 /** The first server listens this far above the first port, and each next one a port higher. */
 const PORT_OFFSETS = { client: 0, peer: 10, control: 20, metrics: 30 };
 
-const ZONES = [
+export const ZONES = [
   { name: 'hz1', city: 'hangzhou', leaderWeight: 1 },
   { name: 'hz2', city: 'hangzhou', leaderWeight: 1 },
   { name: 'sh1', city: 'shanghai', leaderWeight: 0 },
@@ -112,6 +112,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       zones,
       servers: rows,
       units,
+      ...(cluster.ledgers !== undefined && { ledgers: cluster.ledgers }),
       links: cityLinks(zones),
       ...(tls && { tls: { ...tlsFilesIn(certs, certNameOf(id)), plaintext: 'loopback' } }),
       ...(administrators.length > 0 && {

@@ -44,6 +44,7 @@ import { FormerMembers } from './former-members.ts';
 import { memberChannels, membersOf, type NamedServer, openTls, peersAmong } from './members.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
 import { Readiness } from './readiness.ts';
+import { assertRestoredBooks } from './restored-books.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 
@@ -105,7 +106,9 @@ export class ServerProcess {
     release: Release = RELEASE,
   ): Promise<ServerProcess> {
     const { clusterId, server, zone, audit } = config;
-    if (audit.enabled && audit.secretFile !== undefined) AuditKeys.read(audit.secretFile);
+    if (audit.enabled && audit.secretFile !== undefined) {
+      assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
+    }
     const tls = await openTls(config, log);
     const { tokenKeysFile } = config.access;
     const tokenKeys = tokenKeysFile === undefined ? null : await TokenKeys.open(tokenKeysFile, log);

@@ -1,0 +1,78 @@
+import { type Command, Option } from 'commander';
+import type { CutPoint } from '../../backup/cuts.ts';
+import { openStore } from '../../backup/store/open-store.ts';
+import type { Store } from '../../backup/store/store.ts';
+import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import { parsePoint } from '../audit/export/export-flags.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { interruptible } from '../terminal/interrupt.ts';
+import { Progress } from '../terminal/progress.ts';
+
+export interface BackupFlags {
+  readonly to?: string;
+  readonly policy?: string;
+  readonly json?: true;
+}
+
+export const PLACE_HELP = `
+The place is a folder, or s3://BUCKET/PREFIX. A store other than Amazon's is named by AWS_ENDPOINT_URL;
+credentials are found as by all of AWS's tools, such as in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
+
+export const policyOption = () =>
+  new Option('--policy <file>', "what 'audit policy' printed: the cut must be signed by its keys");
+
+export function withTo(command: Command, what: string): Command {
+  return command.option(
+    '--to <point>',
+    `${what} the last cut up to this time, or that of this epoch (default: the newest)`,
+  );
+}
+
+export function pointOf({ to }: BackupFlags): CutPoint {
+  return to === undefined ? null : parsePoint('--to', to, 'end');
+}
+
+export function policyOf({ policy }: BackupFlags): Uint8Array | null {
+  if (policy === undefined) return null;
+  try {
+    const bytes = Buffer.from(readTextFile(policy));
+    parsePolicy(bytes);
+    return bytes;
+  } catch (error) {
+    throw new MisuseError(`--policy ${policy}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+export interface Work {
+  readonly store: Store;
+  readonly signal: AbortSignal;
+  readonly progress: Progress;
+  /** Shows how many records are done, and throws once the user has interrupted. */
+  readonly onProgress: (done: number, total: number) => void;
+}
+
+/** Works on the backup at `place` until that is done, or the user interrupts. */
+export function onBackup<T>(
+  place: string,
+  doing: string,
+  work: (given: Work) => Promise<T>,
+): Promise<T> {
+  return interruptible(async (signal) => {
+    const store = await openStore(place, signal);
+    const progress = new Progress();
+    const onProgress = (done: number, total: number) => {
+      signal.throwIfAborted();
+      progress.update(`${doing}: ${done} of ${total} records`);
+    };
+    try {
+      progress.step(doing);
+      const result = await work({ store, signal, progress, onProgress });
+      progress.done();
+      return result;
+    } finally {
+      progress.stop();
+      store.close();
+    }
+  });
+}

@@ -1,0 +1,76 @@
+import { join } from 'node:path';
+import type { Founding } from '../../backup/restore/restore.ts';
+import { clusterIn, writeCluster } from '../../live/cluster/cluster-folder.ts';
+import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
+import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { CLIENT_FILE, serversIn, writeClusterFiles } from '../init/cluster-files.ts';
+import { configsOf, type LayoutFlags } from '../init/configs.ts';
+import { table } from '../terminal/show.ts';
+
+/** A new cluster, and what its operator does with it. */
+export interface DescribedFounding extends Founding {
+  readonly nextSteps: string;
+  /** These facts go into the line of JSON. */
+  readonly facts: object;
+}
+
+/** Founds three zones on this machine, in a folder for `evenkeel up`. */
+export function localFounding(root: string, { units, registry }: CutAbout): DescribedFounding {
+  const zones = ZONES.map(({ name }) => name);
+  const cluster = { ...clusterIn(root, units.length, zones), ledgers: [...registry.ledgers] };
+  return {
+    clusterId: cluster.clusterId,
+    servers: zones.length,
+    async write(secret) {
+      writeCluster(root, cluster, secret);
+      const plans = await planCluster({ dataDir: root, units: units.length, zones: 3 });
+      return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
+    },
+    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} --units ${units.length}`,
+    facts: {},
+  };
+}
+
+/** Founds a cluster of machines: each gets the files that `init` writes, and a data folder. */
+export function machinesFounding(
+  root: string,
+  { units, registry }: CutAbout,
+  layout: Omit<LayoutFlags, 'units'>,
+): DescribedFounding {
+  const clusterId = newClusterId();
+  const flags = { ...layout, units: `${units.length}` };
+  const configs = configsOf(clusterId, flags).map((config) => ({
+    ...config,
+    ledgers: [...registry.ledgers],
+  }));
+  const servers = serversIn(root, configs).map((server) => ({
+    ...server,
+    dataFolder: `${server.folder}-data`,
+  }));
+  const clientFile = join(root, CLIENT_FILE);
+  const rows = servers.map((one) => [
+    `${one.id}`,
+    one.zone,
+    one.address,
+    one.folder,
+    one.dataFolder,
+  ]);
+  return {
+    clusterId,
+    servers: servers.length,
+    write(secret) {
+      writeClusterFiles(root, configs, flags, secret);
+      return Promise.resolve(
+        servers.map(({ dataFolder }, i) => ({ config: configs[i]!, dataFolder })),
+      );
+    },
+    nextSteps: `${table([['server', 'zone', 'gRPC', 'files', 'data'], ...rows])}
+
+1. See to it that no server of the former cluster books any more.
+2. On each machine put its files into ${flags.configDir} and its data into ${flags.dataDir}, and start it as after 'init'.
+3. Look from anywhere: EVENKEEL_CLIENT=${clientFile} evenkeel status
+4. The grants are those of the cut: 'evenkeel access list' shows them. Programs need certificates of the new CA.`,
+    facts: { servers, clientFile },
+  };
+}

@@ -1,0 +1,106 @@
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { Chain } from '../../backup/chain.ts';
+import { assertUnused, FORMER_CHECKPOINT, restore } from '../../backup/restore/restore.ts';
+import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { addAdministrator } from '../access/administrators.ts';
+import { configsOf, type LayoutFlags } from '../init/configs.ts';
+import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
+import { CONFIG_DIR, DATA_DIR } from '../init/systemd-unit.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { addValue } from '../terminal/parse.ts';
+import { toJson } from '../terminal/show.ts';
+import {
+  type BackupFlags,
+  onBackup,
+  PLACE_HELP,
+  pointOf,
+  policyOf,
+  policyOption,
+  withTo,
+} from './backup-flags.ts';
+import { localFounding, machinesFounding } from './foundings.ts';
+
+const EXAMPLE = `
+
+Examples:
+  evenkeel restore /backups/retail --into rehearsal
+  evenkeel restore s3://backups/retail --to 2026-01-31T12:00:00Z --policy policy.txt --into retail-2 \\
+    --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1`;
+
+const NO_POLICY =
+  'only the keys that the backup names itself have checked it, which shows damage but no forgery: give --policy';
+
+interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'server'>> {
+  readonly into: string;
+  readonly server: readonly string[];
+}
+
+/** Adds `restore`, which writes into a new folder, and asks no server. */
+export function register(program: Command): void {
+  const command = program
+    .command('restore <place>')
+    .description('found a new cluster from a cut of a backup');
+  withTo(command, 'restore')
+    .option('--into <dir>', 'a new or empty folder for the cluster', 'evenkeel-data')
+    .addOption(policyOption())
+    .option(
+      '--server <place>',
+      "as for 'init', once for each server (without: a folder for 'up')",
+      addValue,
+      [],
+    )
+    .option(
+      '--administrator <name>',
+      `as for 'init' (default: ${DEFAULT_ADMINISTRATOR})`,
+      addAdministrator,
+    )
+    .option('--config-dir <dir>', `as for 'init' (default: ${CONFIG_DIR})`)
+    .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`)
+    .option('--json', 'JSON on stdout')
+    .addHelpText('after', PLACE_HELP + EXAMPLE)
+    .action(run);
+}
+
+async function run(place: string, flags: Flags): Promise<void> {
+  const { into } = flags;
+  const [point, policy, layout] = [pointOf(flags), policyOf(flags), layoutOf(flags)];
+  assertUnused(into);
+  const { chain, founding } = await onBackup(place, `restoring into ${into}`, async (work) => {
+    const chain = await Chain.open(work.store, point, policy);
+    const { about } = chain.last;
+    if (policy === null) work.progress.note(NO_POLICY);
+    const founding =
+      layout === null ? localFounding(into, about) : machinesFounding(into, about, layout);
+    await restore(chain, into, founding, work.onProgress);
+    return { chain, founding };
+  });
+  const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
+  const { clusterId, facts, nextSteps } = founding;
+  const formerCheckpoint = join(into, FORMER_CHECKPOINT);
+  if (flags.json) {
+    const cut = { formerClusterId, epoch, time, units: units.length, records: chain.records };
+    console.log(toJson({ ok: true, clusterId, folder: into, ...cut, formerCheckpoint, ...facts }));
+    return;
+  }
+  console.log(`cluster ${clusterId} has the books of ${formerClusterId} as of ${time}, epoch ${epoch}
+${nextSteps}
+Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a backup of its own.`);
+}
+
+/** Gives null for a cluster on this machine. Wrong flags are told before the backup is read. */
+function layoutOf(flags: Flags): Omit<LayoutFlags, 'units'> | null {
+  const { server, administrator, configDir, dataDir } = flags;
+  if (server.length === 0) {
+    if ((administrator ?? configDir ?? dataDir) === undefined) return null;
+    throw new MisuseError('--administrator, --config-dir and --data-dir go with --server');
+  }
+  const layout = {
+    server,
+    administrator: administrator ?? [DEFAULT_ADMINISTRATOR],
+    configDir: configDir ?? CONFIG_DIR,
+    dataDir: dataDir ?? DATA_DIR,
+  };
+  configsOf(newClusterId(), { ...layout, units: '1' });
+  return layout;
+}

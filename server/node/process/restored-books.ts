@@ -1,0 +1,17 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { EvenkeelError } from '../../core/error.ts';
+import type { AuditKeys } from '../audit/signing/keys.ts';
+import { booksFile } from '../books/file/connection.ts';
+import type { ServerConfig } from '../config/config.ts';
+
+/**
+ * Throws `restored_books_missing` if a founder of a restored cluster has no books. Two such servers
+ * would be a quorum, and would begin an empty bank.
+ */
+export function assertRestoredBooks(config: ServerConfig, keys: AuditKeys): void {
+  const { dataDir, server } = config;
+  if (!keys.isRestored || config.join || existsSync(booksFile(join(dataDir, 'books'), 1))) return;
+  const text = `restored_books_missing: this cluster was restored from a backup, but ${dataDir} has no books; move there the data folder that 'evenkeel restore' made for server ${server}. If that server has run before, replace it by a new one`;
+  throw new EvenkeelError('restored_books_missing', text);
+}

@@ -1,0 +1,349 @@
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { addCut } from '../backup/add-cut.ts';
+import { Chain } from '../backup/chain.ts';
+import { fingerprintOf } from '../backup/cut.ts';
+import { type CutPoint, listCuts } from '../backup/cuts.ts';
+import { restore } from '../backup/restore/restore.ts';
+import { FolderStore } from '../backup/store/folder-store.ts';
+import { EvenkeelClient } from '../client/index.ts';
+import type { BundlePart } from '../ledger/audit/bundle/request.ts';
+import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
+import { formatNote, signText } from '../ledger/audit/note.ts';
+import type { BackupRequest } from '../ledger/backup/cut.ts';
+import { joinRows } from '../ledger/state/seals.ts';
+import { Random } from '../ledger/testing/random.ts';
+import { freePorts } from '../live/cluster/free-ports.ts';
+import { until } from '../live/until.ts';
+import { unlimitedGrant } from '../server/core/access/grant.ts';
+import { AuditCalls } from '../server/node/audit/calls.ts';
+import type { ExportedLogs } from '../server/node/audit/export/bundle.ts';
+import { exportCut } from '../server/node/audit/export/cut.ts';
+import { inPieces } from '../server/node/audit/export/pieces.ts';
+import { madeUpLogs } from '../server/node/audit/testing/made-up-logs.ts';
+import { inMemory } from '../server/node/audit/testing/small-bank.ts';
+import { readState } from '../server/node/books/copy/reader.ts';
+import { CheckedFile } from '../server/node/books/file/checked-file.ts';
+import { booksFile } from '../server/node/books/file/connection.ts';
+import { BooksReader } from '../server/node/books/read/reader.ts';
+import { checkConfig } from '../server/node/config/config.ts';
+import type { ConfigInput } from '../server/node/config/schema.ts';
+import { ServerProcess } from '../server/node/process/server-process.ts';
+import { BookedUnit, EVER, UNITS, worldAfter } from './random-world.ts';
+
+const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
+const BLOCK_BYTES = 8_192;
+const EUR = { ledger: 978, currency: 'EUR', scale: 2 };
+const GRANT = {
+  ...unlimitedGrant('cert:cards', 'writer'),
+  ledger: 978,
+  codes: [{ first: 1, last: 9 }],
+};
+
+const root = mkdtempSync(join(tmpdir(), 'evenkeel-backup-'));
+const [sound, copy, into] = ['sound', 'copy', 'into'].map((name) => join(root, name)) as [
+  string,
+  string,
+  string,
+];
+let units: BookedUnit[];
+let logs: ExportedLogs;
+/** The last epoch was sealed when nothing was under way, and all others under load. */
+let epochs: number[];
+
+function* piecesOf(
+  { fromEpoch }: BackupRequest,
+  epoch: number,
+  from = madeUpLogs(units, epoch),
+): Generator<BundlePart> {
+  const crossings = units.map(({ machine }) => machine.sealedCrossings);
+  const registry = { ledgers: [EUR], fourEyes: false, grants: [GRANT] };
+  yield* inPieces(exportCut(from, { fromEpoch, epoch, crossings, registry }, BLOCK_BYTES));
+}
+
+function backUp(folder: string, pieces: (request: BackupRequest) => Iterable<BundlePart>) {
+  async function* ask(request: BackupRequest) {
+    for (const piece of pieces(request)) yield await Promise.resolve(piece);
+  }
+  return addCut({
+    store: new FolderStore(folder),
+    ask,
+    policy: null,
+    recordsPerSecondMax: Infinity,
+    onProgress: () => {},
+  });
+}
+
+beforeAll(async () => {
+  const world = worldAfter(seed, new Random(seed), { endsWithSeal: true });
+  units = UNITS.map((unit) => new BookedUnit(world, unit));
+  epochs = Array.from({ length: units[0]!.epoch }, (_, i) => i + 1);
+  logs = madeUpLogs(units, epochs.length);
+  for (const epoch of epochs) await backUp(sound, (request) => piecesOf(request, epoch));
+});
+beforeEach(() => {
+  for (const folder of [copy, into]) rmSync(folder, { recursive: true, force: true });
+});
+afterAll(() => rmSync(root, { recursive: true }));
+
+const open = (folder: string, point: CutPoint = null, policy: Uint8Array | null = null) =>
+  Chain.open(new FolderStore(folder), point, policy);
+
+/** Founds a cluster of one server. */
+async function restored(chain: Chain): Promise<ConfigInput> {
+  const [port, peerPort] = await freePorts(2);
+  const config: ConfigInput = {
+    clusterId: 'ba'.repeat(16),
+    server: 1,
+    dataDir: join(into, 'data'),
+    units: UNITS.length,
+    ledgers: [EUR],
+    zones: [{ name: 'new', city: 'new', leaderWeight: 1 }],
+    servers: [
+      { id: 1, zone: 'new', address: `127.0.0.1:${port}`, peerAddress: `127.0.0.1:${peerPort}` },
+    ],
+    limits: { segmentBytes: 4 << 20 },
+    audit: { secretFile: join(into, 'secret'), checkpointMs: 50 },
+  };
+  const write = (secret: string) => {
+    writeFileSync(join(into, 'secret'), secret);
+    return Promise.resolve([{ config, dataFolder: config.dataDir }]);
+  };
+  await restore(chain, into, { clusterId: config.clusterId, servers: 1, write }, () => {});
+  return config;
+}
+
+const start = (config: ConfigInput, faults: unknown[] = []) =>
+  ServerProcess.start(
+    checkConfig(config, 'test'),
+    (level, text) => level === 'error' && faults.push(text),
+    (error) => faults.push(error),
+  );
+
+describe(`a restored cluster (seed ${seed})`, () => {
+  it('has the very books of the former one', async () => {
+    await restored(await open(sound));
+    for (const { unit, books } of units) {
+      const file = booksFile(join(into, 'data', 'books'), unit);
+      const reader = new BooksReader(file);
+      const checked = new CheckedFile(file);
+      const [was, is] = [books.load(), reader.image()];
+      // These two sums cover every transfer, requested amount, history row, event and burnt id.
+      const { rowSum, burntSum, keyGeneration, ruleVersion } = units[unit - 1]!.state();
+      expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
+      expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
+      expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
+      expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
+      const all = { source: { kind: 'all' }, ...EVER } as const;
+      expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
+      checked.database.close();
+      reader.close();
+    }
+  });
+
+  it('ends what was on its way at the cut, and proves that it goes on with the former logs', async () => {
+    const openAt = (epoch: number) =>
+      units.reduce(
+        (sum, { machine }) => sum + (machine.sealedCrossings.get(epoch)?.opened.length ?? 0),
+        0,
+      );
+    const epoch = epochs.reduce((most, one) => (openAt(one) > openAt(most) ? one : most));
+    const config = await restored(await open(sound, { epoch }));
+    const faults: unknown[] = [];
+    const server = await start(config, faults);
+    const client = new EvenkeelClient({ addresses: [server.address] });
+    const calls = new AuditCalls();
+    try {
+      await server.ready();
+      await until('all crossings to end', 30_000, async () => {
+        const { units: views } = await client.topology();
+        return views.every(({ openCrossings }) => openCrossings === 0);
+      });
+      expect((await client.trialBalance()).wrong).toEqual([]);
+      expect(await client.ledgers()).toEqual([{ number: 978, currency: 'EUR', scale: 2 }]);
+      expect((await client.grants()).grants).toMatchObject([{ name: 'cert:cards', ledger: 978 }]);
+
+      const former = readFileSync(join(into, 'former-checkpoint'));
+      const bundleSince = async (note: string) => {
+        const files = new Map<string, Buffer>();
+        const request = { scope: { kind: 'all' }, from: null, to: null, since: [note] } as const;
+        for await (const { path, bytes } of calls.export(
+          server.address,
+          request,
+          new AbortController().signal,
+        )) {
+          files.set(path, Buffer.concat([files.get(path) ?? Buffer.of(), bytes]));
+        }
+        return inMemory(files);
+      };
+      const bundle = await bundleSince(former.toString());
+      const failures = async (formerPolicy?: string) => {
+        const options = {
+          since: [former],
+          formerPolicy: formerPolicy === undefined ? undefined : Buffer.from(formerPolicy),
+        };
+        return (await verifyBundle(bundle, options)).claims.flatMap(({ code }) => code ?? []);
+      };
+      expect(await failures(logs.policy)).toEqual([]);
+      expect(await failures()).toEqual(['log_foreign']);
+      const other = madeUpLogs(units, 1, { secret: '6'.repeat(64) });
+      expect(await failures(other.policy)).toEqual(['signature_missing']);
+      await expect(bundleSince(other.epochs.checkpointOver(1)!.note)).rejects.toThrow(
+        /log_unknown/,
+      );
+    } finally {
+      calls.close();
+      client.close();
+      await server.stop();
+    }
+    expect(faults).toEqual([]);
+  });
+
+  it('has no founder that begins without its books', async () => {
+    const config = await restored(await open(sound, { epoch: 1 }));
+    rmSync(config.dataDir, { recursive: true });
+    await expect(start(config)).rejects.toMatchObject({ code: 'restored_books_missing' });
+    expect(existsSync(config.dataDir)).toBe(false);
+  });
+
+  it('is not founded over anything', async () => {
+    mkdirSync(into);
+    writeFileSync(join(into, 'identity.json'), 'in use');
+    await expect(restored(await open(sound))).rejects.toMatchObject({ code: 'folder_in_use' });
+    expect(readdirSync(into)).toEqual(['identity.json']);
+  });
+});
+
+describe('a backup', () => {
+  const cutFolders = () => readdirSync(copy).sort();
+  const filesIn = (folder: string) =>
+    readdirSync(join(copy, folder), { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
+  const verify = async (point: CutPoint = null) => (await open(copy, point)).verify(() => {});
+  const codeOf = (work: Promise<unknown>) =>
+    work.then(
+      () => 'taken',
+      (error: { code: string }) => error.code,
+    );
+  beforeEach(() => cpSync(sound, copy, { recursive: true }));
+
+  it('gets each record once, however often it is run', async () => {
+    rmSync(copy, { recursive: true });
+    const first = await backUp(copy, (request) => piecesOf(request, 2));
+    const second = await backUp(copy, (request) => piecesOf(request, epochs.length));
+    expect(second.about.fromEpoch).toBe(2);
+    expect(first.records + second.records).toBe((await open(sound)).records);
+  });
+
+  it('gives the last cut up to a time', async () => {
+    const cuts = await listCuts(new FolderStore(sound));
+    const timeNs = BigInt(Date.parse(cuts[2]!.time)) * 1_000_000n;
+    expect((await open(sound, { timeNs })).last.about.epoch).toBe(3);
+    expect((await open(sound, { timeNs: timeNs - 1n })).last.about.epoch).toBe(2);
+    expect(await codeOf(open(sound, { timeNs: 1n }))).toBe('no_cut');
+  });
+
+  it('is refused if any file is changed, short or missing', async () => {
+    const random = new Random(seed);
+    for (const file of filesIn(cutFolders()[1]!)) {
+      const bytes = readFileSync(file);
+      const flipped = Buffer.from(bytes);
+      flipped[random.below(bytes.length)]! ^= 1 << random.below(8);
+      for (const damaged of [flipped, bytes.subarray(0, -9)]) {
+        writeFileSync(file, damaged);
+        expect(await codeOf(verify({ epoch: 2 })), file).toBe('backup_changed');
+      }
+      rmSync(file);
+      expect(await codeOf(verify({ epoch: 2 })), file).toBe('backup_cut_short');
+      writeFileSync(file, bytes);
+    }
+    expect(await codeOf(verify())).toBe('taken');
+  });
+
+  it('is refused if a record was changed by somebody who can sign manifests', async () => {
+    const folder = cutFolders()[0]!;
+    const file = join(copy, folder, 'unit-2/block-1.zst');
+    const block = zstdDecompressSync(readFileSync(file));
+    const before = fingerprintOf(readFileSync(file));
+    // This is the time of the first record.
+    block[12]! ^= 1;
+    writeFileSync(file, zstdCompressSync(block));
+    const manifest = join(copy, folder, 'MANIFEST');
+    const text = `${readFileSync(manifest, 'utf8')
+      .split('\n\n')[0]!
+      .replace(before, fingerprintOf(readFileSync(file)))}\n`;
+    writeFileSync(manifest, formatNote({ text, signatures: [signText(text, logs.key)] }));
+    await expect(restored(await open(copy))).rejects.toThrow(
+      /not those that the audit log has signed/,
+    );
+    expect(existsSync(into)).toBe(false);
+  });
+
+  it("is refused by an auditor's policy if it was made anew with other keys", async () => {
+    rmSync(copy, { recursive: true });
+    const forged = madeUpLogs(units, 1, { secret: '6'.repeat(64) });
+    await backUp(copy, (request) => piecesOf(request, 1, forged));
+    expect(await codeOf(open(copy))).toBe('taken');
+    expect(await codeOf(open(copy, null, Buffer.from(logs.policy)))).toBe('backup_changed');
+    expect(await codeOf(open(sound, null, Buffer.from(logs.policy)))).toBe('taken');
+  });
+
+  it('takes no cut of a log that has forked from it', async () => {
+    for (const folder of cutFolders().slice(1)) rmSync(join(copy, folder), { recursive: true });
+    const forked = madeUpLogs(units, 2, { secret: '6'.repeat(64) });
+    await expect(backUp(copy, (request) => piecesOf(request, 2, forked))).rejects.toThrow(
+      /does not go on/,
+    );
+    expect(cutFolders()).toHaveLength(1);
+  });
+
+  it('is neither restored nor added to behind a gap', async () => {
+    rmSync(join(copy, cutFolders()[1]!), { recursive: true });
+    expect(await codeOf(open(copy))).toBe('backup_cut_short');
+    expect(await codeOf(backUp(copy, () => []))).toBe('backup_cut_short');
+    expect(await codeOf(verify({ epoch: 1 }))).toBe('taken');
+  });
+
+  it('is refused if a cut was given another time', async () => {
+    const folder = cutFolders()[0]!;
+    renameSync(join(copy, folder), join(copy, folder.replace(/^\d{4}/, '2001')));
+    expect(await codeOf(open(copy))).toBe('backup_changed');
+  });
+
+  it('says that its last run broke off, and goes on from the cut before', async () => {
+    for (const folder of cutFolders().slice(1)) rmSync(join(copy, folder), { recursive: true });
+    const brokeOff = backUp(copy, (request) => [...piecesOf(request, 2)].slice(0, -2));
+    expect(await codeOf(brokeOff)).toBe('backup_cut_short');
+    await expect(open(copy)).rejects.toThrow(/backup_cut_short.*--to 1 takes/);
+    expect((await backUp(copy, (request) => piecesOf(request, 3))).about.fromEpoch).toBe(1);
+    expect(await codeOf(verify())).toBe('taken');
+  });
+
+  it('writes nothing outside of its cut, whatever a server sends', async () => {
+    rmSync(copy, { recursive: true });
+    const hostile = (request: BackupRequest) =>
+      [...piecesOf(request, 1)].toSpliced(3, 0, { path: '../../into', bytes: Buffer.of(1) });
+    expect(await codeOf(backUp(copy, hostile))).toBe('cut_unfit');
+    expect(existsSync(into)).toBe(false);
+  });
+
+  it('is not begun among other files', async () => {
+    mkdirSync(into);
+    writeFileSync(join(into, 'thesis.txt'), '');
+    expect(await codeOf(backUp(into, () => []))).toBe('backup_foreign');
+  });
+});
