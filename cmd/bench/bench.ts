@@ -5,6 +5,7 @@ import { interruptible } from '../terminal/interrupt.ts';
 import { parseShare, parseWhole } from '../terminal/parse.ts';
 import { register as registerAccess } from './access.ts';
 import { register as registerAudit } from './audit.ts';
+import { register as registerBackup } from './backup.ts';
 import { register as registerCalibrate } from './calibrate.ts';
 import { register as registerCatchUp } from './catch-up.ts';
 import { register as registerDisbursements } from './disbursements.ts';
@@ -59,6 +60,7 @@ export function register(program: Command): void {
   ).action((flags: Flags) => interruptible((signal) => bench(flags, signal)));
   registerAccess(command);
   registerAudit(command);
+  registerBackup(command);
   registerCalibrate(command);
   registerCatchUp(command);
   registerDisbursements(command);
