@@ -1,8 +1,10 @@
 import { accessSync, constants, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { LOG_FORMAT_VERSION } from '../../server/core/log/log.ts';
+import type { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { checkIdentity, isMemoryFileSystem } from '../../server/node/files/data-folder.ts';
+import { assertRestoredBooks } from '../../server/node/process/restored-books.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const MIB = 1 << 20;
@@ -78,4 +80,14 @@ function fileSystemFindings(folder: string): Finding[] {
   return [
     warn('disk', `${folder} is on a network file system, whose locks SQLite can't trust`, hint),
   ];
+}
+
+export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): Finding[] {
+  try {
+    if (keys !== null) assertRestoredBooks(config, keys);
+    return [];
+  } catch (error) {
+    const [what, ...todo] = reasonOf(error).split('; ');
+    return [fail('disk', what!, todo.join('; '))];
+  }
 }

@@ -99,6 +99,10 @@ it.each<[RegExp, () => unknown]>([
   ],
   [/^fail files: every user may change .*ca\.crt/m, () => chmodSync(pki.caFile, 0o666)],
   [/^warn files: .*ca\.key can be any server/m, () => write('ca.key', '')],
+  [
+    /^fail disk: .*restored from a backup/m,
+    () => write('secret', `salt unit-1 ${'b'.repeat(64)}\n${'a'.repeat(64)}\n`),
+  ],
   [/^fail files: .*line 1 is none/m, () => write('secret', 'short')],
   [/^fail disk: .*is no folder/m, () => write('data-1', '')],
   [/^fail disk: .*holds photos/m, () => mkdirSync(path('data-1/photos'), { recursive: true })],

@@ -3,7 +3,7 @@ import { membersOf } from '../../server/node/process/members.ts';
 import { visit } from '../../server/node/process/visit.ts';
 import { clockFindings } from './clocks.ts';
 import { checkCredentials } from './credentials.ts';
-import { diskFindings } from './disk.ts';
+import { diskFindings, restoredFindings } from './disk.ts';
 import { exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
 import { type Finding, fail, reasonOf, warn } from './finding.ts';
@@ -27,6 +27,7 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     ...credentials,
     ...fileFindings(config, source[0]),
     ...diskFindings(config),
+    ...restoredFindings(config, keys),
     openFilesFinding(config, openFilesMax()),
   ];
   if (config.tls !== undefined && tls === null) {
