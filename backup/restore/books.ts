@@ -4,11 +4,11 @@ import type { Membership } from '../../consensus/types.ts';
 import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import { crossingsForBooks } from '../../ledger/backup/crossings.ts';
 import { Rebuild } from '../../ledger/backup/rebuild.ts';
-import { EvenkeelError } from '../../server/core/error.ts';
 import { booksFile, prepareFile } from '../../server/node/books/file/connection.ts';
 import { verifyBooks } from '../../server/node/books/verify/verify.ts';
 import { BooksWriter } from '../../server/node/books/write/writer.ts';
 import type { Chain } from '../chain.ts';
+import { restoreFailed } from '../errors.ts';
 
 export interface BooksOptions {
   /** The files are made in this folder. */
@@ -62,7 +62,8 @@ export async function restoreBooks(chain: Chain, options: BooksOptions): Promise
     const { difference } = verifyBooks(file, () => onProgress(done, chain.records));
     if (difference !== null) {
       const { table, row, expected, found } = difference;
-      throw failed(unit, `${table} ${row} should be ${expected}, and is ${found}`);
+      const why = new Error(`${table} ${row} should be ${expected}, and is ${found}`);
+      throw restoreFailed(`the books of unit ${unit} don't verify`, why);
     }
   }
   return restored;
@@ -72,11 +73,6 @@ function writing(unit: number, write: () => void): void {
   try {
     write();
   } catch (error) {
-    throw failed(unit, (error as Error).message, error);
+    throw restoreFailed(`no books of unit ${unit} were made`, error);
   }
-}
-
-function failed(unit: number, why: string, cause?: unknown): EvenkeelError {
-  const text = `restore_failed: no books of unit ${unit} were made: ${why}; see that the disk has room, and check the backup with 'evenkeel backup --verify'`;
-  return new EvenkeelError('restore_failed', text, { cause });
 }

@@ -65,6 +65,7 @@ export function register(program: Command): void {
 async function run(place: string, flags: Flags): Promise<void> {
   const { into } = flags;
   const [point, policy, layout] = [pointOf(flags), policyOf(flags), layoutOf(flags)];
+  if (into === '') throw new MisuseError('--into takes the name of a folder');
   assertUnused(into);
   const { chain, founding } = await onBackup(place, `restoring into ${into}`, async (work) => {
     const chain = await Chain.open(work.store, point, policy);

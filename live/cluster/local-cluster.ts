@@ -4,6 +4,7 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { assertNotRestoring } from '../../server/node/files/restoring.ts';
 import type { LinkRule } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
@@ -81,9 +82,11 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
 
   /**
    * Prepares folders and configurations, and starts nothing. Throws `bad_config`,
-   * `data_folder_foreign` or, if its ports are fixed, `port_in_use`, and has changed nothing then.
+   * `data_folder_foreign`, `folder_in_use` or, if its ports are fixed, `port_in_use`, and has changed
+   * nothing then.
    */
   static async create(options: LocalClusterOptions): Promise<LocalCluster> {
+    assertNotRestoring(options.dataDir);
     return new LocalCluster(options, await planCluster(options));
   }
 
