@@ -5,9 +5,9 @@ import { AUDIT_RECORD_WORDS } from '../ledger/audit-layout.ts';
 import { type BackupRequest, CUT_FILE_BYTES_MAX, CutFile } from '../ledger/backup/cut.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 import type { CutAbout } from '../server/node/audit/export/cut-about.ts';
-import { Cut, fingerprintOf, parseAbout } from './cut.ts';
-import { chainTo, folderOf, listCuts } from './cuts.ts';
-import { cutShort } from './errors.ts';
+import { Cut, filesOf, fingerprintOf, getFile, parseAbout, verifyRoots } from './cut.ts';
+import { chainTo, cutsAmong, type ListedCut, newFolderOf } from './cuts.ts';
+import { cutShort, PUT_BACK } from './errors.ts';
 import type { Store } from './store/store.ts';
 import { RecordsCheck } from './unit-records.ts';
 
@@ -29,6 +29,7 @@ export interface AddedCut {
   readonly bytes: number;
 }
 
+const MANIFESTS_AT_ONCE = 16;
 /** A server must never reach a path outside of its cut. */
 const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
 
@@ -38,7 +39,7 @@ const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recordsPerSecondMax, onProgress } = options;
-  const before = await lastWholeCut(store);
+  const before = await lastFinishedCut(store);
   const files = wholeFiles(
     ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0 }),
   );
@@ -54,7 +55,8 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
       policy: await next(CutFile.policy),
     };
     const about = parseAbout('the new cut', texts.about);
-    const folder = folderOf(about);
+    await verifyRoots('the new cut', about, texts, policy);
+    const folder = newFolderOf(about);
     const hasher = new Hasher();
     const checks = about.units.map((_, i) => new RecordsCheck(hasher, i + 1, about, before));
     const records = about.units.reduce((sum, { size, fromSize }) => sum + size - fromSize, 0);
@@ -73,7 +75,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
         const cut = new Cut(folder, { ...texts, manifest: content });
         for (const listed of cut.files.keys()) cut.check(listed, fingerprints.get(listed) ?? '');
         for (const check of checks) check.finish();
-        await cut.verify(policy);
+        await cut.verifyManifest(texts.policy, policy);
         await put(path, content);
         return { about, records, bytes };
       }
@@ -92,12 +94,19 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   }
 }
 
-/** A new cut is of no use behind a gap, so the chain up to the last one must be there. */
-async function lastWholeCut(store: Store): Promise<CutAbout | null> {
-  const cuts = await listCuts(store);
-  const last = cuts.findLast(({ isWhole }) => isWhole);
+/** A new cut is of no use behind a gap, so every file of the chain up to the last one must be there. */
+async function lastFinishedCut(store: Store): Promise<CutAbout | null> {
+  const paths = new Set(await store.list());
+  const cuts = cutsAmong(store, paths);
+  const last = cuts.findLast(({ isFinished }) => isFinished);
   if (last === undefined) return null;
-  chainTo(cuts, last);
+  const assertThere = async ({ folder }: ListedCut) => {
+    const files = filesOf(await getFile(store, `${folder}/${CutFile.manifest}`));
+    const lost = [...files.keys()].find((path) => !paths.has(`${folder}/${path}`));
+    if (lost !== undefined) throw cutShort(`${folder}/${lost} is missing`, PUT_BACK);
+  };
+  const chain = chainTo(cuts, last);
+  while (chain.length > 0) await Promise.all(chain.splice(0, MANIFESTS_AT_ONCE).map(assertThere));
   const cut = await Cut.read(store, last);
   await cut.verify(null);
   return cut.about;

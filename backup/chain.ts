@@ -19,7 +19,7 @@ export class Chain {
 
   /**
    * Reads the small files of all these cuts, and checks their signatures. Throws `no_cut`,
-   * `backup_cut_short`, `backup_changed`, `backup_foreign` and `store_failed`.
+   * `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign` and `store_failed`.
    *
    * Only the last checkpoint must satisfy `policy`: its roots cover all records, and a policy of
    * today does not name servers that have left. What no root covers rests on each cut's manifest.
@@ -35,7 +35,7 @@ export class Chain {
     for (const cut of cuts.slice(0, -1)) {
       if (cut.about.cluster !== last.about.cluster)
         throw changed(`${cut.folder} is of another cluster`);
-      await cut.verifyManifest(policy ?? last.texts.policy);
+      await cut.verifyManifest(last.texts.policy, policy);
     }
     return new Chain(store, cuts);
   }

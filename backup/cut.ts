@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import {
+  type Policy,
   parseCheckpoint,
   parseNote,
   parsePolicy,
@@ -13,8 +14,8 @@ import { BACKUP_FORMAT, CutFile } from '../ledger/backup/cut.ts';
 import { type CutAbout, cutAboutSchema } from '../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../server/node/audit/log/store.ts';
 import { bundleName, originOf } from '../server/node/audit/signing/keys.ts';
-import { folderOf, type ListedCut } from './cuts.ts';
-import { changed, cutShort, foreign } from './errors.ts';
+import { type ListedCut, nameOf } from './cuts.ts';
+import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
 import type { Store } from './store/store.ts';
 
 /** The small files of a cut, which say what all others must be. */
@@ -64,20 +65,13 @@ export class Cut {
   constructor(folder: string, texts: CutTexts) {
     this.folder = folder;
     this.texts = texts;
-    const [signed = ''] = Buffer.from(texts.manifest).toString().split('\n\n', 1);
-    const lines = signed.split('\n').slice(1);
-    this.files = new Map(
-      lines.map((line) => [
-        line.slice(line.lastIndexOf(' ') + 1),
-        line.slice(0, line.lastIndexOf(' ')),
-      ]),
-    );
+    this.files = filesOf(texts.manifest);
     for (const name of ['about', 'checkpoint', 'policy'] as const) {
       this.check(CutFile[name], fingerprintOf(texts[name]));
     }
     this.about = parseAbout(folder, texts.about);
-    if (folderOf(this.about) !== folder)
-      throw changed(`${folder} holds the cut ${folderOf(this.about)}`);
+    const name = nameOf(this.about);
+    if (!folder.startsWith(`${name}-`)) throw changed(`${folder} holds the cut ${name}`);
   }
 
   /** Throws `backup_changed` unless the manifest lists the file with this fingerprint. */
@@ -93,51 +87,74 @@ export class Cut {
     return bytes;
   }
 
-  /**
-   * Checks that the manifest is signed, and that the units' roots are those of a signed checkpoint.
-   * Without a policy from elsewhere the cut's own keys count, which shows damage but no forgery.
-   * Throws `backup_changed`.
-   */
+  /** Checks the cut's checkpoint as `verifyRoots` does, and that its manifest is signed. */
   async verify(outside: Uint8Array | null): Promise<void> {
-    const { cluster, epoch, units, proof } = this.about;
-    const policy = outside ?? this.texts.policy;
-    await this.#signed(async () => {
-      const checkpoint = parseCheckpoint(this.texts.checkpoint);
-      if (checkpoint.origin !== originOf(cluster, EPOCHS_LOG) || checkpoint.size !== epoch) {
-        throw new Error('the checkpoint is of another cut');
-      }
-      await verifyCheckpoint(checkpoint, parsePolicy(policy));
-      const heads = units.map(({ size, root }) => ({ size, root: bytesOf64(root) }));
-      const leaf = leafHash(epochEntry(epoch, heads));
-      verifyInclusion(epoch - 1, epoch, leaf, proof.map(bytesOf64), checkpoint.root);
-    });
-    await this.verifyManifest(policy);
+    await verifyRoots(this.folder, this.about, this.texts, outside);
+    await this.verifyManifest(this.texts.policy, outside);
   }
 
-  /** Throws `backup_changed` unless a key of the policy has signed the manifest. */
-  verifyManifest(policy: Uint8Array): Promise<void> {
-    return this.#signed(async () => {
-      const name = bundleName(this.about.cluster);
-      const keys = parsePolicy(policy).logs.filter((key) => key.name === name);
+  /** `own` is a policy out of the backup. Fails as `verifyRoots` does. */
+  verifyManifest(own: Uint8Array, outside: Uint8Array | null): Promise<void> {
+    return signedBy(this.folder, own, outside, async ({ logs }) => {
+      const keys = logs.filter(({ name }) => name === bundleName(this.about.cluster));
       const signers = await signersOf(parseNote(this.texts.manifest), keys);
-      if (signers.size === 0)
-        throw new Error(`no key of the policy has signed ${CutFile.manifest}`);
+      if (signers.size === 0) throw new Error(`none of the keys has signed ${CutFile.manifest}`);
     });
-  }
-
-  async #signed(check: () => Promise<void>): Promise<void> {
-    try {
-      await check();
-    } catch (error) {
-      throw changed(
-        `the signatures of ${this.folder} don't hold: ${(error as Error).message}`,
-        error,
-      );
-    }
   }
 }
 
-async function getFile(store: Store, path: string): Promise<Buffer> {
+/**
+ * Checks that the units' roots are those of a signed checkpoint. The cut's own keys show damage
+ * (`backup_changed`), and only a policy from outside shows forgery (`backup_unsigned`).
+ */
+export function verifyRoots(
+  name: string,
+  { cluster, epoch, units, proof }: CutAbout,
+  texts: Omit<CutTexts, 'manifest'>,
+  outside: Uint8Array | null,
+): Promise<void> {
+  return signedBy(name, texts.policy, outside, async (policy) => {
+    const checkpoint = parseCheckpoint(texts.checkpoint);
+    if (checkpoint.origin !== originOf(cluster, EPOCHS_LOG) || checkpoint.size !== epoch) {
+      throw new Error('the checkpoint is of another cut');
+    }
+    await verifyCheckpoint(checkpoint, policy);
+    const heads = units.map(({ size, root }) => ({ size, root: bytesOf64(root) }));
+    const leaf = leafHash(epochEntry(epoch, heads));
+    verifyInclusion(epoch - 1, epoch, leaf, proof.map(bytesOf64), checkpoint.root);
+  });
+}
+
+async function signedBy(
+  name: string,
+  own: Uint8Array,
+  outside: Uint8Array | null,
+  check: (policy: Policy) => Promise<void>,
+): Promise<void> {
+  try {
+    await check(parsePolicy(own));
+  } catch (error) {
+    throw changed(`the signatures of ${name} don't hold: ${(error as Error).message}`, error);
+  }
+  if (outside === null) return;
+  await check(parsePolicy(outside)).catch((error: unknown) => {
+    throw notByPolicy(name, error);
+  });
+}
+
+/** Maps each path that a manifest lists to its fingerprint. */
+export function filesOf(manifest: Uint8Array): Map<string, string> {
+  const [signed = ''] = Buffer.from(manifest).toString().split('\n\n', 1);
+  const lines = signed.split('\n').slice(1);
+  return new Map(
+    lines.map((line) => [
+      line.slice(line.lastIndexOf(' ') + 1),
+      line.slice(0, line.lastIndexOf(' ')),
+    ]),
+  );
+}
+
+export async function getFile(store: Store, path: string): Promise<Buffer> {
   const bytes = await store.get(path);
   if (bytes === null) throw cutShort(`${path} is missing`);
   return bytes;

@@ -1,36 +1,49 @@
+import { randomBytes } from 'node:crypto';
 import { CutFile } from '../ledger/backup/cut.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 import type { CutAbout } from '../server/node/audit/export/cut-about.ts';
-import { cutShort, foreign } from './errors.ts';
+import { cutShort, foreign, PUT_BACK } from './errors.ts';
 import type { Store } from './store/store.ts';
 
 /** The name of a cut's folder tells this, so that a listing is enough to choose among cuts. */
 export interface ListedCut extends Pick<CutAbout, 'fromEpoch' | 'epoch' | 'time'> {
   readonly folder: string;
   /** The manifest is written last: a run that broke off has left none. */
-  readonly isWhole: boolean;
+  readonly isFinished: boolean;
 }
 
 /** A cut is wanted by its epoch, as the last one up to a time, or as the newest if this is null. */
 export type CutPoint = { readonly epoch: number } | { readonly timeNs: bigint } | null;
 
-const FOLDER = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-epochs-(\d+)-(\d+)$/;
+const FOLDER = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-epochs-(\d+)-(\d+)-[0-9a-f]+$/;
 const NS_PER_MS = 1_000_000n;
 
-export function folderOf({ time, fromEpoch, epoch }: CutAbout): string {
+export function nameOf({ time, fromEpoch, epoch }: CutAbout): string {
   return `${time.replace(/[-:]/g, '')}-epochs-${fromEpoch}-${epoch}`;
+}
+
+/**
+ * Runs that overlap may get the same cut from two servers, with other signatures. So each run has a
+ * folder of its own.
+ */
+export function newFolderOf(about: CutAbout): string {
+  return `${nameOf(about)}-${randomBytes(4).toString('hex')}`;
 }
 
 /** Lists the cuts, oldest first. Throws `backup_foreign` if the place holds other things instead. */
 export async function listCuts(store: Store): Promise<ListedCut[]> {
-  const paths = new Set(await store.list());
+  return cutsAmong(store, new Set(await store.list()));
+}
+
+/** Does as `listCuts` with the paths of a listing. */
+export function cutsAmong(store: Store, paths: ReadonlySet<string>): ListedCut[] {
   const names = new Set([...paths].map((path) => path.split('/', 1)[0]!));
   const cuts = [...names].flatMap((folder) => {
     const [, year, month, day, hour, minute, second, from, to] = FOLDER.exec(folder) ?? [];
     if (to === undefined) return [];
     const time = `${year}-${month}-${day}T${hour}:${minute}:${second}Z`;
-    const isWhole = paths.has(`${folder}/${CutFile.manifest}`);
-    return { folder, time, fromEpoch: Number(from), epoch: Number(to), isWhole };
+    const isFinished = paths.has(`${folder}/${CutFile.manifest}`);
+    return { folder, time, fromEpoch: Number(from), epoch: Number(to), isFinished };
   });
   const other = [...names].find((name) => !name.startsWith('.'));
   if (cuts.length === 0 && other !== undefined) {
@@ -39,7 +52,7 @@ export async function listCuts(store: Store): Promise<ListedCut[]> {
       'name the place of a backup, or a new one',
     );
   }
-  return cuts.sort((a, b) => a.epoch - b.epoch || Number(a.isWhole) - Number(b.isWhole));
+  return cuts.sort((a, b) => a.epoch - b.epoch || Number(a.isFinished) - Number(b.isFinished));
 }
 
 /**
@@ -61,8 +74,8 @@ export function chooseCut(store: Store, cuts: readonly ListedCut[], point: CutPo
         : `${store.name} has no such cut; its first is of ${first.time}, and 'evenkeel backup --list' shows all`;
     throw new EvenkeelError('no_cut', `no_cut: ${text}`);
   }
-  if (cut.isWhole) return cut;
-  const before = cuts.findLast(({ isWhole, epoch }) => isWhole && epoch < cut.epoch);
+  if (cut.isFinished) return cut;
+  const before = cuts.findLast(({ isFinished, epoch }) => isFinished && epoch < cut.epoch);
   throw cutShort(
     `the cut of ${cut.time} has no ${CutFile.manifest}: its run broke off or is under way, or files were lost since`,
     before === undefined
@@ -76,13 +89,13 @@ export function chooseCut(store: Store, cuts: readonly ListedCut[], point: CutPo
  * left branches, of which one is enough. Throws `backup_cut_short` if there is a gap.
  */
 export function chainTo(cuts: readonly ListedCut[], last: ListedCut): ListedCut[] {
-  const whole = new Map(cuts.filter(({ isWhole }) => isWhole).map((cut) => [cut.epoch, cut]));
+  const whole = new Map(cuts.filter(({ isFinished }) => isFinished).map((cut) => [cut.epoch, cut]));
   const chain = [last];
   for (let cut = last; cut.fromEpoch > 0; chain.push(cut)) {
     const before = cut.fromEpoch < cut.epoch ? whole.get(cut.fromEpoch) : undefined;
     if (before === undefined) {
       const what = `${cut.folder} goes on from epoch ${cut.fromEpoch}, and that cut is not there, or not whole`;
-      throw cutShort(what, 'put it back, or begin a new backup in another place');
+      throw cutShort(what, PUT_BACK);
     }
     cut = before;
   }

@@ -5,7 +5,7 @@ import { type Block, decodeBlock } from '../ledger/backup/block.ts';
 import { blockFile } from '../ledger/backup/cut.ts';
 import type { CutAbout } from '../server/node/audit/export/cut-about.ts';
 import { bytesOf64, type Cut } from './cut.ts';
-import { folderOf } from './cuts.ts';
+import { nameOf } from './cuts.ts';
 import { changed } from './errors.ts';
 import type { Store } from './store/store.ts';
 import { unpack } from './unpack.ts';
@@ -18,7 +18,7 @@ export class RecordsCheck {
 
   /** `before` is the cut from which this one goes on. Throws `backup_changed` if it doesn't. */
   constructor(hasher: Hasher, unit: number, about: CutAbout, before: CutAbout | null) {
-    this.#name = `unit ${unit} of ${folderOf(about)}`;
+    this.#name = `unit ${unit} of ${nameOf(about)}`;
     this.#end = about.units[unit - 1]!;
     const { saltKey, fromSize, frontier } = this.#end;
     this.#frontier = new Frontier(hasher, bytesOf64(saltKey), fromSize, frontier.map(bytesOf64));

@@ -74,14 +74,18 @@ function* piecesOf(
   yield* inPieces(exportCut(from, { fromEpoch, epoch, crossings, registry }, BLOCK_BYTES));
 }
 
-function backUp(folder: string, pieces: (request: BackupRequest) => Iterable<BundlePart>) {
+function backUp(
+  folder: string,
+  pieces: (request: BackupRequest) => Iterable<BundlePart>,
+  policy: Uint8Array | null = null,
+) {
   async function* ask(request: BackupRequest) {
     for (const piece of pieces(request)) yield await Promise.resolve(piece);
   }
   return addCut({
     store: new FolderStore(folder),
     ask,
-    policy: null,
+    policy,
     recordsPerSecondMax: Infinity,
     onProgress: () => {},
   });
@@ -103,7 +107,7 @@ const open = (folder: string, point: CutPoint = null, policy: Uint8Array | null 
   Chain.open(new FolderStore(folder), point, policy);
 
 /** Founds a cluster of one server. */
-async function restored(chain: Chain): Promise<ConfigInput> {
+async function restored(chain: Chain, meanwhile = () => {}): Promise<ConfigInput> {
   const [port, peerPort] = await freePorts(2);
   const config: ConfigInput = {
     clusterId: 'ba'.repeat(16),
@@ -122,7 +126,7 @@ async function restored(chain: Chain): Promise<ConfigInput> {
     writeFileSync(join(into, 'secret'), secret);
     return Promise.resolve([{ config, dataFolder: config.dataDir }]);
   };
-  await restore(chain, into, { clusterId: config.clusterId, servers: 1, write }, () => {});
+  await restore(chain, into, { clusterId: config.clusterId, servers: 1, write }, meanwhile);
   return config;
 }
 
@@ -225,6 +229,20 @@ describe(`a restored cluster (seed ${seed})`, () => {
     await expect(restored(await open(sound))).rejects.toMatchObject({ code: 'folder_in_use' });
     expect(readdirSync(into)).toEqual(['identity.json']);
   });
+
+  it('leaves alone what has come into its folder while the books were made', async () => {
+    const comes = () => writeFileSync(join(into, 'notes.txt'), 'of somebody else');
+    const restoring = restored(await open(sound, { epoch: 1 }), comes);
+    await expect(restoring).rejects.toMatchObject({ code: 'folder_in_use' });
+    expect(readdirSync(into)).toEqual(['notes.txt']);
+  });
+
+  it('names a folder that can not be made', async () => {
+    writeFileSync(into, '');
+    const founding = { clusterId: '', servers: 1, write: () => Promise.resolve([]) };
+    const restoring = restore(await open(sound), join(into, 'below'), founding, () => {});
+    await expect(restoring).rejects.toMatchObject({ code: 'restore_failed' });
+  });
 });
 
 describe('a backup', () => {
@@ -298,7 +316,7 @@ describe('a backup', () => {
     const forged = madeUpLogs(units, 1, { secret: '6'.repeat(64) });
     await backUp(copy, (request) => piecesOf(request, 1, forged));
     expect(await codeOf(open(copy))).toBe('taken');
-    expect(await codeOf(open(copy, null, Buffer.from(logs.policy)))).toBe('backup_changed');
+    expect(await codeOf(open(copy, null, Buffer.from(logs.policy)))).toBe('backup_unsigned');
     expect(await codeOf(open(sound, null, Buffer.from(logs.policy)))).toBe('taken');
   });
 
@@ -316,6 +334,31 @@ describe('a backup', () => {
     expect(await codeOf(open(copy))).toBe('backup_cut_short');
     expect(await codeOf(backUp(copy, () => []))).toBe('backup_cut_short');
     expect(await codeOf(verify({ epoch: 1 }))).toBe('taken');
+  });
+
+  it('is not added to once a file of an earlier cut is lost', async () => {
+    rmSync(join(copy, cutFolders()[0]!, 'unit-2/block-1.zst'));
+    await expect(backUp(copy, () => [])).rejects.toThrow(/backup_cut_short.*unit-2.block-1/);
+  });
+
+  it('gets nothing of a cut that its policy refuses', async () => {
+    const forged = madeUpLogs(units, 1, { secret: '6'.repeat(64) });
+    const policy = Buffer.from(logs.policy);
+    const refused = backUp(into, (request) => piecesOf(request, 1, forged), policy);
+    expect(await codeOf(refused)).toBe('backup_unsigned');
+    expect(existsSync(into)).toBe(false);
+  });
+
+  it('stays whole when two runs get the same cut with other signatures', async () => {
+    rmSync(copy, { recursive: true });
+    const signed = [
+      ['hz1', 'hz2'],
+      ['hz2', 'sh1'],
+    ].map((cosigners) => madeUpLogs(units, 1, { cosigners }));
+    await Promise.all(signed.map((from) => backUp(copy, (request) => piecesOf(request, 1, from))));
+    expect(cutFolders()).toHaveLength(2);
+    await backUp(copy, (request) => piecesOf(request, 2));
+    expect(await codeOf(verify())).toBe('taken');
   });
 
   it('is refused if a cut was given another time', async () => {

@@ -86,11 +86,11 @@ async function list(place: string, flags: Flags): Promise<void> {
   if (flags.json) console.log(toJson({ cuts }));
   else if (cuts.length === 0) console.log(`${place} holds no backup`);
   else {
-    const rows = cuts.map(({ time, epoch, fromEpoch, isWhole }) => [
+    const rows = cuts.map(({ time, epoch, fromEpoch, isFinished }) => [
       time,
       `${epoch}`,
       `${fromEpoch}`,
-      isWhole ? 'whole' : 'broke off',
+      isFinished ? 'finished' : 'broke off',
     ]);
     console.log(table([['time', 'epoch', 'after epoch', 'state'], ...rows]));
   }

@@ -63,7 +63,7 @@ test('a backup and a restore that are killed leave nothing that passes for whole
   // The server that is asked first is gone, and the other two zones sign.
   cluster.kill(1, 'SIGKILL', { hold: true });
   await evenkeel(backup);
-  expect(await evenkeel(`backup ${place} --list`)).toMatch(/broke off\n.* whole/);
+  expect(await evenkeel(`backup ${place} --list`)).toMatch(/broke off\n.* finished/);
   expect(await errorOf(`restore ${place} --into ${join(root, 'cluster')}`)).toBe('folder_in_use');
 
   const interrupted = async (signal: NodeJS.Signals) => {
@@ -78,6 +78,8 @@ test('a backup and a restore that are killed leave nothing that passes for whole
   expect(existsSync(into)).toBe(false);
   await interrupted('SIGKILL');
   expect(await errorOf(`restore ${place} --into ${into}`)).toBe('folder_in_use');
+  const up = await run(onTestFinished, ['up', '--data', into]);
+  expect(up).toMatchObject({ code: 1, stderr: expect.stringContaining('folder_in_use') });
 }, 240_000);
 
 // Only a machine with SeaweedFS's `weed` on its PATH has a server of this kind.
