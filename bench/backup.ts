@@ -25,6 +25,8 @@ export interface BackupBenchOptions extends OnClusterOptions {
   /** In each round customers are alone for `seconds`, and then beside backups for as long. */
   readonly rounds: number;
   readonly seconds: number;
+  /** This goes to the backup's `--max-rate`, unless it is null. */
+  readonly recordsPerSecondMax: number | null;
   /** This command runs `evenkeel`. */
   readonly evenkeel: readonly string[];
 }
@@ -113,7 +115,10 @@ async function backUp(
   const customers = new Customers(options, clients.slice(0, 2), accounts);
   const place = join(dataDir, 'backup');
   // The far zone leads nothing, so an operator would ask its server.
-  const backup = () => run(options, ['backup', place, '--servers', cluster.addresses.at(-1)!]);
+  const flags = ['--servers', cluster.addresses.at(-1)!];
+  if (options.recordsPerSecondMax !== null)
+    flags.push('--max-rate', `${options.recordsPerSecondMax}`);
+  const backup = () => run(options, ['backup', place, ...flags]);
   const pause = () => sleep(options.seconds * 1_000, null, { signal: options.signal });
   progress('warming up');
   await customers.during(pause);

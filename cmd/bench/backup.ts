@@ -16,6 +16,7 @@ import {
 interface Flags extends LoadFlags, FolderFlags {
   readonly transfers: string;
   readonly rate: string;
+  readonly maxRate?: string;
   readonly rounds: string;
   readonly seconds: string;
 }
@@ -28,8 +29,9 @@ export function register(bench: Command): void {
         .description(
           'what a backup costs customers; then all servers are deleted, restored and checked',
         )
-        .option('--transfers <n>', 'in the books at first', '2000000')
+        .option('--transfers <n>', 'in the books at first', '600000')
         .option('--rate <n>', 'transfers a second throughout', '1000')
+        .option('--max-rate <n>', "as for 'backup'")
         .option('--rounds <n>', 'of customers alone, and beside backups', '5')
         .option('--seconds <n>', 'of each half of a round, at least', '10'),
     ),
@@ -40,6 +42,10 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   const options = {
     transfers: parseWhole('--transfers', flags.transfers, 10_000_000, 1),
     perSecond: parseWhole('--rate', flags.rate, 100_000, 1),
+    recordsPerSecondMax:
+      flags.maxRate === undefined
+        ? null
+        : parseWhole('--max-rate', flags.maxRate, 1_000_000_000, 10_000),
     rounds: parseWhole('--rounds', flags.rounds, 100, 1),
     seconds: parseWhole('--seconds', flags.seconds, 600, 1),
     ...loadOf(flags),
