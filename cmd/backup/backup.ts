@@ -37,7 +37,7 @@ export function register(program: Command): void {
     .option(
       '--max-rate <n>',
       'records a second, 10,000 or more; a transfer has one to three',
-      '100000',
+      '40000',
     )
     .addOption(
       new Option('--list', 'add nothing, and list the cuts').conflicts(['verify', 'policy']),

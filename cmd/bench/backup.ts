@@ -29,11 +29,11 @@ export function register(bench: Command): void {
         .description(
           'what a backup costs customers; then all servers are deleted, restored and checked',
         )
-        .option('--transfers <n>', 'in the books at first', '600000')
+        .option('--transfers <n>', 'in the books at first', '400000')
         .option('--rate <n>', 'transfers a second throughout', '1000')
         .option('--max-rate <n>', "as for 'backup'")
-        .option('--rounds <n>', 'of customers alone, and beside backups', '5')
-        .option('--seconds <n>', 'of each half of a round, at least', '10'),
+        .option('--rounds <n>', 'of customers alone, and beside backups', '7')
+        .option('--seconds <n>', 'of each half of a round, at least', '18'),
     ),
   ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
 }
