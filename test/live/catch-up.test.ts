@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -13,16 +13,32 @@ import { verifyBooks } from '../../server/node/books/verify/verify.ts';
 import { startCluster, UNITS } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
 
-const BUDGET_MS = 120_000;
+const BUDGET_MS = 180_000;
+const COPY_MS_MAX = 60_000;
 const LATE = 3;
-const TRANSFERS = 60_000;
+/** At some 20 bytes each these are several times what the logs keep, so every unit must be copied. */
+const TRANSFERS = 160_000;
 /** Once the books are synced the log lets go of what they hold: every two seconds. */
 const COMPACTED_MS = 5_000;
 
-/** The late server tells so for each unit. */
-function installed(cluster: LocalCluster): number {
-  const log = readFileSync(join(cluster.server(LATE).folder, 'server.log'), 'utf8');
-  return log.split('books installed').length - 1;
+/**
+ * Copied books are a link to their generation. The server's log can't tell: a kill may come between
+ * the link and its line, and a unit may be copied twice.
+ */
+function copied(cluster: LocalCluster): number {
+  const files = booksFilesOf(cluster.server(LATE), UNITS);
+  return files.filter((file) => lstatSync(file).isSymbolicLink()).length;
+}
+
+function untilCopied(cluster: LocalCluster, units: number): Promise<unknown> {
+  return until(`${units} copied units`, COPY_MS_MAX, () => copied(cluster) >= units).catch(
+    (cause: unknown) => {
+      const log = readFileSync(join(cluster.server(LATE).folder, 'server.log'), 'utf8');
+      throw new Error(`${copied(cluster)} of ${UNITS} units are copied:\n${log.slice(-4_000)}`, {
+        cause,
+      });
+    },
+  );
 }
 
 test(
@@ -47,10 +63,10 @@ test(
 
     const restarted = cluster.restart(LATE);
     const meanwhile = loadAtRate({ ...load, batch: 1 }, 200);
-    await until('a first copy', BUDGET_MS, () => installed(cluster) >= 1);
+    await untilCopied(cluster, 1);
     cluster.kill(LATE, 'SIGKILL');
     await Promise.all([restarted.catch(() => {}), meanwhile]);
-    await until('all units copied', BUDGET_MS, () => installed(cluster) >= UNITS);
+    await untilCopied(cluster, UNITS);
     await new Views(cluster).untilLevel(BUDGET_MS);
 
     await cluster.stop();
