@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path';
 import { syncPath } from '../../server/node/files/whole-file.ts';
 import { type Store, storeFailed } from './store.ts';
 
-const TODO = 'see that the folder is there, has room, and that this user may use it';
+const ADVICE = 'see that the folder is there, has room, and that this user may use it';
 
 /** Keeps a backup in a folder, for its owner alone: it holds all books. */
 export class FolderStore implements Store {
@@ -21,7 +21,7 @@ export class FolderStore implements Store {
       return await this.#filesIn(this.#root);
     } catch (error) {
       if (isMissing(error)) return [];
-      throw storeFailed(`${this.name} can't be listed`, error, TODO);
+      throw storeFailed(`${this.name} can't be listed`, error, ADVICE);
     }
   }
 
@@ -30,7 +30,7 @@ export class FolderStore implements Store {
       return await readFile(join(this.#root, path));
     } catch (error) {
       if (isMissing(error)) return null;
-      throw storeFailed(`${join(this.name, path)} can't be read`, error, TODO);
+      throw storeFailed(`${join(this.name, path)} can't be read`, error, ADVICE);
     }
   }
 
@@ -44,7 +44,7 @@ export class FolderStore implements Store {
       syncPath(dirname(file));
     } catch (error) {
       await rm(draft, { force: true }).catch(() => {});
-      throw storeFailed(`${join(this.name, path)} can't be written`, error, TODO);
+      throw storeFailed(`${join(this.name, path)} can't be written`, error, ADVICE);
     }
   }
 

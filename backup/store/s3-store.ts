@@ -11,7 +11,7 @@ import { type Store, storeFailed } from './store.ts';
 const CONNECT_MS_MAX = 10_000;
 const SILENCE_MS_MAX = 60_000;
 const TRIES = 5;
-const TODO =
+const ADVICE =
   'see that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
 
 /** Keeps a backup in a bucket. Address and credentials are found as all of AWS's tools find them. */
@@ -48,7 +48,7 @@ export class S3Store implements Store {
         paths.push(...Contents.map(({ Key }) => Key!.slice(this.#prefix.length)));
       }
     } catch (error) {
-      throw storeFailed(`${this.name} can't be listed`, error, TODO);
+      throw storeFailed(`${this.name} can't be listed`, error, ADVICE);
     }
     // Consoles make an empty object of a folder's name.
     return paths.filter((path) => path !== '' && !path.endsWith('/'));
@@ -61,7 +61,7 @@ export class S3Store implements Store {
       return Buffer.from(await Body!.transformToByteArray());
     } catch (error) {
       if (error instanceof NoSuchKey) return null;
-      throw storeFailed(`${path} can't be read from ${this.name}`, error, TODO);
+      throw storeFailed(`${path} can't be read from ${this.name}`, error, ADVICE);
     }
   }
 
@@ -72,7 +72,7 @@ export class S3Store implements Store {
       const command = new PutObjectCommand({ ...this.#objectAt(path), Body: bytes, ContentMD5 });
       await this.#client.send(command, this.#options);
     } catch (error) {
-      throw storeFailed(`${path} can't be written to ${this.name}`, error, TODO);
+      throw storeFailed(`${path} can't be written to ${this.name}`, error, ADVICE);
     }
   }
 
