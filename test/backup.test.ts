@@ -19,13 +19,15 @@ import { fingerprintOf } from '../backup/cut.ts';
 import { type CutPoint, listCuts } from '../backup/cuts.ts';
 import { restore } from '../backup/restore/restore.ts';
 import { FolderStore } from '../backup/store/folder-store.ts';
-import { EvenkeelClient } from '../client/index.ts';
+import { EvenkeelClient, id, TransferFlag } from '../client/index.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
+import { ACCOUNT_ROW_WORDS, TransferRowWord, TransferWord } from '../ledger/layout.ts';
 import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
+import { getWords } from '../ledger/testing/records.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import { unlimitedGrant } from '../server/core/access/grant.ts';
@@ -214,6 +216,68 @@ describe(`a restored cluster (seed ${seed})`, () => {
       await server.stop();
     }
     expect(faults).toEqual([]);
+  });
+
+  it('can be restored in turn, with closed accounts and voids that asked for 0', async () => {
+    const server = await start(await restored(await open(sound)));
+    const client = new EvenkeelClient({ addresses: [server.address] });
+    const calls = new AuditCalls();
+    const ids = Array.from({ length: 16 }, (_, i) => 0x7e57_0000n + BigInt(i));
+    const { pending, closingDebit, closingCredit, voidPendingTransfer } = TransferFlag;
+    // These pairs lie within one unit and between two. Every other one is opened again.
+    const closings = ids.slice(0, 8).map((debitAccountId, i) => ({
+      ...{ id: id(), debitAccountId, creditAccountId: ids[8 + i]!, amount: 5n },
+      ...{ ledger: 978, code: 1, flags: pending | closingDebit | closingCredit },
+    }));
+    const voids = closings
+      .filter((_, i) => i % 2 === 0)
+      .map((closing) => ({
+        ...closing,
+        id: id(),
+        pendingId: closing.id,
+        amount: 0n,
+        flags: voidPendingTransfer,
+      }));
+    const booksNow = () =>
+      UNITS.map((unit) => {
+        const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
+        const rows = reader
+          .scan({ source: { kind: 'all' }, ...EVER })
+          .filter((row) => ids.includes(getWords(row, TransferWord.debitAccountId, 4)));
+        const timestamps = joinRows(rows.map((row) => row.slice(TransferRowWord.rowTimestamp)));
+        const all = joinRows([...reader.image().accounts]);
+        const accounts = Array.from({ length: all.length / ACCOUNT_ROW_WORDS }, (_, i) =>
+          all.slice(i * ACCOUNT_ROW_WORDS, (i + 1) * ACCOUNT_ROW_WORDS),
+        ).filter((row) => ids.includes(getWords(row, 0, 4)));
+        const requested = reader.requestedAt(timestamps);
+        reader.close();
+        return { rows, accounts, requested };
+      });
+    try {
+      await server.ready();
+      await client.createAccounts(ids.map((one) => ({ id: one, ledger: 978, code: 1 })));
+      for (const transfers of [closings, voids]) {
+        expect((await client.createTransfers(transfers)).filter(({ ok }) => !ok)).toEqual([]);
+      }
+      const ask = (request: BackupRequest) =>
+        calls.backup(server.address, request, new AbortController().signal);
+      await addCut({
+        store: new FolderStore(copy),
+        ask,
+        policy: null,
+        recordsPerSecondMax: Infinity,
+        onProgress: () => {},
+      });
+    } finally {
+      calls.close();
+      client.close();
+      await server.stop();
+    }
+    const before = booksNow();
+    expect(before.flatMap(({ requested }) => requested.filter(Boolean))).toHaveLength(voids.length);
+    rmSync(into, { recursive: true });
+    await restored(await open(copy));
+    expect(booksNow()).toEqual(before);
   });
 
   it('has no founder that begins without its books', async () => {
