@@ -53,7 +53,7 @@ export interface Recovery {
 }
 
 export interface Core {
-  readonly config: RaftConfig;
+  config: RaftConfig;
   readonly self: ServerId;
   /** A joint membership has two sets of voters, any other has one. */
   voterSets: VoterSets;
@@ -99,6 +99,8 @@ export interface Core {
   /** The server that leadership is being transferred to, or 0. */
   transferee: ServerId;
   transferElapsed: number;
+  /** While this is true, a leader does not end a joint membership. */
+  holdsJoint: boolean;
   readsQueued: ReadRequest[];
   readRounds: ReadRound[];
   /** The number of the latest round of reads only rises. */
@@ -166,6 +168,7 @@ export function createCore(
     uncommittedBytes: 0,
     transferee: 0,
     transferElapsed: 0,
+    holdsJoint: false,
     readsQueued: [],
     readRounds: [],
     readRound: 0,

@@ -15,6 +15,8 @@ export interface MembershipTarget {
   readonly learners: readonly ServerId[];
   /** Without this the change names the same decision as the current membership. */
   readonly follows?: number;
+  /** Without this the commit rule stays as it is. */
+  readonly inTwoCities?: boolean;
 }
 
 export type MembershipChange =
@@ -51,6 +53,11 @@ export function votersOf({ voters, outgoing }: Membership): ServerId[] {
 /** All members get the log. They are listed ascending. */
 export function membersOf({ voters, outgoing, learners }: Membership): ServerId[] {
   return ascending([...voters, ...outgoing, ...learners]);
+}
+
+/** A voter of either half of a joint membership votes. */
+export function votes({ voters, outgoing }: Membership, id: ServerId): boolean {
+  return voters.includes(id) || outgoing.includes(id);
 }
 
 export function isMember({ voters, outgoing, learners }: Membership, id: ServerId): boolean {
@@ -92,25 +99,24 @@ export function enterJoint(current: Membership, target: MembershipTarget): Membe
 
 export function leaveJoint(current: Membership): MembershipChange {
   if (!isJoint(current)) return { invalid: 'no joint change is under way' };
-  const { voters, learners, learnersNext, follows } = current;
+  const { learners, learnersNext } = current;
   return checked({
-    voters,
+    ...current,
     outgoing: [],
     learners: ascending([...learners, ...learnersNext]),
     learnersNext: [],
-    follows,
   });
 }
 
 /** A leader that has not heard of the registry's latest decision must not undo it. */
 function follow(
   current: Membership,
-  { follows = current.follows }: MembershipTarget,
+  { follows = current.follows, inTwoCities = current.inTwoCities === true }: MembershipTarget,
   lists: Omit<Membership, 'follows'>,
 ): MembershipChange {
   if (follows < current.follows)
     return { invalid: `it follows entry ${follows}, and the members follow ${current.follows}` };
-  return checked({ ...lists, follows });
+  return checked({ ...lists, follows, ...(inTwoCities && { inTwoCities }) });
 }
 
 function checked(membership: Membership): MembershipChange {
@@ -141,17 +147,20 @@ export function whyInvalid(membership: Membership): string | null {
 /** Older releases read this format alone, so it is written wherever it suffices. */
 const LISTS_FORMAT = 1;
 const FOLLOWING_FORMAT = 2;
+const TWO_CITIES_FORMAT = 3;
 const WORD = 2 ** 16;
 /** The format has three words for the number. */
 const FOLLOWS_END = WORD ** 3;
 
 /**
  * A membership is written as a version, in the second version also the entry that it follows as
- * three words with the lowest first, and then each list as a count and its ids. All are u16.
+ * three words with the lowest first, and then each list as a count and its ids. All are u16. The
+ * third version is the second one, and says that commits need two cities.
  */
 export function encodeMembership(membership: Membership): Uint8Array {
   const { voters, outgoing, learners, learnersNext, follows } = membership;
-  const words: number[] = follows === 0 ? [LISTS_FORMAT] : [FOLLOWING_FORMAT, ...inWords(follows)];
+  const format = formatOf(membership);
+  const words = format === LISTS_FORMAT ? [format] : [format, ...inWords(follows)];
   for (const list of [voters, outgoing, learners, learnersNext]) words.push(list.length, ...list);
   const bytes = new Uint8Array(2 * words.length);
   const view = new DataView(bytes.buffer);
@@ -170,20 +179,26 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   };
   const list = (): ServerId[] => Array.from({ length: word() }, word);
   const format = word();
-  if (format !== LISTS_FORMAT && format !== FOLLOWING_FORMAT)
+  if (format < LISTS_FORMAT || format > TWO_CITIES_FORMAT)
     throw new InvariantError(`membership format ${format} is unknown`);
   const follows = format === LISTS_FORMAT ? 0 : word() + WORD * (word() + WORD * word());
-  const membership = {
+  const membership: Membership = {
     voters: list(),
     outgoing: list(),
     learners: list(),
     learnersNext: list(),
     follows,
+    ...(format === TWO_CITIES_FORMAT && { inTwoCities: true }),
   };
   if (at !== bytes.byteLength) throw new InvariantError('a membership has bytes left over');
   const invalid = membersOf(membership).length === 0 ? null : whyInvalid(membership);
   if (invalid !== null) throw new InvariantError(`membership: ${invalid}`);
   return membership;
+}
+
+function formatOf({ follows, inTwoCities }: Membership): number {
+  if (inTwoCities) return TWO_CITIES_FORMAT;
+  return follows === 0 ? LISTS_FORMAT : FOLLOWING_FORMAT;
 }
 
 function inWords(follows: number): number[] {

@@ -42,7 +42,26 @@ export function quorumReachedInZones(
   return lowest;
 }
 
-/** A server has this zone until it is known. */
+/**
+ * Returns what voters of two cities have reached in each set. Unlike a set in one zone, a set in one
+ * city reaches nothing: whoever asked for two cities must never be served by one.
+ */
+export function reachedInTwoCities(
+  sets: VoterSets,
+  reached: (id: ServerId) => number,
+  cityOf: (id: ServerId) => number,
+): number {
+  let lowest = Number.MAX_SAFE_INTEGER;
+  for (const voters of sets) {
+    const second = secondZoneReached(voters, reached, cityOf);
+    if (voters.length > 0) lowest = Math.min(lowest, second === NO_BOUND ? 0 : second);
+  }
+  return lowest;
+}
+
+const NO_BOUND = Number.MAX_SAFE_INTEGER;
+
+/** A server has this zone, and this city, until it is known. */
 export const UNKNOWN_ZONE = -1;
 
 /**
@@ -73,7 +92,7 @@ function secondZoneReached(
     if (zone !== bestZone && zone !== UNKNOWN_ZONE) second = Math.max(second, reached(id));
   }
   if (!areKnown) return Math.max(second, all);
-  return second < 0 ? Number.MAX_SAFE_INTEGER : second;
+  return second < 0 ? NO_BOUND : second;
 }
 
 type VoteOutcome = 'won' | 'lost' | 'pending';

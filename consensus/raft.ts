@@ -27,7 +27,7 @@ import {
   handleReadReply,
   requestRead,
 } from './reads.ts';
-import { changeMembership, dropLeavers } from './reconfigure.ts';
+import { changeMembership, dropLeavers, settleMembership } from './reconfigure.ts';
 import { askToRecover, endRecovery, handleRecover, handleRecoverReply } from './recover.ts';
 import {
   appendOwn,
@@ -297,6 +297,25 @@ export class Raft {
   }
 
   /**
+   * While a leader holds a joint membership, both halves vote on. A leader that is to leave can so
+   * transfer leadership to the voter that takes its place, which then ends the change. The hold ends
+   * with the leadership.
+   */
+  holdJoint(holds: boolean): void {
+    const core = this.#core;
+    if (core.role !== 'leader' || core.holdsJoint === holds) return;
+    core.holdsJoint = holds;
+    if (!holds) settleMembership(core);
+  }
+
+  /** The new bounds count from the next candidacy timeout that is drawn. */
+  setCandidacy(candidacyTicksMin: number, candidacyTicksMax: number): void {
+    const config = { ...this.#core.config, candidacyTicksMin, candidacyTicksMax };
+    checkConfig(config);
+    this.#core.config = config;
+  }
+
+  /**
    * A follower campaigns at once, without asking for pre-votes. The shell calls this where the
    * leader lives and yet can't do its work.
    */
@@ -415,6 +434,12 @@ export class Raft {
   /** The membership of the last such entry in the log counts, committed or not. */
   get membership(): Membership {
     return this.#core.log.membership;
+  }
+
+  /** True unless a change of members is in the log and not committed. */
+  get isMembershipCommitted(): boolean {
+    const { log } = this.#core;
+    return log.membershipIndex <= log.commit;
   }
 
   get commit(): number {

@@ -117,6 +117,7 @@ export function settleMembership(core: Core): void {
   const { log } = core;
   if (core.role !== 'leader' || !ownTermCommitted(core) || log.membershipIndex > log.commit) return;
   if (isJoint(log.membership)) {
+    if (core.holdsJoint) return;
     const change = leaveJoint(log.membership);
     invariant('membership' in change, 'a joint membership can be left');
     appendMembership(core, change.membership);

@@ -5,7 +5,7 @@
 import { type Core, progressOf, trace } from './core.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import type { Progress } from './progress.ts';
-import { quorumReachedInZones } from './quorum.ts';
+import { quorumReachedInZones, reachedInTwoCities } from './quorum.ts';
 import { openReadRound } from './reads.ts';
 import { settleMembership, switchMembership } from './reconfigure.ts';
 import { askToRecover } from './recover.ts';
@@ -216,7 +216,11 @@ export function handleAppendReply(core: Core, message: AppendReply): void {
  */
 export function advanceCommit(core: Core): void {
   const match = (id: ServerId) => progressOf(core, id)?.match ?? 0;
-  const reached = quorumReachedInZones(core.voterSets, match, core.config.zoneOf);
+  const { voterSets, config, log } = core;
+  let reached = quorumReachedInZones(voterSets, match, config.zoneOf);
+  // The entry that gives up the second city must itself reach that city.
+  if (log.membership.inTwoCities || log.committedMembership.inTwoCities)
+    reached = Math.min(reached, reachedInTwoCities(voterSets, match, config.cityOf));
   if (reached < core.termStart || !commitTo(core, reached)) return;
   broadcastAppend(core);
   settleMembership(core);

@@ -98,6 +98,7 @@ function leaveRole(core: Core): void {
   core.votes.clear();
   core.progress = [];
   core.transferee = 0;
+  core.holdsJoint = false;
   core.candidacyElapsed = 0;
   core.leaderElapsed = 0;
   core.candidacyTicks = drawCandidacyTicks(core.config);

@@ -44,6 +44,8 @@ export interface Membership {
    * before it.
    */
   readonly follows: number;
+  /** If this is set, a commit needs voters of two cities, and not only of two zones. */
+  readonly inTwoCities?: true;
 }
 
 /** The log may start after `index`, where a snapshot holds the state. */
@@ -355,6 +357,8 @@ export interface RaftConfig {
    * needs acks of two zones where the voters have two.
    */
   readonly zoneOf: (server: ServerId) => number;
+  /** Cities are numbered as zones are. They count where the membership says `inTwoCities`. */
+  readonly cityOf: (server: ServerId) => number;
   /** A leader sends heartbeats every 10 ticks, which are 50 ms. */
   readonly heartbeatTicks: number;
   /**
