@@ -27,6 +27,8 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     );
   }
   const stored = log.unit(unit);
+  // Rot can bring back the entries of a deleted copy, under the books of the copy that came later.
+  if (index < stored.firstIndex() - 1 && stored.recovering) log.empty(unit);
   if (index < stored.firstIndex() - 1) {
     throw new EvenkeelError(
       'books_behind',

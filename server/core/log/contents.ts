@@ -97,7 +97,8 @@ export class Contents {
     else if (type === RecordType.installing) {
       checkInstalling(unit, { index, term }, error);
       unit.setInstalling({ index, term });
-    } else {
+    } else if (type === RecordType.emptied) unit.empty();
+    else {
       const mark = { index, term, membership: decodeMembership(payload) };
       if (type === RecordType.compacted) {
         checkCompacted(unit, mark, error);

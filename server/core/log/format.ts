@@ -20,7 +20,7 @@
  * segments before it, which are removed once nobody needs their entries. Terms and votes are in a
  * file of their own too (votes.ts).
  *
- * There is room for more record types from 8 on, record flags (bit 0: payload is lz4), and mark
+ * There is room for more record types from 9 on, record flags (bit 0: payload is lz4), and mark
  * flags from bit 1. Whatever this version does not know, it refuses.
  *
  * Records are written plain. The disk may compress a segment once it is full, and still shows the

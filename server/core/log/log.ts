@@ -12,7 +12,7 @@ import type { Contents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
 import { type LogIdentity, segmentName, viewOf } from './format.ts';
-import { mergeVotes, votesOf } from './merge-votes.ts';
+import { mergeVotes, noteEnd, votesOf } from './merge-votes.ts';
 import { type RecordFields, RecordType, recordBytes } from './record.ts';
 import { recover } from './recovery.ts';
 import { SegmentRemover } from './segment-remover.ts';
@@ -213,6 +213,39 @@ export class Log {
     const unit = this.unit(unitId);
     unit.recovering = false;
     unit.held = null;
+    unit.copy = 'here';
+    this.#votesChanged = true;
+  }
+
+  /**
+   * Notes that this server's copy of the unit is to be deleted, and how far its log went. Nothing of
+   * the copy may go before the next flush is done.
+   */
+  noteDeletion(unitId: number): void {
+    this.#checkUsable();
+    const unit = this.unit(unitId);
+    noteEnd(unit);
+    unit.copy = 'deleted';
+    // The votes file lists only units that have records.
+    if (!unit.hasRecords) this.#addHardState(unit, unit.hardState());
+    this.#votesChanged = true;
+  }
+
+  /** Drops all entries of a unit that is recovering: the votes file must know how far they went. */
+  empty(unitId: number): void {
+    this.#checkUsable();
+    const unit = this.unit(unitId);
+    check(unit.recovering, `unit ${unitId} would forget how far its log went`);
+    noteEnd(unit);
+    this.#votesChanged = true;
+    this.#add({ type: RecordType.emptied, unit: unitId, kind: 0, term: 0, index: 0 }, NO_PAYLOAD);
+    unit.empty();
+  }
+
+  /** The unit gets a new copy. The old one must be gone durably, its entries and its books. */
+  noteReturn(unitId: number): void {
+    this.#checkUsable();
+    this.unit(unitId).copy = 'returning';
     this.#votesChanged = true;
   }
 
@@ -261,9 +294,9 @@ export class Log {
     return this.#writer.busy;
   }
 
-  /** Units that may lack entries which they have acknowledged, in ascending order. */
+  /** Units that damage may have cost entries which they have acknowledged, in ascending order. */
   get recovering(): readonly UnitLog[] {
-    return this.#contents.units().filter(({ recovering }) => recovering);
+    return this.#contents.units().filter(({ recovering, copy }) => recovering && copy === 'here');
   }
 
   /** The size includes what is still buffered. */

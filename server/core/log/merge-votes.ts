@@ -32,10 +32,11 @@ export function mergeVotes(
   }
   const lost = rot ?? lossOf(found, newestSegment > 0);
   const newerInFile: { unit: UnitLog; hardState: HardState }[] = [];
-  for (const { unit: id, term, vote, recovering, held } of found ?? []) {
+  for (const { unit: id, term, vote, recovering, held, copy } of found ?? []) {
     const unit = contents.unit(id);
     unit.recovering = recovering;
     unit.held = held;
+    unit.copy = copy;
     const log = unit.hardState();
     const hardState = newer(log, { term, vote });
     if (hardState !== log) newerInFile.push({ unit, hardState });
@@ -67,6 +68,13 @@ function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
   unit.recovering = true;
 }
 
+/** The unit's entries are to go, so it must remember how far they went. */
+export function noteEnd(unit: UnitLog): void {
+  if (!unit.recovering) unit.held = unit.end;
+  else if (unit.held !== null) unit.held = further(unit.held, unit.end);
+  unit.recovering = true;
+}
+
 function further(a: LogPosition | null, b: LogPosition | null): LogPosition {
   const { term, index } = isUpToDate(a!.term, a!.index, b!.term, b!.index) ? a! : b!;
   return { term, index };
@@ -94,7 +102,7 @@ function newer(log: HardState, votes: { term: number; vote: number }): HardState
 export function votesOf(contents: Contents): UnitVote[] {
   return contents.units().map((unit) => {
     const { term, vote } = unit.hardState();
-    const { recovering, held } = unit;
-    return { unit: unit.id, term, vote, recovering, held };
+    const { recovering, held, copy } = unit;
+    return { unit: unit.id, term, vote, recovering, held, copy };
   });
 }

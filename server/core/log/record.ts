@@ -38,9 +38,11 @@ export const RecordType = {
    * says that none are to come.
    */
   installing: 7,
+  /** The unit's log is empty and begins at entry 1 again. Its term and vote stay. */
+  emptied: 8,
 } as const;
 
-const LAST_TYPE = RecordType.installing;
+const LAST_TYPE = RecordType.emptied;
 
 export interface RecordFields {
   readonly type: number;

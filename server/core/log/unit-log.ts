@@ -18,6 +18,7 @@ import { recordBytes } from './record.ts';
 import type { Segments } from './segments.ts';
 import { TermRuns } from './term-runs.ts';
 import type { UnitState } from './unit-state.ts';
+import type { CopyState } from './votes.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
 /** An entry whose segment is gone has this position until a later record says where it lies now. */
@@ -37,9 +38,11 @@ export class UnitLog implements LogStore, CachedUnit {
    * tells.
    */
   held: LogPosition | null = null;
+  /** A unit whose copy is not simply here is `recovering` too, though nothing is damaged. */
+  copy: CopyState = 'here';
   readonly #disk: Disk;
   readonly #segments: Segments;
-  readonly #positions = new Positions();
+  #positions = new Positions();
   readonly #terms = new TermRuns();
   readonly #recent = new RecentEntries();
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
@@ -213,6 +216,18 @@ export class UnitLog implements LogStore, CachedUnit {
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
     this.startAfter(mark);
     this.#installing = NO_BOOKS;
+  }
+
+  /** Drops all but term and vote. Only `Log` may call this. */
+  empty(): void {
+    if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
+    this.#positions = new Positions();
+    this.#terms.set([]);
+    this.#start = null;
+    this.#booksMark = null;
+    this.#installing = NO_BOOKS;
+    this.#unorderedTo = 0;
+    this.setHardState({ ...this.#hardState, commit: 0 });
   }
 
   /** Only `Log` may call this, since a record must go with it. */

@@ -4,6 +4,12 @@ import type { Disk, DiskDone } from '../disk.ts';
 import { check } from './error.ts';
 import { BLOCK_BYTES, getU53, nextBlock, setU53, viewOf } from './format.ts';
 
+/**
+ * A server that no longer holds a unit has `deleted` its copy, or is about to. If the unit comes
+ * back, it is `returning` until its log is as long as it was.
+ */
+export type CopyState = 'here' | 'deleted' | 'returning';
+
 /** A unit must keep what it has promised in elections, whatever becomes of its log. */
 export interface UnitVote {
   readonly unit: number;
@@ -13,6 +19,7 @@ export interface UnitVote {
   readonly recovering: boolean;
   /** How far the unit's log went before the loss; null if nothing is lost, or nothing tells. */
   readonly held: LogPosition | null;
+  readonly copy: CopyState;
 }
 
 export const VOTES_FILE = 'votes';
@@ -24,6 +31,8 @@ const VOTE_BYTES = 24;
 const UNITS_MAX = Math.floor((VOTES_SLOT_BYTES - HEAD_BYTES) / VOTE_BYTES);
 const MAGIC = 0x65746f76;
 const RECOVERING = 1;
+/** The bits above RECOVERING hold the place in this list. */
+const COPY_STATES: readonly CopyState[] = ['here', 'deleted', 'returning'];
 const NO_SLOT = -1;
 
 interface Slot {
@@ -140,12 +149,14 @@ function readSlot(disk: Disk, slot: number): Slot | null {
   const votes = Array.from({ length: count }, (_, i) => {
     const at = HEAD_BYTES + VOTE_BYTES * i;
     const unit = view.getUint32(at, true);
+    const flags = view.getUint32(at + 16, true);
     return {
       unit,
       vote: view.getUint32(at + 4, true),
       term: getU53(view, at + 8),
-      recovering: view.getUint32(at + 16, true) === RECOVERING,
+      recovering: (flags & RECOVERING) !== 0,
       held: held.get(unit) ?? null,
+      copy: COPY_STATES[flags >> 1]!,
     };
   });
   return { sequence: getU53(view, 16), votes };
@@ -162,12 +173,12 @@ function encodeSlot({ sequence, votes }: Slot): Uint8Array {
   view.setUint32(8, votes.length, true);
   view.setUint32(12, lost.length, true);
   setU53(view, 16, sequence);
-  for (const [i, { unit, term, vote, recovering }] of votes.entries()) {
+  for (const [i, { unit, term, vote, recovering, copy }] of votes.entries()) {
     const at = HEAD_BYTES + VOTE_BYTES * i;
     view.setUint32(at, unit, true);
     view.setUint32(at + 4, vote, true);
     setU53(view, at + 8, term);
-    view.setUint32(at + 16, recovering ? RECOVERING : 0, true);
+    view.setUint32(at + 16, (recovering ? RECOVERING : 0) | (COPY_STATES.indexOf(copy) << 1), true);
   }
   for (const [i, { unit, held }] of lost.entries()) {
     const at = HEAD_BYTES + VOTE_BYTES * (votes.length + i);
