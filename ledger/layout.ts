@@ -115,8 +115,13 @@ export const RuleVersion = {
   compactBooks: 16,
   /** Entries may be packed (packed-entry.ts). */
   packedEntries: 16,
+  /**
+   * Money moves as before. A server that knows these rules reads the registry's entries about zones
+   * and placements, and can do without a copy of a unit.
+   */
+  layout: 17,
   /** This release can apply no newer rules. */
-  last: 16,
+  last: 17,
 } as const;
 
 /**

@@ -174,6 +174,23 @@ export const LEADERLESS_ASK_MS = 500;
 
 /** A cluster has at most this many servers. */
 export const SERVERS_MAX = 32;
+/** A cluster has at most this many zones, and a city's name at most this many UTF-16 units. */
+export const ZONES_MAX = 32;
+export const CITY_CHARS_MAX = 64;
+export const LEADER_WEIGHT_MAX = 100;
+/** More voters would make each change of the registry wait for more servers. */
+export const REGISTRY_VOTERS_MAX = 5;
+/** The registry recognises a repeat of this many of the newest requests about the layout. */
+export const LAYOUT_REQUESTS_KEPT = 1_024;
+/**
+ * A leader that gives up its copy tries for this long to hand the lead over. After that it leaves
+ * anyway, and the requests under way are asked again.
+ */
+export const HAND_OVER_MS_MAX = 2_000;
+/** A server asks at this interval whether a unit still needs a copy that the registry took away. */
+export const DEPARTURE_ASK_MS = 250;
+/** After this many refusals that each name another leader, the registry's list is followed again. */
+export const HINTS_IN_A_ROW_MAX = 2;
 /**
  * A learner may lag by this many entries when it becomes a voter, and a voter when it takes over
  * leadership.

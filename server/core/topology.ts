@@ -1,4 +1,3 @@
-import { UNKNOWN_ZONE } from '../../consensus/quorum.ts';
 import type { ServerId } from '../../consensus/types.ts';
 import { SLOT_COUNT } from '../../ledger/layout.ts';
 
@@ -7,11 +6,47 @@ export interface Topology {
   readonly zones: readonly Zone[];
   readonly servers: readonly ServerPlace[];
   readonly ledgers: readonly LedgerDefinition[];
-  /** Units are numbered from 1, and every server has a replica of each. */
+  /** Units are numbered from 1. */
   readonly units: number;
   /** Ids of removed servers are never used again. */
   readonly removed?: readonly ServerId[];
+  /** Each placed unit has this many copies that vote: 3 or 5. Without it COPIES_BY_DEFAULT. */
+  readonly copies?: number;
+  /** This is absent until the first entry about the layout, which the first release can't read. */
+  readonly layout?: Layout;
 }
+
+export const COPIES_BY_DEFAULT = 3;
+
+/** A commit outlives the loss of any one of these. */
+export type Survives = 'zone' | 'city';
+
+/** Where units live, and what their commits rest on. */
+export interface Layout {
+  readonly survives: Survives;
+  /**
+   * These two servers hold every unit, where need be without a vote. There are none while all units
+   * are on all servers.
+   */
+  readonly keepers: readonly ServerId[];
+  /** A unit without a placement is on all servers. */
+  readonly placements: readonly Placement[];
+}
+
+export interface Placement {
+  readonly unit: number;
+  /** The first server leads while all is well. A removed one stays until another takes its place. */
+  readonly servers: readonly ServerId[];
+  /** No copy may lie outside these zones. */
+  readonly zones?: readonly string[];
+  /** While a copy moves, these are the servers from before the move. */
+  readonly before?: readonly ServerId[];
+  /** The unit is to get these servers, copy by copy. */
+  readonly goal?: readonly ServerId[];
+}
+
+/** Zone names are used in folder names and in link rules, where a number means a server. */
+export const ZONE_NAME = /^[a-z][a-z0-9-]{0,31}$/;
 
 export interface Zone {
   readonly name: string;
@@ -57,20 +92,66 @@ export function slotOwners(units: number): Uint16Array {
   return owners;
 }
 
-/**
- * The server that should lead a unit while all is well: zones take turns by weight, and within a
- * zone its servers take turns. A drained zone has no turn. The result is 0 if no zone may lead.
- */
-export function preferredLeader(
-  topology: Pick<Topology, 'zones' | 'servers'>,
+/** The part of a topology that says who holds and leads a unit. */
+export type Places = Pick<Topology, 'zones' | 'servers' | 'units' | 'layout'>;
+
+export function placementOf(
+  { layout }: Pick<Topology, 'layout'>,
   unit: number,
-): ServerId {
+): Placement | undefined {
+  const placements = layout?.placements ?? [];
+  // Mostly all units have one.
+  if (placements[unit - 1]?.unit === unit) return placements[unit - 1];
+  return placements.find((placement) => placement.unit === unit);
+}
+
+/** The registry wants these servers to have a copy of the unit, those that are to vote first. */
+export function holdersOf(topology: Places, unit: number): readonly ServerId[] {
+  const placement = placementOf(topology, unit);
+  if (placement === undefined) return topology.servers.map(({ id }) => id);
+  return [...new Set([...placement.servers, ...topology.layout!.keepers])];
+}
+
+/** A fourth voter would survive no more than three, so it waits for the fifth. */
+export function votersOfList(servers: readonly ServerId[]): readonly ServerId[] {
+  return servers.length === 4 ? servers.slice(0, 3) : servers;
+}
+
+/**
+ * The server that should lead a unit while all is well: the first of its placement outside drained
+ * zones. For other units zones take turns by weight, and within a zone its servers take turns. The
+ * result is 0 if no zone may lead.
+ */
+export function preferredLeader(topology: Places, unit: number): ServerId {
+  const placement = placementOf(topology, unit);
+  if (placement === undefined) return leaderByTurns(topology, unit);
+  const mayLead = (id: ServerId) => {
+    const zone = zoneOfServer(topology, id);
+    return zone !== undefined && zone.drained !== true;
+  };
+  return placement.servers.find(mayLead) ?? 0;
+}
+
+function leaderByTurns(topology: Places, unit: number): ServerId {
   const turns = turnsOf(topology);
   if (turns.length === 0) return 0;
-  const zone = turns[unit % turns.length]!;
-  const servers = topology.servers.filter((server) => server.zone === zone.name);
-  if (servers.length === 0) return 0;
-  return servers[Math.floor(unit / turns.length) % servers.length]!.id;
+  // With more turns than units the first zone would lead all. The first release leaves it so, and
+  // beside it leadership would wander if this one chose otherwise.
+  const isStretched = topology.layout !== undefined && turns.length > topology.units;
+  const turn = isStretched
+    ? Math.floor(((Math.max(unit, 1) - 0.5) * turns.length) / topology.units)
+    : unit % turns.length;
+  const servers = topology.servers.filter((server) => server.zone === turns[turn]!.name);
+  return servers[(isStretched ? unit : Math.floor(unit / turns.length)) % servers.length]!.id;
+}
+
+/** The result is undefined for a server that is no member. */
+export function zoneOfServer(
+  { zones, servers }: Pick<Topology, 'zones' | 'servers'>,
+  server: ServerId,
+): Zone | undefined {
+  const name = servers.find(({ id }) => id === server)?.zone;
+  return zones.find((zone) => zone.name === name);
 }
 
 /** If all zones with a weight are drained, the other zones lead. */
@@ -86,14 +167,25 @@ function turnsOf({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[
  * cities. It campaigns last.
  */
 export function isRemote(topology: Topology, server: ServerId): boolean {
-  const zoneName = topology.servers.find((place) => place.id === server)?.zone;
-  const zone = topology.zones.find((candidate) => candidate.name === zoneName);
+  const zone = zoneOfServer(topology, server);
   if (zone === undefined) return false;
   const leading = topology.zones.filter((candidate) => candidate.leaderWeight > 0);
   return leading.length > 0 && leading.every((other) => other.city !== zone.city);
 }
 
-/** A zone's number is its place in the list. */
-export function zoneNumber({ zones }: Topology, zone: string | undefined): number {
-  return zone === undefined ? UNKNOWN_ZONE : zones.findIndex(({ name }) => name === zone);
+/** A server stands in this zone of this city. */
+export interface Site {
+  readonly zone: string;
+  readonly city: string;
+}
+
+/** Gives the site of a server, also of a removed one; undefined for a stranger. */
+export type SiteOf = (server: ServerId) => Site | undefined;
+
+/** Gives the sites of the members alone. */
+export function sitesOf(topology: Pick<Topology, 'zones' | 'servers'>): SiteOf {
+  return (server) => {
+    const zone = zoneOfServer(topology, server);
+    return zone && { zone: zone.name, city: zone.city };
+  };
 }

@@ -32,7 +32,7 @@ export function copiesOf<Unit extends CopiedUnit>(
   unit: number,
 ): (Copy & { readonly unit: Unit })[] {
   return hosts.flatMap(({ id, server }) => {
-    const replica = server?.units[unit - 1];
+    const replica = server?.units.find((held) => held.unit === unit);
     return replica === undefined ? [] : [{ server: id, unit: replica }];
   });
 }

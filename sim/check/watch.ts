@@ -72,7 +72,7 @@ export class Watch implements Watcher {
     results: Results | null,
   ): void {
     const host = world.host(server);
-    const raft = host.server?.units[unit - 1]?.group.raft;
+    const raft = host.server?.unit(unit)?.group.raft;
     // While a server starts it applies what it has read back, and is not there yet.
     if (raft !== undefined) {
       this.promises(server, unit, { process: host.server, term: raft.term, commit: raft.commit });

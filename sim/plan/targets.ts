@@ -122,7 +122,7 @@ function fixedServers(target: Target, topology: TopologyName): ServerId[] | null
 
 function leads(server: Standing['hosts'][number]['server'], unit: number): boolean {
   if (server === null) return false;
-  const led = unit === 0 ? server.registry : server.units[unit - 1];
+  const led = unit === 0 ? server.registry : server.units.find((held) => held.unit === unit);
   return led?.group.serving === true;
 }
 

@@ -88,7 +88,7 @@ class Run {
     const recorder = new Recorder({
       units: plan.units,
       nowMs: () => world.scheduler.nowUs / 1_000,
-      termOf: (server, unit) => world.host(server).server?.units[unit - 1]?.group.raft.term ?? 0,
+      termOf: (server, unit) => world.host(server).server?.unit(unit)?.group.raft.term ?? 0,
     });
     this.#recorder = recorder;
     const world: World = new World({

@@ -26,6 +26,10 @@ function setUp(
     random: () => 0,
     epoch: 1,
     openBooks,
+    hasBooks: () => false,
+    removeBooks: () => {
+      throw new Error('a lone server keeps all its units');
+    },
     send: (_to, message) => sent.push(message),
     wake: () => {},
     log: () => {},

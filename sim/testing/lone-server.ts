@@ -43,6 +43,10 @@ export class LoneServer {
       clock: { monotonicMs: () => 0, wallNs: () => 0n },
       random: () => 0,
       epoch: 1,
+      hasBooks: () => false,
+      removeBooks: () => {
+        throw new Error('a lone server keeps all its units');
+      },
       openBooks: (unit) => new SimulatedBooks(unit, () => {}),
       send: (_to, message) => this.sent.push(message),
       wake: () => {},

@@ -227,6 +227,12 @@ export class Host {
       random: () => random.next(),
       epoch: this.#process,
       openBooks: (unit) => this.#openBooks(unit),
+      hasBooks: (unit) => this.#books.has(unit),
+      removeBooks: (unit, done) =>
+        this.#later(BOOKS_US * this.booksSlowness, mix(this.#whats.books, unit), () => {
+          this.#books.delete(unit);
+          done(null);
+        }),
       send: (to, message) => this.#say(to, message),
       wake: () => this.#wake(),
       log: (level, text) => this.#options.log(this.id, level, text),
@@ -585,7 +591,7 @@ export class Host {
   #tickOn(): void {
     const ticks = Math.min(this.#ticksDue, TICKS_AT_ONCE_MAX);
     this.#ticksDue = 0;
-    this.#work.tickUnits += ticks * this.#options.server.topology.units;
+    this.#work.tickUnits += ticks * (this.#server?.units.length ?? 0);
     for (let i = 0; i < ticks; i += 1) this.#server?.tick();
     this.#wake();
   }

@@ -25,6 +25,10 @@ export interface WorldOptions {
    * cluster brings it in.
    */
   readonly later?: readonly ServerPlace[];
+  /** The cluster is founded with these zones, and not with hz1, hz2 and sh1. */
+  readonly zones?: readonly Zone[];
+  /** With fewer copies than servers the units are spread. Without this they are on all servers. */
+  readonly copies?: number;
   /** The weights are those of hz1, hz2 and sh1. */
   readonly leaderWeights?: LeaderWeights;
   /**
@@ -120,10 +124,12 @@ export class World {
     this.#options = options;
     this.scheduler = new Scheduler(new Random(seed, 'same-time order'));
     this.#topology = {
-      zones: ZONES.map((zone, i) => ({ ...zone, leaderWeight: leaderWeights[i]! })),
+      zones:
+        options.zones ?? ZONES.map((zone, i) => ({ ...zone, leaderWeight: leaderWeights[i]! })),
       servers: options.servers ?? TOPOLOGIES['1-1-1'],
       ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }],
       units: options.units,
+      ...(options.copies !== undefined && { copies: options.copies }),
     };
     this.#links = options.links ?? [];
     this.#ended = options.ended ?? (() => {});
@@ -305,6 +311,12 @@ export class World {
   /** The registry has taken a change of the cluster. */
   changed(change: ClusterChange): void {
     this.#topology = changedTopology(this.#topology, change);
+  }
+
+  /** The registry has taken another zone, in which machines may stand from now on. */
+  addZone(zone: Zone): void {
+    const others = this.#topology.zones.filter(({ name }) => name !== zone.name);
+    this.#topology = { ...this.#topology, zones: [...others, zone] };
   }
 
   /** The server's disk does it wrong, so until the next start its process may end itself. */

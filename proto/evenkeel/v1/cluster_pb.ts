@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3Qi2gQKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cyIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkiXQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCSIaCgdQcm9ncmFtEg8KB3ZlcnNpb24YASABKAkiPwoMQXVkaXRUcm91YmxlEgsKA2xvZxgBIAEoDRITCgt1bnNpZ25lZF9tcxgCIAEoBBINCgVlcnJvchgDIAEoCSIwCgtSZWZ1c2VkUGVlchIRCglzZXJ2ZXJfaWQYASABKA0SDgoGcmVhc29uGAIgASgJInEKCFJlY292ZXJ5Eg8KB3VuaXRfaWQYASABKA0SEgoKbGFzdF9pbmRleBgCIAEoBBISCgpoZWxkX2luZGV4GAMgASgEEhIKCmdvYWxfaW5kZXgYBCABKAQSGAoQbGVhZGVyX3NlcnZlcl9pZBgFIAEoDSI8CgRab25lEgwKBG5hbWUYASABKAkSFQoNbGVhZGVyX3dlaWdodBgCIAEoDRIPCgdkcmFpbmVkGAMgASgIIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyJKChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIRCgljZXJ0X25hbWUYAiABKAkiEwoRQWRkU2VydmVyUmVzcG9uc2UiPwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDRITCgthY2NlcHRfcmlzaxgCIAEoCCIXChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2UiIAoQRHJhaW5ab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhMKEURyYWluWm9uZVJlc3BvbnNlIiIKElJlc3RvcmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhUKE1Jlc3RvcmVab25lUmVzcG9uc2UiTgoYTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SEgoKbWluX2FnZV9tcxgCIAEoDRINCgVsaW1pdBgDIAEoDSJXChlMaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlEiwKCWNyb3NzaW5ncxgBIAMoCzIZLmV2ZW5rZWVsLnYxLk9wZW5Dcm9zc2luZxIMCgRtb3JlGAIgASgIItMBCgxPcGVuQ3Jvc3NpbmcSCgoCaWQYASABKAwSGAoQZGViaXRfYWNjb3VudF9pZBgCIAEoDBIZChFjcmVkaXRfYWNjb3VudF9pZBgDIAEoDBIOCgZhbW91bnQYBCABKAwSDgoGbGVkZ2VyGAUgASgNEhQKDGhvbWVfdW5pdF9pZBgGIAEoDRITCgtmYXJfdW5pdF9pZBgHIAEoDRInCgRzdGVwGAggASgOMhkuZXZlbmtlZWwudjEuQ3Jvc3NpbmdTdGVwEg4KBmFnZV9ucxgJIAEoBiJKChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwifQoXR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USDQoFZXBvY2gYASABKA0SKwoHbGVkZ2VycxgCIAMoCzIaLmV2ZW5rZWVsLnYxLkxlZGdlckJhbGFuY2USDQoFd3JvbmcYAyADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgMInIKDUxlZGdlckJhbGFuY2USDgoGbGVkZ2VyGAEgASgNEicKBWNvZGVzGAIgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2USKAoFcGFpcnMYAyADKAsyGS5ldmVua2VlbC52MS5DbGVhcmluZ1BhaXIijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIv4DCgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUyhgYKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QiuAUKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQiSQoJUGxhY2VtZW50Eg8KB3NlcnZlcnMYASADKA0SDQoFem9uZXMYAiADKAkSDgoGYmVmb3JlGAMgAygNEgwKBGdvYWwYBCADKA0iQwoOQWRkWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIMCgRjaXR5GAIgASgJEhUKDWxlYWRlcl93ZWlnaHQYAyABKA0iEQoPQWRkWm9uZVJlc3BvbnNlImgKDlNldFpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkSEQoEY2l0eRgCIAEoCUgAiAEBEhoKDWxlYWRlcl93ZWlnaHQYAyABKA1IAYgBAUIHCgVfY2l0eUIQCg5fbGVhZGVyX3dlaWdodCIRCg9TZXRab25lUmVzcG9uc2UiIQoRUmVtb3ZlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIUChJSZW1vdmVab25lUmVzcG9uc2UiUAoPTW92ZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SFgoOZnJvbV9zZXJ2ZXJfaWQYAiABKA0SFAoMdG9fc2VydmVyX2lkGAMgASgNIjkKEE1vdmVVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iMgoQUGxhY2VVbml0UmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEg0KBXpvbmVzGAIgAygJIjoKEVBsYWNlVW5pdFJlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIjQKE0JhbGFuY2VVbml0c1JlcXVlc3QSDQoFYXBwbHkYASABKAgSDgoGY29waWVzGAIgASgNIj0KFEJhbGFuY2VVbml0c1Jlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIicKEVNldEtlZXBlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0iFAoSU2V0S2VlcGVyc1Jlc3BvbnNlIjkKDlN1cnZpdmVSZXF1ZXN0EicKCHN1cnZpdmVzGAEgASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMiEQoPU3Vydml2ZVJlc3BvbnNlIkMKCkxheW91dFBsYW4SJAoFbW92ZXMYASADKAsyFS5ldmVua2VlbC52MS5Vbml0TW92ZRIPCgdrZWVwZXJzGAIgAygNIksKCFVuaXRNb3ZlEg8KB3VuaXRfaWQYASABKA0SFwoPZnJvbV9zZXJ2ZXJfaWRzGAIgAygNEhUKDXRvX3NlcnZlcl9pZHMYAyADKA0iMgoMQWNjZXNzU3RhdHVzEhAKCGluX2ZvcmNlGAEgASgIEhAKCHRyb3VibGVzGAIgAygJIl0KA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iSgoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCBIMCgRjaXR5GAQgASgJIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyJKChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIRCgljZXJ0X25hbWUYAiABKAkiEwoRQWRkU2VydmVyUmVzcG9uc2UiPwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDRITCgthY2NlcHRfcmlzaxgCIAEoCCIXChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2UiIAoQRHJhaW5ab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhMKEURyYWluWm9uZVJlc3BvbnNlIiIKElJlc3RvcmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhUKE1Jlc3RvcmVab25lUmVzcG9uc2UiTgoYTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SEgoKbWluX2FnZV9tcxgCIAEoDRINCgVsaW1pdBgDIAEoDSJXChlMaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlEiwKCWNyb3NzaW5ncxgBIAMoCzIZLmV2ZW5rZWVsLnYxLk9wZW5Dcm9zc2luZxIMCgRtb3JlGAIgASgIItMBCgxPcGVuQ3Jvc3NpbmcSCgoCaWQYASABKAwSGAoQZGViaXRfYWNjb3VudF9pZBgCIAEoDBIZChFjcmVkaXRfYWNjb3VudF9pZBgDIAEoDBIOCgZhbW91bnQYBCABKAwSDgoGbGVkZ2VyGAUgASgNEhQKDGhvbWVfdW5pdF9pZBgGIAEoDRITCgtmYXJfdW5pdF9pZBgHIAEoDRInCgRzdGVwGAggASgOMhkuZXZlbmtlZWwudjEuQ3Jvc3NpbmdTdGVwEg4KBmFnZV9ucxgJIAEoBiJKChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwifQoXR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USDQoFZXBvY2gYASABKA0SKwoHbGVkZ2VycxgCIAMoCzIaLmV2ZW5rZWVsLnYxLkxlZGdlckJhbGFuY2USDQoFd3JvbmcYAyADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgMInIKDUxlZGdlckJhbGFuY2USDgoGbGVkZ2VyGAEgASgNEicKBWNvZGVzGAIgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2USKAoFcGFpcnMYAyADKAsyGS5ldmVua2VlbC52MS5DbGVhcmluZ1BhaXIijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIvkECgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKkoKCFN1cnZpdmVzEhgKFFNVUlZJVkVTX1VOU1BFQ0lGSUVEEAASEQoNU1VSVklWRVNfWk9ORRABEhEKDVNVUlZJVkVTX0NJVFkQAipkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMuAKCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJECgdBZGRab25lEhsuZXZlbmtlZWwudjEuQWRkWm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BZGRab25lUmVzcG9uc2USRAoHU2V0Wm9uZRIbLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU2V0Wm9uZVJlc3BvbnNlEk0KClJlbW92ZVpvbmUSHi5ldmVua2VlbC52MS5SZW1vdmVab25lUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXNwb25zZRJHCghNb3ZlVW5pdBIcLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVzcG9uc2USSgoJUGxhY2VVbml0Eh0uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVxdWVzdBoeLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlc3BvbnNlElMKDEJhbGFuY2VVbml0cxIgLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1JlcXVlc3QaIS5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXNwb25zZRJNCgpTZXRLZWVwZXJzEh4uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1JlcXVlc3QaHy5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVzcG9uc2USRAoHU3Vydml2ZRIbLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU3Vydml2ZVJlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -144,6 +144,34 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.AccessStatus access = 18;
    */
   access?: AccessStatus | undefined;
+
+  /**
+   * The registry's rule for commits. Each unit says whether it has gone over. Unspecified: the release knows zones alone.
+   *
+   * @generated from field: evenkeel.v1.Survives survives = 19;
+   */
+  survives: Survives;
+
+  /**
+   * A unit with a placement has this many copies that vote.
+   *
+   * @generated from field: uint32 copies = 20;
+   */
+  copies: number;
+
+  /**
+   * These servers hold every unit, keep the log of epochs, and give exports and backups. Empty: all servers do.
+   *
+   * @generated from field: repeated uint32 keepers = 21;
+   */
+  keepers: number[];
+
+  /**
+   * The answering server's disk has this much room beyond its reserve.
+   *
+   * @generated from field: uint64 room_bytes = 22;
+   */
+  roomBytes: bigint;
 };
 
 /**
@@ -152,6 +180,409 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * The registry has given a unit these servers. The keepers hold it too.
+ *
+ * @generated from message evenkeel.v1.Placement
+ */
+export type Placement = Message<"evenkeel.v1.Placement"> & {
+  /**
+   * The first server leads while all is well. A removed one stays until another takes its place.
+   *
+   * @generated from field: repeated uint32 servers = 1;
+   */
+  servers: number[];
+
+  /**
+   * No copy may lie outside these zones. Empty: any zone will do.
+   *
+   * @generated from field: repeated string zones = 2;
+   */
+  zones: string[];
+
+  /**
+   * While a copy moves, these are the servers from before the move.
+   *
+   * @generated from field: repeated uint32 before = 3;
+   */
+  before: number[];
+
+  /**
+   * The unit is to get these servers, copy by copy. Empty: it has, or is getting, its last ones.
+   *
+   * @generated from field: repeated uint32 goal = 4;
+   */
+  goal: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.Placement.
+ * Use `create(PlacementSchema)` to create a new message.
+ */
+export const PlacementSchema: GenMessage<Placement> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
+
+/**
+ * @generated from message evenkeel.v1.AddZoneRequest
+ */
+export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
+  /**
+   * Up to 32 of a-z, 0-9 and -, beginning with a letter.
+   *
+   * @generated from field: string zone = 1;
+   */
+  zone: string;
+
+  /**
+   * Zones of one city are near each other.
+   *
+   * @generated from field: string city = 2;
+   */
+  city: string;
+
+  /**
+   * 0 .. 100, as in Zone.
+   *
+   * @generated from field: uint32 leader_weight = 3;
+   */
+  leaderWeight: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.AddZoneRequest.
+ * Use `create(AddZoneRequestSchema)` to create a new message.
+ */
+export const AddZoneRequestSchema: GenMessage<AddZoneRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 3);
+
+/**
+ * @generated from message evenkeel.v1.AddZoneResponse
+ */
+export type AddZoneResponse = Message<"evenkeel.v1.AddZoneResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.AddZoneResponse.
+ * Use `create(AddZoneResponseSchema)` to create a new message.
+ */
+export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 4);
+
+/**
+ * What is absent stays as it is.
+ *
+ * @generated from message evenkeel.v1.SetZoneRequest
+ */
+export type SetZoneRequest = Message<"evenkeel.v1.SetZoneRequest"> & {
+  /**
+   * @generated from field: string zone = 1;
+   */
+  zone: string;
+
+  /**
+   * @generated from field: optional string city = 2;
+   */
+  city?: string | undefined;
+
+  /**
+   * @generated from field: optional uint32 leader_weight = 3;
+   */
+  leaderWeight?: number | undefined;
+};
+
+/**
+ * Describes the message evenkeel.v1.SetZoneRequest.
+ * Use `create(SetZoneRequestSchema)` to create a new message.
+ */
+export const SetZoneRequestSchema: GenMessage<SetZoneRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 5);
+
+/**
+ * @generated from message evenkeel.v1.SetZoneResponse
+ */
+export type SetZoneResponse = Message<"evenkeel.v1.SetZoneResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.SetZoneResponse.
+ * Use `create(SetZoneResponseSchema)` to create a new message.
+ */
+export const SetZoneResponseSchema: GenMessage<SetZoneResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 6);
+
+/**
+ * @generated from message evenkeel.v1.RemoveZoneRequest
+ */
+export type RemoveZoneRequest = Message<"evenkeel.v1.RemoveZoneRequest"> & {
+  /**
+   * @generated from field: string zone = 1;
+   */
+  zone: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.RemoveZoneRequest.
+ * Use `create(RemoveZoneRequestSchema)` to create a new message.
+ */
+export const RemoveZoneRequestSchema: GenMessage<RemoveZoneRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 7);
+
+/**
+ * @generated from message evenkeel.v1.RemoveZoneResponse
+ */
+export type RemoveZoneResponse = Message<"evenkeel.v1.RemoveZoneResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.RemoveZoneResponse.
+ * Use `create(RemoveZoneResponseSchema)` to create a new message.
+ */
+export const RemoveZoneResponseSchema: GenMessage<RemoveZoneResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 8);
+
+/**
+ * @generated from message evenkeel.v1.MoveUnitRequest
+ */
+export type MoveUnitRequest = Message<"evenkeel.v1.MoveUnitRequest"> & {
+  /**
+   * @generated from field: uint32 unit_id = 1;
+   */
+  unitId: number;
+
+  /**
+   * @generated from field: uint32 from_server_id = 2;
+   */
+  fromServerId: number;
+
+  /**
+   * @generated from field: uint32 to_server_id = 3;
+   */
+  toServerId: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.MoveUnitRequest.
+ * Use `create(MoveUnitRequestSchema)` to create a new message.
+ */
+export const MoveUnitRequestSchema: GenMessage<MoveUnitRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 9);
+
+/**
+ * @generated from message evenkeel.v1.MoveUnitResponse
+ */
+export type MoveUnitResponse = Message<"evenkeel.v1.MoveUnitResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.LayoutPlan plan = 1;
+   */
+  plan?: LayoutPlan | undefined;
+};
+
+/**
+ * Describes the message evenkeel.v1.MoveUnitResponse.
+ * Use `create(MoveUnitResponseSchema)` to create a new message.
+ */
+export const MoveUnitResponseSchema: GenMessage<MoveUnitResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 10);
+
+/**
+ * @generated from message evenkeel.v1.PlaceUnitRequest
+ */
+export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
+  /**
+   * @generated from field: uint32 unit_id = 1;
+   */
+  unitId: number;
+
+  /**
+   * Empty lifts the limit.
+   *
+   * @generated from field: repeated string zones = 2;
+   */
+  zones: string[];
+};
+
+/**
+ * Describes the message evenkeel.v1.PlaceUnitRequest.
+ * Use `create(PlaceUnitRequestSchema)` to create a new message.
+ */
+export const PlaceUnitRequestSchema: GenMessage<PlaceUnitRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 11);
+
+/**
+ * @generated from message evenkeel.v1.PlaceUnitResponse
+ */
+export type PlaceUnitResponse = Message<"evenkeel.v1.PlaceUnitResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.LayoutPlan plan = 1;
+   */
+  plan?: LayoutPlan | undefined;
+};
+
+/**
+ * Describes the message evenkeel.v1.PlaceUnitResponse.
+ * Use `create(PlaceUnitResponseSchema)` to create a new message.
+ */
+export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 12);
+
+/**
+ * @generated from message evenkeel.v1.BalanceUnitsRequest
+ */
+export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
+  /**
+   * Without this the plan is only shown.
+   *
+   * @generated from field: bool apply = 1;
+   */
+  apply: boolean;
+
+  /**
+   * 3 or 5. 0: as many as now.
+   *
+   * @generated from field: uint32 copies = 2;
+   */
+  copies: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.BalanceUnitsRequest.
+ * Use `create(BalanceUnitsRequestSchema)` to create a new message.
+ */
+export const BalanceUnitsRequestSchema: GenMessage<BalanceUnitsRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 13);
+
+/**
+ * @generated from message evenkeel.v1.BalanceUnitsResponse
+ */
+export type BalanceUnitsResponse = Message<"evenkeel.v1.BalanceUnitsResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.LayoutPlan plan = 1;
+   */
+  plan?: LayoutPlan | undefined;
+};
+
+/**
+ * Describes the message evenkeel.v1.BalanceUnitsResponse.
+ * Use `create(BalanceUnitsResponseSchema)` to create a new message.
+ */
+export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 14);
+
+/**
+ * @generated from message evenkeel.v1.SetKeepersRequest
+ */
+export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
+  /**
+   * Two servers, in different zones.
+   *
+   * @generated from field: repeated uint32 server_ids = 1;
+   */
+  serverIds: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.SetKeepersRequest.
+ * Use `create(SetKeepersRequestSchema)` to create a new message.
+ */
+export const SetKeepersRequestSchema: GenMessage<SetKeepersRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 15);
+
+/**
+ * @generated from message evenkeel.v1.SetKeepersResponse
+ */
+export type SetKeepersResponse = Message<"evenkeel.v1.SetKeepersResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.SetKeepersResponse.
+ * Use `create(SetKeepersResponseSchema)` to create a new message.
+ */
+export const SetKeepersResponseSchema: GenMessage<SetKeepersResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 16);
+
+/**
+ * @generated from message evenkeel.v1.SurviveRequest
+ */
+export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
+  /**
+   * @generated from field: evenkeel.v1.Survives survives = 1;
+   */
+  survives: Survives;
+};
+
+/**
+ * Describes the message evenkeel.v1.SurviveRequest.
+ * Use `create(SurviveRequestSchema)` to create a new message.
+ */
+export const SurviveRequestSchema: GenMessage<SurviveRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 17);
+
+/**
+ * @generated from message evenkeel.v1.SurviveResponse
+ */
+export type SurviveResponse = Message<"evenkeel.v1.SurviveResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.SurviveResponse.
+ * Use `create(SurviveResponseSchema)` to create a new message.
+ */
+export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 18);
+
+/**
+ * @generated from message evenkeel.v1.LayoutPlan
+ */
+export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
+  /**
+   * Units that stay as they are, or as was decided before, are left out.
+   *
+   * @generated from field: repeated evenkeel.v1.UnitMove moves = 1;
+   */
+  moves: UnitMove[];
+
+  /**
+   * @generated from field: repeated uint32 keepers = 2;
+   */
+  keepers: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.LayoutPlan.
+ * Use `create(LayoutPlanSchema)` to create a new message.
+ */
+export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 19);
+
+/**
+ * @generated from message evenkeel.v1.UnitMove
+ */
+export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
+  /**
+   * @generated from field: uint32 unit_id = 1;
+   */
+  unitId: number;
+
+  /**
+   * Empty: the unit is on all servers.
+   *
+   * @generated from field: repeated uint32 from_server_ids = 2;
+   */
+  fromServerIds: number[];
+
+  /**
+   * @generated from field: repeated uint32 to_server_ids = 3;
+   */
+  toServerIds: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.UnitMove.
+ * Use `create(UnitMoveSchema)` to create a new message.
+ */
+export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -177,7 +608,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -217,7 +648,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -236,7 +667,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -269,7 +700,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -293,7 +724,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
@@ -341,7 +772,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * A data centre.
@@ -367,6 +798,13 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
    * @generated from field: bool drained = 3;
    */
   drained: boolean;
+
+  /**
+   * Zones of one city are near each other.
+   *
+   * @generated from field: string city = 4;
+   */
+  city: string;
 };
 
 /**
@@ -374,7 +812,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -410,7 +848,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
@@ -445,7 +883,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -481,7 +919,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -505,7 +943,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -518,7 +956,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -535,7 +973,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -561,7 +999,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -574,7 +1012,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -600,7 +1038,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -613,7 +1051,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -630,7 +1068,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -643,7 +1081,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -660,7 +1098,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -673,7 +1111,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -707,7 +1145,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -731,7 +1169,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * Ids and amount as in Transfer.
@@ -796,7 +1234,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -828,7 +1266,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -864,7 +1302,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * Debits equal credits over all codes, posted and pending alike.
@@ -895,7 +1333,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * Sums are as amounts in Transfer, but may be longer than 16 bytes.
@@ -943,7 +1381,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
@@ -995,10 +1433,10 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
- * A shard of the books, and the answering server's replica of it. Replicas that show the same
+ * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
  * execution digest at the same applied index hold the same books.
  *
  * @generated from message evenkeel.v1.Unit
@@ -1150,6 +1588,35 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
    * @generated from field: repeated uint32 standbys = 22;
    */
   standbys: number[];
+
+  /**
+   * Absent: the unit is on all servers.
+   *
+   * @generated from field: evenkeel.v1.Placement placement = 23;
+   */
+  placement?: Placement | undefined;
+
+  /**
+   * The answering server's replica commits by this rule. Unspecified: it has no replica, or its release knows zones alone.
+   *
+   * @generated from field: evenkeel.v1.Survives survives = 24;
+   */
+  survives: Survives;
+
+  /**
+   * The answering server's books of the unit take this much of its disk.
+   *
+   * @generated from field: uint64 books_bytes = 25;
+   */
+  booksBytes: bigint;
+
+  /**
+   * The answering server has a copy of the unit, perhaps one that is yet to catch up, or to be deleted. The first release
+   * has one of each unit, and doesn't say so.
+   *
+   * @generated from field: bool has_copy = 26;
+   */
+  hasCopy: boolean;
 };
 
 /**
@@ -1157,7 +1624,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * Both ends are included.
@@ -1181,7 +1648,42 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 51);
+
+/**
+ * A commit outlives the loss of any one of these.
+ *
+ * @generated from enum evenkeel.v1.Survives
+ */
+export const Survives = {
+  /**
+   * @generated from enum value: SURVIVES_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: SURVIVES_ZONE = 1;
+   */
+  ZONE: 1,
+
+  /**
+   * @generated from enum value: SURVIVES_CITY = 2;
+   */
+  CITY: 2,
+} as const;
+
+/**
+ * A commit outlives the loss of any one of these.
+ *
+ * @generated from enum evenkeel.v1.Survives
+ */
+export type Survives = (typeof Survives)[keyof typeof Survives] | UnknownEnum;
+
+/**
+ * Describes the enum evenkeel.v1.Survives.
+ */
+export const SurvivesSchema: GenEnum<Survives> = /*@__PURE__*/
+  enumDesc(file_evenkeel_v1_cluster, 0);
 
 /**
  * @generated from enum evenkeel.v1.CrossingStep
@@ -1217,7 +1719,7 @@ export type CrossingStep = (typeof CrossingStep)[keyof typeof CrossingStep] | Un
  * Describes the enum evenkeel.v1.CrossingStep.
  */
 export const CrossingStepSchema: GenEnum<CrossingStep> = /*@__PURE__*/
-  enumDesc(file_evenkeel_v1_cluster, 0);
+  enumDesc(file_evenkeel_v1_cluster, 1);
 
 /**
  * @generated from enum evenkeel.v1.Role
@@ -1269,7 +1771,7 @@ export type Role = (typeof Role)[keyof typeof Role] | UnknownEnum;
  * Describes the enum evenkeel.v1.Role.
  */
 export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
-  enumDesc(file_evenkeel_v1_cluster, 1);
+  enumDesc(file_evenkeel_v1_cluster, 2);
 
 /**
  * The cluster, and the ledgers that there are. For operators, dashboards and clients that look for
@@ -1358,6 +1860,93 @@ export const Cluster: GenService<{
     methodKind: "unary";
     input: typeof RestoreZoneRequestSchema;
     output: typeof RestoreZoneResponseSchema;
+  },
+  /**
+   * Adds a zone, in which servers may then be added. ALREADY_EXISTS (`zone_exists`); FAILED_PRECONDITION: `too_many_zones`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.AddZone
+   */
+  addZone: {
+    methodKind: "unary";
+    input: typeof AddZoneRequestSchema;
+    output: typeof AddZoneResponseSchema;
+  },
+  /**
+   * Gives a zone another weight, which takes effect by hand-overs, one at a time, or while it has no servers another
+   * city. FAILED_PRECONDITION: `zone_unknown`, `zone_in_use`, `no_leading_zone`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.SetZone
+   */
+  setZone: {
+    methodKind: "unary";
+    input: typeof SetZoneRequestSchema;
+    output: typeof SetZoneResponseSchema;
+  },
+  /**
+   * FAILED_PRECONDITION: `zone_unknown`, `zone_in_use` (it has servers), `change_in_flight` (copies have yet to leave it).
+   *
+   * @generated from rpc evenkeel.v1.Cluster.RemoveZone
+   */
+  removeZone: {
+    methodKind: "unary";
+    input: typeof RemoveZoneRequestSchema;
+    output: typeof RemoveZoneResponseSchema;
+  },
+  /**
+   * Moves one copy of a unit to another server, which takes the old one's place in the list, and its lead. NOT_FOUND
+   * (`unit_unknown`, `member_unknown`); ALREADY_EXISTS (`copy_exists`); FAILED_PRECONDITION: `copy_missing`, `move_under_way`,
+   * `server_silent`, `no_room`, `zone_not_allowed`, `zone_loss_at_risk`. A move to a server that has fallen silent may be sent
+   * elsewhere, or back, by a move from that server.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.MoveUnit
+   */
+  moveUnit: {
+    methodKind: "unary";
+    input: typeof MoveUnitRequestSchema;
+    output: typeof MoveUnitResponseSchema;
+  },
+  /**
+   * Limits a unit to zones, and moves the copies that lie elsewhere. NOT_FOUND (`unit_unknown`); FAILED_PRECONDITION:
+   * `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`, `move_under_way`, `server_silent`, `no_room`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.PlaceUnit
+   */
+  placeUnit: {
+    methodKind: "unary";
+    input: typeof PlaceUnitRequestSchema;
+    output: typeof PlaceUnitResponseSchema;
+  },
+  /**
+   * Plans how copies and leaders are spread evenly, and carries that out if asked. FAILED_PRECONDITION: `too_few_zones`,
+   * `too_few_cities`, `server_silent`, `no_room`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.BalanceUnits
+   */
+  balanceUnits: {
+    methodKind: "unary";
+    input: typeof BalanceUnitsRequestSchema;
+    output: typeof BalanceUnitsResponseSchema;
+  },
+  /**
+   * Chooses the two servers that hold every unit. One of them must be a keeper already. NOT_FOUND (`member_unknown`);
+   * FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent`, `no_room`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.SetKeepers
+   */
+  setKeepers: {
+    methodKind: "unary";
+    input: typeof SetKeepersRequestSchema;
+    output: typeof SetKeepersResponseSchema;
+  },
+  /**
+   * Says what a commit must outlive. FAILED_PRECONDITION: `city_silent`, `too_few_cities`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.Survive
+   */
+  survive: {
+    methodKind: "unary";
+    input: typeof SurviveRequestSchema;
+    output: typeof SurviveResponseSchema;
   },
   /**
    * Transfers on their way out of a unit: reserved there, and not yet posted or released. As of now (linearizable), the

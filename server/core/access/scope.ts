@@ -55,8 +55,9 @@ export class Scope {
 /**
  * Tells whether the account with the id at `at` lies inside, or null if this server's replica has
  * no such account. An account's ledger and code never change, so a replica that lags can't be wrong.
+ * The result is undefined if this server has no copy of the account's unit.
  */
-export type IsInside = (scope: Scope, ids: Uint32Array, at: number) => boolean | null;
+export type IsInside = (scope: Scope, ids: Uint32Array, at: number) => boolean | null | undefined;
 
 function inRanges(ranges: readonly number[], code: number): boolean {
   for (let at = 0; at < ranges.length; at += 2) {

@@ -17,9 +17,15 @@ export class Copies {
     this.#receiver = new CopyReceiver(options);
   }
 
-  /** Call this for each replica at start: it may go on with a copy that broke off. */
+  /** Call this for each replica that is opened: it may go on with a copy that broke off. */
   opened(unit: ReceivingUnit & SendingUnit): void {
     this.#receiver.opened(unit);
+  }
+
+  /** Call this before a replica is closed for good. */
+  forget(unit: ReceivingUnit): void {
+    this.#receiver.forget(unit);
+    this.#sender.tick();
   }
 
   /** A leader offers a newer state, whose books must be copied first. */

@@ -42,7 +42,14 @@ export class CopyReceiver {
     this.#options = options;
   }
 
-  /** Call this for each replica at start. */
+  /** What is built so far goes with the replica's books. */
+  forget(unit: ReceivingUnit): void {
+    if (this.#copy?.unit === unit) this.#interrupt(this.#copy, 'the unit has left this server');
+    this.#interrupted.delete(unit);
+    this.#fromNothing.delete(unit.unit);
+  }
+
+  /** Call this for each replica that is opened. */
   opened(unit: ReceivingUnit): void {
     if (unit.books.hasBuild) this.#interrupted.set(unit, unit.lastLogIndex);
   }

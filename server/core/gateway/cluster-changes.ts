@@ -1,7 +1,15 @@
 import { keysSubBatch } from '../../../ledger/entry-builder.ts';
 import { EvenkeelError } from '../error.ts';
+import { decodeJson, encodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import {
+  type LayoutAnswer,
+  type LayoutPlan,
+  type LayoutRefusal,
+  type LayoutRequest,
+  layoutRequestProblem,
+} from '../placement/request.ts';
 import { type AccessRequest, accessRequestProblem } from '../registry/access-change.ts';
 import type { AccessOutcome } from '../registry/access-state.ts';
 import {
@@ -9,7 +17,6 @@ import {
   type ClusterChange,
   changeProblem,
 } from '../registry/cluster-change.ts';
-import { decodeJson, encodeJson } from '../registry/request.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
 import type { OpenRequests } from './open-requests.ts';
@@ -21,8 +28,15 @@ export class ClusterChanges {
   readonly #router: Router;
   readonly #open: OpenRequests;
   readonly #wake: () => void;
+  readonly #registry: { readonly releaseRefusal: LayoutRefusal | null };
 
-  constructor(router: Router, open: OpenRequests, wake: () => void) {
+  constructor(
+    router: Router,
+    open: OpenRequests,
+    wake: () => void,
+    registry: { readonly releaseRefusal: LayoutRefusal | null },
+  ) {
+    this.#registry = registry;
     this.#router = router;
     this.#open = open;
     this.#wake = wake;
@@ -39,6 +53,22 @@ export class ClusterChanges {
     return this.#askRegistry<ChangeRefusal>(RequestKind.changeCluster, change, (error, refusal) =>
       done(refusal === null ? error : errorOf(refusal)),
     );
+  }
+
+  /**
+   * `done` is called once the change is in the registry's log; copies and leaders follow by
+   * themselves. The error has a code of LayoutRefusal. An invalid request throws `invalid_request` at
+   * once, and one that an older registry's leader would never answer throws its refusal.
+   */
+  changeLayout(request: LayoutRequest, done: Answered<LayoutPlan>): RequestHandle {
+    const problem = layoutRequestProblem(request);
+    if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    const tooOld = this.#registry.releaseRefusal;
+    if (tooOld !== null) throw errorOf(tooOld);
+    return this.#askRegistry<LayoutAnswer>(RequestKind.changeLayout, request, (error, answer) => {
+      if (answer !== null && 'refusal' in answer) done(errorOf(answer.refusal), null);
+      else done(error, answer?.plan ?? null);
+    });
   }
 
   /**

@@ -9,7 +9,7 @@ import type { LedgerGateway, RequestHandle } from './api.ts';
 
 /**
  * Finds out for one request whether its accounts lie inside a scope. This server's replicas know
- * nearly all of them. Leaders are asked for the others, which may have been created a moment ago.
+ * most of them. Leaders are asked for those of other units, and for those created a moment ago.
  */
 export class ScopeSearch implements RequestHandle {
   readonly #gateway: Pick<LedgerGateway, 'lookupAccounts'>;
@@ -30,7 +30,7 @@ export class ScopeSearch implements RequestHandle {
 
   /** After `find`, null means that there is no such account. */
   readonly isInside: IsInside = (scope, ids, at) => {
-    const here = this.#isInsideHere(scope, ids, at);
+    const here = this.#isInsideHere(scope, ids, at) ?? null;
     const found = here === null ? this.#found.get(keyOf(ids, at)) : undefined;
     return found === undefined ? here : scope.hasAccount(found, 0);
   };
@@ -38,7 +38,8 @@ export class ScopeSearch implements RequestHandle {
   /** Calls `then` once the accounts with ids at these places are known, which may be at once. */
   find(words: Uint32Array, places: readonly number[], then: () => void): void {
     const unknown = places.filter(
-      (at) => !isZero(words, at) && this.#isInsideHere(NO_RIGHTS.reads, words, at) === null,
+      (at) =>
+        !isZero(words, at) && typeof this.#isInsideHere(NO_RIGHTS.reads, words, at) !== 'boolean',
     );
     this.#lookUp(concat(unknown.map((at) => words.subarray(at, at + 4))), then);
   }

@@ -39,14 +39,21 @@ export class ScopedGateway implements LedgerGateway {
 
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     const { writes } = this.#rights;
-    for (let event = 0; event < count && !writes.isAll; event += 1) {
-      const at = event * RECORD_WORDS;
+    if (writes.isAll) return this.#gateway.createAccounts(records, count, done);
+    const ids = Array.from({ length: count }, (_, event) => event * RECORD_WORDS + AccountWord.id);
+    const elsewhere = ids.filter((at) => this.#isInside(writes, records, at) === undefined);
+    const search = this.#search(done);
+    search.find(records, elsewhere, () => {
       // The statuses of an id that is taken would tell the other account field by field.
-      const isOthers = this.#isInside(writes, records, at + AccountWord.id) === false;
-      if (writes.hasAccount(records, at) && !isOthers) continue;
-      return refused(done, this.#denied(`accounts[${event}]`, 'may not create this account'));
-    }
-    return this.#gateway.createAccounts(records, count, done);
+      const event = ids.findIndex(
+        (at) =>
+          !writes.hasAccount(records, at - AccountWord.id) ||
+          search.isInside(writes, records, at) === false,
+      );
+      if (event < 0) search.add(this.#gateway.createAccounts(records, count, done));
+      else done(this.#denied(`accounts[${event}]`, 'may not create this account'), NO_WORDS);
+    });
+    return search;
   }
 
   createTransfers(

@@ -9,7 +9,13 @@ import {
   LEADER_BALANCE_SILENCE_MS,
   LEADER_BALANCE_STEADY_MS,
 } from '../limits.ts';
-import { isRemote, preferredLeader, type Topology } from '../topology.ts';
+import {
+  isRemote,
+  placementOf,
+  preferredLeader,
+  type Topology,
+  zoneOfServer,
+} from '../topology.ts';
 import type { LeadershipTransfers, LedUnit } from './leadership-transfers.ts';
 
 export interface LeaderBalancerOptions {
@@ -23,7 +29,7 @@ export interface LeaderBalancerOptions {
  * Moves the leadership of units from a healthy server to where it belongs, one unit at a time: to
  * the unit's preferred server, once that one has kept up for a while. Leadership leaves a drained
  * zone at once, and goes to any server that keeps up if the preferred one doesn't. The same happens
- * before a server stops.
+ * before a server stops, and before it gives up its copy of a unit.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
@@ -35,7 +41,7 @@ export class LeaderBalancer {
   #failures = 0;
   #nextScanMs = 0;
   /**
-   * These lists are indexed by the place in `units`. They tell since when the unit's preferred
+   * These lists are indexed by unit. They tell since when the unit's preferred
    * server has kept up, and when it last did.
    */
   #steadySinceMs: number[] = [];
@@ -49,15 +55,15 @@ export class LeaderBalancer {
   step(nowMs: number, topology: Topology, units: readonly LedUnit[], isStopping = false): void {
     const leaves = isStopping || isDrained(topology, this.#options.self);
     if (this.#current !== null) {
-      this.#continue(this.#current, nowMs, leaves);
+      this.#continue(this.#current, nowMs, leaves || this.#givesUp(this.#current.unit, topology));
       return;
     }
     if (nowMs < this.#nextScanMs && !isStopping) return;
     this.#nextScanMs = nowMs + LEADER_BALANCE_SCAN_MS;
-    units.forEach((unit, i) => {
-      if (leaves) this.#leave(unit, nowMs, topology);
-      else this.#prefer(unit, i, nowMs, topology);
-    });
+    for (const unit of units) {
+      if (leaves || this.#givesUp(unit, topology)) this.#leave(unit, nowMs, topology);
+      else this.#prefer(unit, nowMs, topology);
+    }
   }
 
   /**
@@ -68,7 +74,17 @@ export class LeaderBalancer {
     this.#current = null;
   }
 
-  #prefer(unit: LedUnit, i: number, nowMs: number, topology: Topology): void {
+  /** True if this server's vote in a placed unit is passing to another, or soon will. */
+  #givesUp({ unit, group }: LedUnit, topology: Topology): boolean {
+    const { self } = this.#options;
+    if (placementOf(topology, unit) === undefined) return false;
+    return (
+      !group.raft.membership.voters.includes(self) || topology.removed?.includes(self) === true
+    );
+  }
+
+  #prefer(unit: LedUnit, nowMs: number, topology: Topology): void {
+    const i = unit.unit;
     const { self, isFit } = this.#options;
     const to = unit.group.serving ? preferredLeader(topology, unit.unit) : 0;
     const isAway = to !== 0 && to !== self;
@@ -149,14 +165,13 @@ function nextLeaders(topology: Topology, unit: number, self: ServerId): ServerId
     .sort((a, b) => rank(a) - rank(b) || a - b);
 }
 
-function isDrained({ zones, servers }: Topology, server: ServerId): boolean {
-  const zone = servers.find(({ id }) => id === server)?.zone;
-  return zones.find(({ name }) => name === zone)?.drained === true;
+function isDrained(topology: Topology, server: ServerId): boolean {
+  return zoneOfServer(topology, server)?.drained === true;
 }
 
-/** A learner can't lead, so nobody waits for one. */
+/** Nobody waits for a learner, which can't lead, or for a voter that is on its way out. */
 function mayLead({ group }: LedUnit, server: ServerId): boolean {
-  return group.raft.status().peers.some(({ id, voter }) => id === server && voter);
+  return group.raft.membership.voters.includes(server);
 }
 
 /**

@@ -89,6 +89,8 @@ export const RequestKind = {
   openCrossings: 19,
   /** The body has SEAL_QUERY_WORDS words (reads/seal.ts). */
   seal: 20,
+  /** Asks for the unit's members. There is no body; the answer is a MembersReport as JSON. */
+  members: 21,
   /**
    * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and
    * the ledger that is there (registry/request.ts).
@@ -103,6 +105,8 @@ export const RequestKind = {
   changeCluster: 34,
   /** Asks the registry to change rights: an AccessRequest, answered by an AccessOutcome, as JSON. */
   changeAccess: 35,
+  /** Asks the registry to change the layout: a LayoutRequest, answered by a LayoutAnswer, as JSON. */
+  changeLayout: 36,
 } as const;
 
 /**

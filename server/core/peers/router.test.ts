@@ -24,6 +24,8 @@ function setUp() {
     epoch: EPOCH,
     nowMs: () => state.nowMs,
     leaderOf: () => state.leader,
+    listed: () => [],
+    hint: () => 0,
     anyPeerInTouch: () => ANY_IN_TOUCH,
     send: (to, message) => state.sent.push({ to, message: message as RequestMessage }),
     receive: (to, message) => state.sent.push({ to, message }),

@@ -33,6 +33,10 @@ export interface RouterOptions {
   nowMs(): number;
   /** The leader that this server's own replica of the unit knows; 0 if it knows none. */
   leaderOf(unit: number): ServerId;
+  /** These servers are asked in turn while no leader of the unit is known (LeaderLookup). */
+  listed(unit: number): readonly ServerId[];
+  /** This server's refusals name this one as the unit's leader; 0 if they name none. */
+  hint(unit: number): ServerId;
   send(to: ServerId, message: RequestMessage | ReplyMessage): void;
   /** A peer that may know a leader which this server doesn't; 0 if there is none. */
   anyPeerInTouch(): ServerId;
@@ -207,7 +211,7 @@ export class Router {
     words: Uint32Array,
   ): void {
     const { self } = this.#options;
-    const leader = outcome === ReplyOutcome.done ? 0 : this.#options.leaderOf(request.unit);
+    const leader = outcome === ReplyOutcome.done ? 0 : this.#options.hint(request.unit);
     const reply: ReplyMessage = {
       type: 'reply',
       unit: request.unit,
@@ -226,9 +230,11 @@ export class Router {
   reply(from: ServerId, message: ReplyMessage, words: Uint32Array): void {
     if (message.epoch !== this.#options.epoch) return;
     this.#heardMs.set(from, this.#options.nowMs());
-    if (message.leader !== 0) {
-      this.#queue(message.unit).leader.name(message.leader, from);
-    }
+    const { leader } = this.#queue(message.unit);
+    const isLeader =
+      message.outcome !== ReplyOutcome.notLeader && message.outcome !== ReplyOutcome.unknown;
+    if (isLeader && message.leader === 0) leader.answered(from);
+    else leader.refused(from, message.leader);
     for (let i = 0; i < message.count; i += 1) {
       const ref = (message.ref + i) >>> 0;
       const pending = this.#sent.get(ref);
@@ -256,9 +262,12 @@ export class Router {
     return mayFail && this.#options.nowMs() - firstSentMs >= DISK_FULL_MS_MAX;
   }
 
-  /** Call this when the server's process has ended: whatever it was asked is asked again. */
+  /**
+   * Call this when the server's process has ended, or when it has fallen silent: whatever it was
+   * asked is asked again.
+   */
   serverDown(server: ServerId): void {
-    for (const { leader } of this.#queues) leader.forgetNamed(server);
+    for (const { leader } of this.#queues) leader.forget(server);
     this.connectionLost(server);
   }
 
@@ -274,7 +283,10 @@ export class Router {
       queue = {
         unit,
         waiting: [],
-        leader: new LeaderLookup(() => this.#options.leaderOf(unit)),
+        leader: new LeaderLookup(
+          () => this.#options.leaderOf(unit),
+          () => this.#options.listed(unit),
+        ),
         answerMs: ANSWER_MS_AT_FIRST,
       };
       this.#queueOf[unit] = queue;
@@ -340,15 +352,15 @@ export class Router {
   }
 
   /**
-   * A leader that was named by another server, and has said nothing since it was asked, may no
+   * A leader that another server or the list has named, and that has said nothing since it was asked, may no
    * longer lead.
    */
   #forgetSilentLeaders(now: number): void {
-    if (!this.#queues.some(({ leader }) => leader.isOnlyNamed)) return;
+    if (!this.#queues.some(({ leader }) => leader.isHearsay)) return;
     for (const pending of this.#sent.values()) {
       const { leader } = this.#queue(pending.unit);
       const isSilent = (this.#heardMs.get(pending.sentTo) ?? 0) < pending.sentMs;
-      if (isSilent && this.#isOverdue(pending, now)) leader.forgetNamed(pending.sentTo);
+      if (isSilent && this.#isOverdue(pending, now)) leader.forget(pending.sentTo);
     }
   }
 

@@ -1,8 +1,9 @@
-import { majority, quorumReachedInZones } from '../../../consensus/quorum.ts';
+import { majority } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { SERVERS_MAX } from '../limits.ts';
+import { canCommit, countOf } from '../placement/risk.ts';
 import { zoneSafeVoters } from '../replication/voters.ts';
-import { type ServerPlace, type Topology, zoneNumber } from '../topology.ts';
+import { type ServerPlace, sitesOf, type Topology } from '../topology.ts';
 import type { ChangeRefusal, ClusterChange } from './cluster-change.ts';
 
 /**
@@ -114,7 +115,7 @@ export function refusalByHealth(
   const isAnswering = (id: ServerId) =>
     health.isHeard(id) && left.some((server) => server.id === id);
   const voters = health.votersAmong(left);
-  if (!canCommit(topology, voters, isAnswering)) {
+  if (!canCommitIn(topology, voters, isAnswering)) {
     const silent = left.filter(({ id }) => !health.isHeard(id));
     return refusal(
       'quorum_at_risk',
@@ -143,14 +144,12 @@ function zoneLossRefusal(
   );
 }
 
-/** True if the voters could commit with only the answering ones of them. */
-function canCommit(
+function canCommitIn(
   topology: Topology,
   voters: readonly ServerId[],
   isAnswering: (server: ServerId) => boolean,
 ): boolean {
-  const zoneOf = (id: ServerId) => zoneNumber(topology, zoneNameOf(topology, id));
-  return quorumReachedInZones([voters], (id) => Number(isAnswering(id)), zoneOf) > 0;
+  return canCommit(voters, isAnswering, sitesOf(topology), topology.layout?.survives ?? 'zone');
 }
 
 function zoneNameOf({ servers }: Topology, server: ServerId): string | undefined {
@@ -166,6 +165,8 @@ function needOf(
   const needed = majority(voters.length);
   const answering = voters.filter(isAnswering);
   if (answering.length < needed) return `a quorum is ${needed}`;
+  if (countOf('zone', answering, sitesOf(topology)) > 1)
+    return 'the others are all in one city, while each commit needs two';
   return `the others are all in zone ${zoneNameOf(topology, answering[0]!)}, while each commit needs two zones`;
 }
 
@@ -181,7 +182,7 @@ function drainRefusal(
   const drained = topology.zones.filter((one) => one.drained === true || one.name === zone);
   const isAnswering = (id: ServerId) =>
     isHeard(id) && !drained.some(({ name }) => name === zoneNameOf(topology, id));
-  const stuck = voterSets.find((voters) => !canCommit(topology, voters, isAnswering));
+  const stuck = voterSets.find((voters) => !canCommitIn(topology, voters, isAnswering));
   if (stuck === undefined) return null;
   return refusal(
     'quorum_at_risk',

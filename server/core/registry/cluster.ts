@@ -1,5 +1,6 @@
+import { UNKNOWN_ZONE } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import { isRemote, type Topology, zoneNumber } from '../topology.ts';
+import { isRemote, type Site, type SiteOf, sitesOf, type Topology } from '../topology.ts';
 import type { RegistryState } from './state.ts';
 
 /**
@@ -12,6 +13,8 @@ export class Cluster {
   readonly #registry: RegistryState;
   #servers: Topology['servers'] = [];
   #peers: readonly ServerId[] = [];
+  /** Consensus knows a zone or city by the place of its name in this list. */
+  readonly #names: string[] = [];
 
   constructor(self: ServerId, configured: Topology, registry: RegistryState) {
     this.#self = self;
@@ -35,18 +38,31 @@ export class Cluster {
     return this.#peers;
   }
 
+  readonly siteOf: SiteOf = (server) =>
+    this.#registry.topology === null
+      ? sitesOf(this.#configured)(server)
+      : this.#registry.siteOf(server);
+
   /**
-   * A zone's number is its place in the configuration. A leader whose registry lags may have a
-   * voter that it does not know; such a voter never counts as a second zone for a commit.
+   * A leader whose registry lags may have a voter that it does not know; such a voter never counts
+   * as a second zone for a commit.
    */
   zoneOf(server: ServerId): number {
-    const configured = this.#configured;
-    if (this.#registry.topology !== null)
-      return zoneNumber(configured, this.#registry.zoneOf(server));
-    return zoneNumber(configured, configured.servers.find(({ id }) => id === server)?.zone);
+    return this.#numberOf('zone', server);
+  }
+
+  cityOf(server: ServerId): number {
+    return this.#numberOf('city', server);
   }
 
   isRemote(server: ServerId): boolean {
     return isRemote(this.topology, server);
+  }
+
+  #numberOf(what: keyof Site, server: ServerId): number {
+    const name = this.siteOf(server)?.[what];
+    if (name === undefined) return UNKNOWN_ZONE;
+    const known = this.#names.indexOf(name);
+    return known >= 0 ? known : this.#names.push(name) - 1;
   }
 }

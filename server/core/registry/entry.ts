@@ -1,17 +1,19 @@
 import { EvenkeelError } from '../error.ts';
+import type { Revision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /**
  * A command of the registry's log. The first one is a topology; later ones add ledgers, and change
- * the cluster and its rights.
+ * the cluster, its rights and its layout.
  */
 export type RegistryEntry =
   | { readonly entry: 'topology'; readonly topology: Topology }
   /** A release that knows no rights ends at this kind, where it would pass over a mere field. */
   | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
   | { readonly entry: 'access'; readonly request: AccessRequest }
+  | { readonly entry: 'layout'; readonly revision: Revision }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
@@ -26,6 +28,7 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'topologyWithRights':
       return { entry: entry.entry, topology: plainTopology(entry.topology) };
     case 'access':
+    case 'layout':
       return entry;
     case 'ledger':
       return { entry: 'ledger', ledger: plainLedger(entry.ledger) };
@@ -52,7 +55,14 @@ function plainChange(change: ClusterChange): ClusterChange {
   return { change: change.change, zone: change.zone };
 }
 
-const KNOWN: readonly string[] = ['topology', 'topologyWithRights', 'ledger', 'cluster', 'access'];
+const KNOWN: readonly string[] = [
+  'topology',
+  'topologyWithRights',
+  'ledger',
+  'cluster',
+  'access',
+  'layout',
+];
 
 /**
  * Throws `registry_entry_unknown` for an entry that this release can't read. Skipping it would
@@ -67,17 +77,14 @@ export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   );
 }
 
-export function plainTopology({ zones, servers, ledgers, units }: Topology): Topology {
+export function plainTopology({ zones, servers, ledgers, units, copies }: Topology): Topology {
   return {
-    zones: plainZones({ zones }),
+    zones: zones.map(({ name, city, leaderWeight }) => ({ name, city, leaderWeight })),
     servers: servers.map(({ id, zone }) => ({ id, zone })),
     ledgers: ledgers.map(plainLedger),
     units,
+    ...(copies !== undefined && { copies }),
   };
-}
-
-export function plainZones({ zones }: Pick<Topology, 'zones'>): Topology['zones'] {
-  return zones.map(({ name, city, leaderWeight }) => ({ name, city, leaderWeight }));
 }
 
 function plainLedger({ ledger, currency, scale }: LedgerDefinition): LedgerDefinition {

@@ -1,4 +1,6 @@
+import { decodeJson } from '../json-words.ts';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
+import { layoutRequestProblem } from '../placement/request.ts';
 import type { LedgerDefinition } from '../topology.ts';
 import { asWords } from '../words.ts';
 import { accessRequestProblem } from './access-change.ts';
@@ -49,31 +51,6 @@ export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
 }
 
 /**
- * The words are the length of the text in bytes and the text, filled up to whole words with zeros.
- * Null gives no words.
- */
-export function encodeJson(value: object | null): Uint32Array {
-  if (value === null) return new Uint32Array(0);
-  const text = new TextEncoder().encode(JSON.stringify(value));
-  const words = new Uint32Array(1 + nameWords(text.length));
-  words[0] = text.length;
-  new Uint8Array(words.buffer, WORD_BYTES, text.length).set(text);
-  return words;
-}
-
-/**
- * Throws RangeError, TypeError or SyntaxError if the words are no JSON text. The caller must check
- * the content.
- */
-export function decodeJson(words: Uint32Array): unknown {
-  if (words.length === 0) return null;
-  const bytes = words[0]!;
-  if (words.length !== 1 + nameWords(bytes)) throw new RangeError('a text is cut off');
-  const text = new Uint8Array(words.slice(1).buffer, 0, bytes);
-  return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(text));
-}
-
-/**
  * Says why a peer's request to the registry must not be taken, or null. The sender may be broken or
  * of another release.
  */
@@ -85,6 +62,8 @@ export function registryRequestProblem({ kind, body }: RequestMessage): string |
       return createProblem(body);
     case RequestKind.changeCluster:
       return changeBodyProblem(body, changeProblem);
+    case RequestKind.changeLayout:
+      return changeBodyProblem(body, layoutRequestProblem);
     case RequestKind.changeAccess:
       return changeBodyProblem(body, accessRequestProblem);
     default:

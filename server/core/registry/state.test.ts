@@ -18,7 +18,9 @@ const add = (ledger: LedgerDefinition): RegistryEntry => ({ entry: 'ledger', led
 function registry(...entries: RegistryEntry[]) {
   const state = new RegistryState();
   const all: RegistryEntry[] = [{ entry: 'topology', topology: TOPOLOGY }, ...entries];
-  const outcomes = all.map((entry) => state.apply(decodeRegistryEntry(encodeRegistryEntry(entry))));
+  const outcomes = all.map((entry, i) =>
+    state.apply(decodeRegistryEntry(encodeRegistryEntry(entry)), i + 1),
+  );
   return { state, outcomes: outcomes.slice(1) };
 }
 
@@ -37,7 +39,7 @@ describe('the registry', () => {
       { entry: 'cluster', change: { change: 'removeServers', ids: [2] } },
     );
     expect(state.topology!.servers.map(({ id }) => id)).toEqual([1]);
-    expect([1, 2, 3].map((id) => state.zoneOf(id))).toEqual(['hz1', 'hz1', undefined]);
+    expect([1, 2, 3].map((id) => state.siteOf(id)?.zone)).toEqual(['hz1', 'hz1', undefined]);
   });
 
   it('adds ledgers in order of their numbers', () => {
@@ -85,7 +87,7 @@ describe('the registry', () => {
     const { state, outcomes } = registry(...fill.map(add));
     expect(outcomes.filter((outcome) => outcome === LedgerOutcome.full)).toHaveLength(1);
     expect(state.topology!.ledgers).toHaveLength(LEDGERS_MAX);
-    expect(state.apply(add(EUR))).toBe(LedgerOutcome.exists);
+    expect(state.apply(add(EUR), LEDGERS_MAX + 2)).toBe(LedgerOutcome.exists);
   });
 
   it('is not read from entries of another release', () => {

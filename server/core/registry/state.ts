@@ -1,7 +1,18 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../error.ts';
-import { LEDGERS_MAX } from '../limits.ts';
-import { type LedgerDefinition, slotOwners, type Topology } from '../topology.ts';
+import { LAYOUT_REQUESTS_KEPT, LEDGERS_MAX } from '../limits.ts';
+import { isSameSet } from '../placement/lists.ts';
+import { type Revision, revised } from '../placement/revision.ts';
+import {
+  type LedgerDefinition,
+  placementOf,
+  type Site,
+  type SiteOf,
+  sitesOf,
+  slotOwners,
+  type Topology,
+  votersOfList,
+} from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
 import {
   type AccessState,
@@ -12,7 +23,7 @@ import {
 } from './access-state.ts';
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
-import { plainTopology, plainZones, type RegistryEntry } from './entry.ts';
+import { plainTopology, type RegistryEntry } from './entry.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
 
 /** Possible outcomes when a ledger is to be added. */
@@ -38,8 +49,14 @@ export class RegistryState {
   #slotOwners: Uint16Array | null = null;
   #ledgers = new Map<number, LedgerDefinition>();
   /** Removed servers stay in this map, because they vote until their groups have let them go. */
-  readonly #zones = new Map<ServerId, string>();
+  readonly #sites = new Map<ServerId, Site>();
   #access = UNTOUCHED;
+  /** The last entry that changed the servers, or the commit rule, has this index. */
+  #serversIndex = 0;
+  /** Each placed unit has the index of the last entry that changed who is to hold it, and how. */
+  readonly #placedIndexes = new Map<number, number>();
+  #layoutRequests: readonly string[] = [];
+  #isSpreadDue = false;
 
   get access(): AccessState {
     return this.#access;
@@ -65,12 +82,44 @@ export class RegistryState {
   }
 
   /** The server may be a former member. */
-  zoneOf(server: ServerId): string | undefined {
-    return this.#zones.get(server);
+  readonly siteOf: SiteOf = (server) => this.#sites.get(server);
+
+  /** The index of the last entry that bears on the unit's members; 0 if there is none. */
+  decisionIndex(unit: number): number {
+    return this.#placedIndexes.get(unit) ?? this.#serversIndex;
   }
 
-  #noteZones({ servers }: Topology): void {
-    for (const { id, zone } of servers) this.#zones.set(id, zone);
+  /** True while a cluster that was founded with more servers than copies has all units on all. */
+  get isSpreadDue(): boolean {
+    return this.#isSpreadDue;
+  }
+
+  hasMade(layoutRequest: string): boolean {
+    return this.#layoutRequests.includes(layoutRequest);
+  }
+
+  #noteServers(topology: Topology, index: number): void {
+    for (const { id } of topology.servers) this.#sites.set(id, sitesOf(topology)(id)!);
+    this.#serversIndex = index;
+  }
+
+  #revise(before: Topology, revision: Revision, index: number): void {
+    const topology = revised(before, revision);
+    const { survives, keepers, placements } = topology.layout!;
+    const hasNewRule = survives !== (before.layout?.survives ?? 'zone');
+    const concernsAll = hasNewRule || !isSameSet(keepers, before.layout?.keepers ?? []);
+    for (const { unit, servers } of concernsAll ? placements : (revision.placements ?? [])) {
+      const old = placementOf(before, unit)?.servers ?? [];
+      const isSame = isSameSet(servers, old) && isSameSet(votersOfList(servers), votersOfList(old));
+      if (concernsAll || !isSame) this.#placedIndexes.set(unit, index);
+    }
+    if (hasNewRule) this.#serversIndex = index;
+    if (placements.length > 0) this.#isSpreadDue = false;
+    if (revision.request !== undefined)
+      this.#layoutRequests = [...this.#layoutRequests, revision.request].slice(
+        -LAYOUT_REQUESTS_KEPT,
+      );
+    this.#topology = topology;
   }
 
   ledger(number: number): LedgerDefinition | undefined {
@@ -103,27 +152,33 @@ export class RegistryState {
   }
 
   /** A change that an earlier one has ruled out does nothing. */
-  #change(topology: Topology, change: ClusterChange): number {
+  #change(topology: Topology, change: ClusterChange, index: number): number {
     if (refusalByState(topology, change) !== null) return LedgerOutcome.differs;
     this.#topology = changedTopology(topology, change);
-    this.#noteZones(this.#topology);
+    if (this.#topology.servers !== topology.servers) this.#noteServers(this.#topology, index);
     this.#access = closeRequestsFor(this.#access, change);
     return LedgerOutcome.created;
   }
 
   /** A second topology, proposed by a leader that did not know of the first, changes nothing. */
-  apply(entry: RegistryEntry): number {
+  apply(entry: RegistryEntry, index: number): number {
     if ('topology' in entry) {
       if (this.#topology !== null) return LedgerOutcome.exists;
       this.#topology = entry.topology;
       if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
-      this.#noteZones(entry.topology);
+      this.#noteServers(entry.topology, index);
+      this.#isSpreadDue =
+        entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);
       this.#slotOwners = slotOwners(entry.topology.units);
       for (const ledger of entry.topology.ledgers) this.#ledgers.set(ledger.ledger, ledger);
       return LedgerOutcome.created;
     }
     if (this.#topology === null) throw new Error('the registry has an entry before its topology');
-    if (entry.entry === 'cluster') return this.#change(this.#topology, entry.change);
+    if (entry.entry === 'cluster') return this.#change(this.#topology, entry.change, index);
+    if (entry.entry === 'layout') {
+      this.#revise(this.#topology, entry.revision, index);
+      return LedgerOutcome.created;
+    }
     if (entry.entry === 'access') {
       this.#access = this.tryAccess(entry.request).state;
       return LedgerOutcome.created;
@@ -137,14 +192,12 @@ export class RegistryState {
 /**
  * Throws `topology_differs` if a server is configured for another cluster than the registry holds.
  * Servers and ledgers come and go through the registry's log, so only those that both know must
- * agree.
+ * agree. The configured zones only seed a new cluster.
  */
 export function checkConfigured(state: RegistryState, configured: Topology): void {
   const { topology } = state;
   if (topology === null) return;
   const told = plainTopology(configured);
-  const [made, says] = [JSON.stringify(plainZones(topology)), JSON.stringify(told.zones)];
-  if (made !== says) throw differs(`zones ${made}`, says);
   if (topology.units !== told.units) throw differs(`units ${topology.units}`, `${told.units}`);
   for (const server of told.servers) {
     const known = topology.servers.find(({ id }) => id === server.id);

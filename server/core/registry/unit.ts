@@ -1,30 +1,31 @@
-import { isJoint, voterSetsOf } from '../../../consensus/membership.ts';
-import { type Entry, EntryKind, type Membership, type ServerId } from '../../../consensus/types.ts';
+import { type Entry, EntryKind, type ServerId } from '../../../consensus/types.ts';
+import { decodeJson, encodeJson } from '../json-words.ts';
 import type { Log } from '../log/log.ts';
 import type { LogLine } from '../log-line.ts';
 import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import { decide, planOf } from '../placement/decide.ts';
+import { isRefusal, type Situation } from '../placement/decision.ts';
+import { removalRefusal } from '../placement/removal.ts';
+import type { LayoutAnswer, LayoutRefusal, LayoutRequest } from '../placement/request.ts';
 import { Group, type GroupEvents, type GroupOptions } from '../replication/group.ts';
-import { type MembersView, nextMembers, nextVoters } from '../replication/next-members.ts';
 import { ReadRounds } from '../replication/read-rounds.ts';
-import { type LedgerDefinition, REGISTRY_UNIT, type Topology } from '../topology.ts';
+import { type LedgerDefinition, REGISTRY_UNIT, type SiteOf, type Topology } from '../topology.ts';
 import { asWords } from '../words.ts';
 import type { AccessRequest } from './access-change.ts';
 import type { AccessState } from './access-state.ts';
-import { type ClusterHealth, refusalByHealth, refusalByState } from './change-refusal.ts';
+import { refusalByHealth, refusalByState } from './change-refusal.ts';
 import type { ClusterChange } from './cluster-change.ts';
+import { clusterHealthOf, type KnownMembers } from './cluster-health.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 import { comparableName } from './ledger-definition.ts';
-import {
-  decodeJson,
-  decodeLedgers,
-  encodeJson,
-  encodeLedgers,
-  registryRequestProblem,
-} from './request.ts';
-import { checkConfigured, LedgerOutcome, missingLedgers, RegistryState } from './state.ts';
+import { Mover } from './mover.ts';
+import { RegistryStateMachine, replayCommitted } from './replay.ts';
+import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.ts';
+import { type KnownReleases, releaseRefusal } from './server-releases.ts';
+import { checkConfigured, LedgerOutcome, missingLedgers, type RegistryState } from './state.ts';
 
-export interface RegistryOptions {
+export interface RegistryOptions extends KnownMembers, KnownReleases {
   readonly group: GroupOptions;
   /** The state is empty at first, and the registry's log fills it. */
   readonly state: RegistryState;
@@ -35,10 +36,10 @@ export interface RegistryOptions {
   readonly configured: Topology;
   readonly beginsWithRights: boolean;
   readonly log: LogLine;
-  /** How the members of the registry's group are chosen if the cluster has these servers. */
-  membersView(topology: Pick<Topology, 'zones' | 'servers'>): MembersView;
-  /** Each group that this server replicates has its membership here. */
-  memberships(): readonly Membership[];
+  readonly siteOf: SiteOf;
+  readonly isHeard: (server: ServerId) => boolean;
+  /** True if the server is heard and well. */
+  readonly isFit: (server: ServerId) => boolean;
   readonly sendRaft: GroupEvents['send'];
 }
 
@@ -51,6 +52,8 @@ interface Proposed extends RegistryRequest {
   readonly index: number;
   readonly term: number;
   readonly entry: Exclude<RegistryEntry, { topology: Topology }>;
+  /** An entry about the layout has its answer before it is applied. */
+  readonly answer: LayoutAnswer | null;
 }
 
 /** Hears whether this replica holds all that was committed when it was asked. */
@@ -67,6 +70,8 @@ export class RegistryUnit {
   readonly group: Group;
   /** Rights were in force when this server ran last, though `access` may not say so yet. */
   readonly hadRights: boolean;
+  /** The log said this when this server ran last; null if it said nothing yet. */
+  readonly topologyAtStart: Topology | null;
   readonly #options: RegistryOptions;
   readonly #router: Router;
   readonly #state: RegistryState;
@@ -75,7 +80,10 @@ export class RegistryUnit {
    * The configuration is compared with the registry only once, because it only seeds a new cluster.
    */
   #compared: boolean;
-  #serversIndex = 0;
+  readonly #mover: Mover;
+  readonly #replayedIndex: number;
+  /** This leader's last entry about the layout has this index. */
+  #revisedIndex = 0;
   #topologyProposed = false;
   /** This leader has proposed these for others, in log order. */
   #proposed: Proposed[] = [];
@@ -89,7 +97,10 @@ export class RegistryUnit {
     this.#options = options;
     this.#router = router;
     this.#state = options.state;
-    const kept = replayCommitted(log);
+    const { state: kept, index } = replayCommitted(log);
+    this.#replayedIndex = index;
+    this.topologyAtStart = kept.topology;
+    this.#mover = new Mover(options.state, router);
     if (kept.topology !== null) this.#compare(kept);
     this.#compared = kept.topology !== null;
     this.hadRights = kept.access.isInForce;
@@ -133,9 +144,19 @@ export class RegistryUnit {
     return this.#machine.index;
   }
 
-  /** The index of the last applied entry that changed the list of servers; 0 if there is none. */
-  get serversIndex(): number {
-    return this.#serversIndex;
+  /** True until this replica has applied again what it knew as committed at the start. */
+  get isReplaying(): boolean {
+    return this.index < this.#replayedIndex;
+  }
+
+  /** The index of the last applied entry that bears on the unit's members; 0 if there is none. */
+  decisionIndex(unit: number): number {
+    return this.#state.decisionIndex(unit);
+  }
+
+  /** Says why entries about the layout may not be written yet, or null. */
+  get releaseRefusal(): LayoutRefusal | null {
+    return this.topology && releaseRefusal(this.topology, this.#options);
   }
 
   readonly unit = REGISTRY_UNIT;
@@ -160,10 +181,23 @@ export class RegistryUnit {
     }
     const asked = { from, request };
     if (!this.group.serving || this.topology === null) this.#notLeader(asked);
+    else if (this.#mustWait(request.kind)) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
+    else if (request.kind === RequestKind.changeLayout) this.#changeLayout(asked, this.topology);
     else if (request.kind === RequestKind.listLedgers) this.#listLedgers(asked);
     else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked);
     else if (request.kind === RequestKind.changeCluster) this.#change(asked, this.topology);
     else this.#create(asked);
+  }
+
+  /** Call this every tick. */
+  tick(nowMs: number): void {
+    this.group.raft.tick();
+    const { topology } = this;
+    if (!this.group.serving || topology === null || this.#mustWait(RequestKind.changeLayout))
+      return;
+    if (!this.#mover.isDue(nowMs) || this.releaseRefusal !== null) return;
+    const revision = this.#mover.step(this.#situation(topology));
+    if (revision !== null) this.#propose({ entry: 'layout', revision });
   }
 
   /** Call this before the group's output is taken. */
@@ -177,7 +211,9 @@ export class RegistryUnit {
 
   #propose(entry: RegistryEntry): { index: number; term: number } | null {
     const proposed = this.group.propose(encodeRegistryEntry(entry));
-    return 'refused' in proposed ? null : proposed;
+    if ('refused' in proposed) return null;
+    if (entry.entry === 'layout') this.#revisedIndex = proposed.index;
+    return proposed;
   }
 
   #create(asked: RegistryRequest): void {
@@ -209,14 +245,19 @@ export class RegistryUnit {
   #change(asked: RegistryRequest, topology: Topology): void {
     const change = decodeJson(asWords(asked.request.body)) as ClusterChange;
     // Only one change may be under way, because the next one must be checked against its result.
-    const busy = this.#proposed.some(({ entry }) => entry.entry === 'cluster');
-    const now = this.#healthOf(topology);
+    const busy = this.#isChanging;
+    const now = clusterHealthOf(topology, this.group.raft.membership, this.#options);
     const health = {
       ...now,
       settled: now.settled && !busy,
       mayVote: (server: ServerId) => busy || now.mayVote(server),
     };
-    const refusal = refusalByState(topology, change) ?? refusalByHealth(topology, change, health);
+    const refusal =
+      refusalByState(topology, change) ??
+      refusalByHealth(topology, change, health) ??
+      (change.change === 'removeServers'
+        ? removalRefusal(this.#situation(topology), change.ids)
+        : null);
     if (refusal !== null) this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
     else this.#proposeFor(asked, { entry: 'cluster', change });
   }
@@ -229,28 +270,53 @@ export class RegistryUnit {
     else this.#proposeFor(asked, { entry: 'access', request });
   }
 
-  #healthOf(topology: Topology): ClusterHealth {
-    const { membership } = this.group.raft;
-    const { voters, outgoing } = membership;
-    // Servers that are catching up will vote, so a change is under way until then.
-    const viewOf = (servers: Topology['servers']) => {
-      const view = this.#options.membersView({ ...topology, servers });
-      return { ...view, isCaughtUp: (id: ServerId) => !view.isAway(id) };
-    };
-    const view = viewOf(topology.servers);
-    return {
-      isHeard: view.isHeard,
-      settled: !isJoint(membership) && nextMembers(membership, view) === null,
-      mayVote: (server) => voters.includes(server) || outgoing.includes(server),
-      voterSets: this.#options.memberships().flatMap(voterSetsOf),
-      votersAmong: (servers) => nextVoters(voters, viewOf(servers)),
-    };
+  #changeLayout(asked: RegistryRequest, topology: Topology): void {
+    const { id, change, isTrial } = decodeJson(asWords(asked.request.body)) as LayoutRequest;
+    const decision = this.#state.hasMade(id)
+      ? {}
+      : (this.releaseRefusal ?? decide(this.#situation(topology), change));
+    if (isRefusal(decision)) {
+      this.#reply(
+        asked,
+        ReplyOutcome.done,
+        encodeJson({ refusal: decision } satisfies LayoutAnswer),
+      );
+      return;
+    }
+    const answer: LayoutAnswer = { plan: planOf(topology, decision) };
+    if (isTrial) this.#reply(asked, ReplyOutcome.done, encodeJson(answer));
+    // A request that changes nothing goes into the log too, for a deposed leader can't know that.
+    else
+      this.#proposeFor(asked, { entry: 'layout', revision: { request: id, ...decision } }, answer);
   }
 
-  #proposeFor(asked: RegistryRequest, entry: Proposed['entry']): void {
+  #situation(topology: Topology): Situation {
+    const { siteOf, isHeard, isFit } = this.#options;
+    const isAvailable = (server: ServerId) =>
+      isFit(server) && topology.servers.some(({ id }) => id === server);
+    return { topology, siteOf, isHeard, isAvailable };
+  }
+
+  /** Each change of the cluster is checked against the result of the one before. */
+  #mustWait(kind: number): boolean {
+    if (kind !== RequestKind.changeCluster && kind !== RequestKind.changeLayout) return false;
+    return (
+      this.#revisedIndex > this.index || (kind === RequestKind.changeLayout && this.#isChanging)
+    );
+  }
+
+  get #isChanging(): boolean {
+    return this.#proposed.some(({ entry }) => entry.entry === 'cluster');
+  }
+
+  #proposeFor(
+    asked: RegistryRequest,
+    entry: Proposed['entry'],
+    answer: LayoutAnswer | null = null,
+  ): void {
     const proposed = this.#propose(entry);
     if (proposed === null) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
-    else this.#proposed.push({ ...asked, ...proposed, entry });
+    else this.#proposed.push({ ...asked, ...proposed, entry, answer });
   }
 
   #apply(entry: Entry): void {
@@ -261,20 +327,20 @@ export class RegistryUnit {
       command.entry === 'cluster' && this.topology !== null
         ? refusalByState(this.topology, command.change)
         : null;
-    const before = this.topology?.servers;
-    const outcome = this.#state.apply(command);
-    if (this.topology?.servers !== before) this.#serversIndex = entry.index;
+    const outcome = this.#state.apply(command, entry.index);
     // A difference is fatal: with other units or voters than the rest, this server would vouch for
     // data that it doesn't hold.
     if (!this.#compared) this.#compare(this.#state);
     this.#compared = true;
     if (this.#proposed[0]?.index !== entry.index) return;
-    const { term, entry: made, ...asked } = this.#proposed.shift()!;
+    const { term, entry: made, answer: planned, ...asked } = this.#proposed.shift()!;
     if (term !== entry.term) this.#reply(asked, ReplyOutcome.unknown, NO_WORDS);
     else if (made.entry === 'ledger') this.#answer(asked, outcome, made.ledger);
     else {
       const answer =
-        made.entry === 'access' ? this.#state.tryAccess(made.request).outcome : refusal;
+        made.entry === 'access'
+          ? this.#state.tryAccess(made.request).outcome
+          : (planned ?? refusal);
       this.#reply(asked, ReplyOutcome.done, encodeJson(answer));
     }
   }
@@ -298,6 +364,8 @@ export class RegistryUnit {
 
   #onDeposed(): void {
     this.#topologyProposed = false;
+    this.#revisedIndex = 0;
+    this.#mover.stop();
     const proposed = this.#proposed;
     this.#proposed = [];
     for (const asked of proposed) this.#reply(asked, ReplyOutcome.unknown, NO_WORDS);
@@ -321,46 +389,5 @@ export class RegistryUnit {
 
   #reply({ from, request }: RegistryRequest, outcome: number, words: Uint32Array): void {
     this.#router.answer(from, request, 0, 1, outcome, words);
-  }
-}
-
-/**
- * Replays what was committed in earlier runs. The result has no topology if this server has yet to
- * hear of it.
- */
-function replayCommitted(log: Log): RegistryState {
-  const unit = log.unit(REGISTRY_UNIT);
-  const state = new RegistryState();
-  const last = Math.min(unit.hardState().commit, unit.lastIndex());
-  for (let index = 1; index <= last; index += 1) {
-    const [entry] = unit.entries(index, index + 1, 1);
-    if (entry!.kind === EntryKind.command) state.apply(decodeRegistryEntry(entry!.payload));
-  }
-  return state;
-}
-
-/** The registry has no books to wait for, so this machine is always ready. */
-class RegistryStateMachine {
-  readonly ready = true;
-  /** The log is replayed from its start, and has all memberships. */
-  readonly membership = null;
-  readonly #applyEntry: (entry: Entry) => void;
-  #index = 0;
-
-  constructor(applyEntry: (entry: Entry) => void) {
-    this.#applyEntry = applyEntry;
-  }
-
-  get index(): number {
-    return this.#index;
-  }
-
-  install(): never {
-    throw new Error('the log of the registry is whole, so nobody gives it a state');
-  }
-
-  apply(entry: Entry): void {
-    this.#index = entry.index;
-    this.#applyEntry(entry);
   }
 }

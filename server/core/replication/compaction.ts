@@ -38,6 +38,10 @@ export class Compaction {
     this.#group = group;
   }
 
+  get isSyncing(): boolean {
+    return this.#syncing;
+  }
+
   /** Call this every tick. */
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs || this.#syncing) return;

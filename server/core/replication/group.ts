@@ -36,6 +36,7 @@ export interface GroupOptions {
   readonly founders: readonly ServerId[];
   /** Any number will do, as long as each zone has its own. */
   readonly zoneOf: (server: ServerId) => number;
+  readonly cityOf: (server: ServerId) => number;
   readonly candidacyTicksMin: number;
   readonly candidacyTicksMax: number;
   readonly heartbeatTicks: number;
@@ -109,6 +110,7 @@ export class Group {
         self: options.self,
         membership: configured,
         zoneOf: options.zoneOf,
+        cityOf: options.cityOf,
         heartbeatTicks: options.heartbeatTicks,
         voteRefusalTicks: options.voteRefusalTicks,
         candidacyTicksMin: options.candidacyTicksMin,
@@ -159,6 +161,11 @@ export class Group {
 
   propose(payload: Uint8Array): { index: number; term: number } | Refusal {
     return this.raft.propose(payload);
+  }
+
+  /** True if nothing waits for the disk, for the machine or for `collect`. */
+  get isAtRest(): boolean {
+    return this.#unflushed === 0 && this.#installing === 'no' && !this.raft.hasOutput();
   }
 
   /** True if `collect` has something to do. */

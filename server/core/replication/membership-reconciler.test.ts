@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { CAUGHT_UP_ENTRIES } from '../limits.ts';
+import { sitesOf } from '../topology.ts';
 import type { Group } from './group.ts';
 import { hasCaughtUp, MembershipReconciler } from './membership-reconciler.ts';
 
@@ -39,8 +40,9 @@ it.each([
     shrinkAfterMs: 60_000,
     silentMs: () => 0,
     isHeard: (id) => !silent.includes(id),
+    siteOf: sitesOf(topology),
     choosesByZone: () => true,
   });
-  for (const ms of [0, 30_000]) members.step(ms, { topology, serversIndex: 1 }, [group]);
+  for (const ms of [0, 30_000]) members.step(ms, { topology, decisionIndex: () => 1 }, [group]);
   expect(takeOver).toHaveBeenCalledTimes(times);
 });

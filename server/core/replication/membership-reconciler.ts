@@ -1,35 +1,35 @@
-import { isJoint } from '../../../consensus/membership.ts';
+import { isJoint, type MembershipTarget } from '../../../consensus/membership.ts';
 import type { RaftStatus } from '../../../consensus/raft.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';
-import { CAUGHT_UP_ENTRIES, LEADER_UNAWARE_MS, MEMBERS_STEP_MS } from '../limits.ts';
-import { preferredLeader, REGISTRY_UNIT, type Topology } from '../topology.ts';
+import {
+  CAUGHT_UP_ENTRIES,
+  HAND_OVER_MS_MAX,
+  LEADER_UNAWARE_MS,
+  MEMBERS_STEP_MS,
+} from '../limits.ts';
+import { canCommit } from '../placement/risk.ts';
+import {
+  type Places,
+  placementOf,
+  preferredLeader,
+  REGISTRY_UNIT,
+  type Topology,
+} from '../topology.ts';
 import type { Group } from './group.ts';
-import { type MembersView, nextMembers } from './next-members.ts';
+import { type KnownServers, membersViewOf, nextStep } from './members-view.ts';
+import type { MembersView } from './next-members.ts';
 
-export interface ReconcilerOptions {
-  readonly self: ServerId;
-  /**
-   * A server that was silent for this long gives its vote to another one, or its whole zone is left
-   * out, if enough voters remain.
-   */
-  readonly shrinkAfterMs: number;
-  /** How long a server has not been heard from; 0 for this one. */
-  readonly silentMs: (server: ServerId) => number;
-  /** True if the server answers, as far as this server can tell. */
-  readonly isHeard: (server: ServerId) => boolean;
-  /** True if all replicas of the unit apply the rules of RuleVersion.members. */
-  readonly choosesByZone: (unit: number) => boolean;
-}
-
-/** The servers of the cluster, and the entry of the registry's log that named them. */
+/** This is what the registry says, as far as this server has applied its log. */
 export interface Registered {
   readonly topology: Topology;
-  readonly serversIndex: number;
+  /** The index of the registry's last entry that bears on the unit's members. */
+  decisionIndex(unit: number): number;
 }
 
 /**
- * Brings each group that this server leads to the members that the registry names. A new server
- * comes in as a learner and becomes a voter once it has caught up; a removed server goes.
+ * Brings each group that this server leads to the members and the commit rule that the registry
+ * names. A new server comes in as a learner and becomes a voter once it has caught up; a removed
+ * server goes.
  *
  * The registry says what shall be, and each leader does the next step towards it. So nothing is
  * lost with a leader: its successor sees the same difference. A leader that lags behind the
@@ -37,7 +37,7 @@ export interface Registered {
  * registry's entry that it follows, and consensus refuses one that follows an older entry.
  */
 export class MembershipReconciler {
-  readonly #options: ReconcilerOptions;
+  readonly #known: KnownServers;
   #dueMs = 0;
   /**
    * The leaders of these units have left the next step undone since `ms`. The map is only looked up
@@ -47,6 +47,8 @@ export class MembershipReconciler {
     number,
     { readonly membership: Membership; readonly leader: ServerId; readonly ms: number }
   >();
+  /** This server holds the joint membership of these units until then, to hand the lead over. */
+  readonly #heldUntilMs = new Map<number, number>();
 
   /**
    * Since when some unit has a voter that this server's registry does not know; null if none has.
@@ -54,8 +56,8 @@ export class MembershipReconciler {
   #unknownVoterSinceMs: number | null = null;
   #isRegistryBehind = false;
 
-  constructor(options: ReconcilerOptions) {
-    this.#options = options;
+  constructor(known: KnownServers) {
+    this.#known = known;
   }
 
   /**
@@ -75,9 +77,14 @@ export class MembershipReconciler {
     this.#unknownVoterSinceMs = isStrange ? (this.#unknownVoterSinceMs ?? nowMs) : null;
     this.#isRegistryBehind = isStrange && nowMs - this.#unknownVoterSinceMs! >= LEADER_UNAWARE_MS;
     for (const group of groups) {
-      if (group.serving) this.#stepGroup(registered, group);
+      if (group.serving) this.#stepGroup(nowMs, registered, group);
       else this.#watchLeader(nowMs, registered, group);
     }
+  }
+
+  /** The members as this server sees them. */
+  viewOf(unit: number, topology: Places): MembersView {
+    return membersViewOf(this.#known, unit, topology);
   }
 
   /**
@@ -88,78 +95,85 @@ export class MembershipReconciler {
    */
   #watchLeader(nowMs: number, registered: Registered, { unit, raft }: Group): void {
     const { membership, leader } = raft;
-    const { topology, serversIndex } = registered;
-    const { self } = this.#options;
+    const { topology } = registered;
+    const { self } = this.#known;
     const view = this.viewOf(unit, topology);
     // A step that waits for a learner to catch up, or for a zone that is away, does not count as
     // undone.
     const unhindered = { ...view, isHeard: () => true, isAway: () => false };
-    const isUndone =
-      nextMembers(membership, unhindered) !== null &&
-      // A follower that could do no more than the leader would only take turns with it.
-      nextMembers(membership, view) !== null;
+    const hasStep = (one: MembersView) =>
+      nextStep(this.#known, unit, topology, membership, one) !== null;
     const isLate =
       leader !== 0 &&
       membership.voters.includes(self) &&
-      serversIndex >= membership.follows &&
+      registered.decisionIndex(unit) >= membership.follows &&
       !isJoint(membership) &&
-      (isUndone || this.#mustTellRemoval(unit, membership, registered));
+      // A follower that could do no more than the leader would only take turns with it.
+      ((hasStep(unhindered) && hasStep(view)) || this.#mustTell(unit, membership, registered));
     const since = this.#undoneSince.get(unit);
     if (!isLate) this.#undoneSince.delete(unit);
     else if (since?.membership !== membership || since.leader !== leader)
       this.#undoneSince.set(unit, { membership, leader, ms: nowMs });
-    else if (nowMs - since.ms >= LEADER_UNAWARE_MS * (1 + rankOf(self, topology, unit))) {
+    else if (
+      nowMs - since.ms >=
+      LEADER_UNAWARE_MS * (1 + rankOf(self, topology, unit, membership))
+    ) {
       this.#undoneSince.delete(unit);
       raft.takeOver();
     }
   }
 
-  #stepGroup(registered: Registered, { unit, raft }: Group): void {
-    const { topology, serversIndex } = registered;
+  #stepGroup(nowMs: number, registered: Registered, { unit, raft }: Group): void {
+    const { topology } = registered;
     const { membership } = raft;
-    if (isJoint(membership)) return;
-    const isCaughtUp = (id: ServerId) => hasCaughtUp(raft.status(), id);
-    const next = nextMembers(membership, { ...this.viewOf(unit, topology), isCaughtUp });
-    if (next === null && !this.#mustTellRemoval(unit, membership, registered)) return;
-    const follows = this.#namesEntries(unit) ? serversIndex : 0;
+    if (isJoint(membership)) {
+      if (nowMs >= (this.#heldUntilMs.get(unit) ?? 0)) raft.holdJoint(false);
+      return;
+    }
+    const isCaughtUp = (id: ServerId) => id === this.#known.self || hasCaughtUp(raft.status(), id);
+    const view = { ...this.viewOf(unit, topology), isCaughtUp };
+    const next =
+      this.#nextRule(topology, membership, isCaughtUp) ??
+      nextStep(this.#known, unit, topology, membership, view);
+    if (next === null && !this.#mustTell(unit, membership, registered)) return;
+    const follows = this.#namesEntries(unit, topology) ? registered.decisionIndex(unit) : 0;
+    const isLeaving =
+      placementOf(topology, unit) !== undefined &&
+      next?.voters.includes(this.#known.self) === false;
+    raft.holdJoint(isLeaving);
+    this.#heldUntilMs.set(unit, nowMs + HAND_OVER_MS_MAX);
     // Consensus refuses the change while another one is under way; the next step tries again.
     raft.changeMembership({ ...(next ?? membership), follows });
   }
 
+  /** Commits would stand still if they needed a second city before that is level. */
+  #nextRule(
+    { layout }: Topology,
+    membership: Membership,
+    isCaughtUp: (server: ServerId) => boolean,
+  ): MembershipTarget | null {
+    const { voters, learners } = membership;
+    const inTwoCities = layout?.survives === 'city';
+    if (inTwoCities === (membership.inTwoCities === true)) return null;
+    const isLevel = !inTwoCities || canCommit(voters, isCaughtUp, this.#known.siteOf, 'city');
+    return isLevel ? { voters, learners, inTwoCities } : null;
+  }
+
   /** The registry's own group needs no entry number: its leader has applied all of its log. */
-  #namesEntries(unit: number): boolean {
-    return unit !== REGISTRY_UNIT && this.#options.choosesByZone(unit);
+  #namesEntries(unit: number, { layout }: Topology): boolean {
+    return unit !== REGISTRY_UNIT && (layout !== undefined || this.#known.choosesByZone(unit));
   }
 
   /**
-   * A removed server votes on until another one has caught up enough to take its vote over, which
-   * only the leader can tell. So the leader writes down that it knows of the removal; a leader that
-   * doesn't is unaware.
+   * Some steps wait until a server has caught up, which only the leader can tell. So the leader
+   * writes down that it knows of the decision; a leader that doesn't is unaware.
    */
-  #mustTellRemoval(
-    unit: number,
-    { voters, follows }: Membership,
-    { topology, serversIndex }: Registered,
-  ): boolean {
+  #mustTell(unit: number, { voters, follows }: Membership, registered: Registered): boolean {
+    const { topology } = registered;
+    if (!this.#namesEntries(unit, topology) || follows >= registered.decisionIndex(unit))
+      return false;
     const isRemoved = (voter: ServerId) => !topology.servers.some(({ id }) => id === voter);
-    return this.#namesEntries(unit) && follows < serversIndex && voters.some(isRemoved);
-  }
-
-  /**
-   * The members as this server sees them. Only a leader can tell who has caught up, so nobody has
-   * here.
-   */
-  viewOf(unit: number, topology: Pick<Topology, 'zones' | 'servers'>): MembersView {
-    const { self, shrinkAfterMs, silentMs, isHeard, choosesByZone } = this.#options;
-    return {
-      wanted: topology.servers,
-      preferred: preferredLeader(topology, unit),
-      leader: self,
-      choosesByZone: choosesByZone(unit),
-      isCaughtUp: () => false,
-      isHeard,
-      isAway: (id) => silentMs(id) >= shrinkAfterMs,
-    };
+    return topology.layout !== undefined || voters.some(isRemoved);
   }
 }
 
@@ -173,9 +187,11 @@ function hasUnknownVoter({ voters }: Membership, { servers, removed }: Topology)
  * The server with rank 0 takes over first. A removed server comes last: it may be the only one that
  * hears the leader and votes.
  */
-function rankOf(self: ServerId, topology: Topology, unit: number): number {
+function rankOf(self: ServerId, topology: Topology, unit: number, { voters }: Membership): number {
   const preferred = preferredLeader(topology, unit);
-  const others = topology.servers.map(({ id }) => id).filter((id) => id !== preferred);
+  const others = topology.servers
+    .map(({ id }) => id)
+    .filter((id) => id !== preferred && voters.includes(id));
   const line = [preferred, ...others];
   return line.includes(self) ? line.indexOf(self) : line.length;
 }

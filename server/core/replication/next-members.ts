@@ -1,7 +1,7 @@
 import { majority, quorumReachedInZones } from '../../../consensus/quorum.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { ServerPlace } from '../topology.ts';
-import { zoneSafeVoters } from './voters.ts';
+import { inTurnsByZone, type VoterRules, zoneSafeVoters } from './voters.ts';
 
 /** The members of a group as its leader sees them, on which the next step rests. */
 export interface MembersView {
@@ -16,6 +16,7 @@ export interface MembersView {
    * servers vote.
    */
   readonly choosesByZone: boolean;
+  readonly rules?: VoterRules;
   /** True if the server's log is so near the leader's that it could vote. */
   readonly isCaughtUp: (server: ServerId) => boolean;
   readonly isHeard: (server: ServerId) => boolean;
@@ -48,21 +49,31 @@ export function nextMembers(
 
 /** Chooses the next voters among those that vote now and those that could. */
 export function nextVoters(voters: readonly ServerId[], view: MembersView): readonly ServerId[] {
-  const { choosesByZone, isAway, isCaughtUp } = view;
+  const { choosesByZone, rules = {}, isAway, isCaughtUp } = view;
   const servers = bestFirst(voters, view);
   if (choosesByZone) {
     const isAble = (id: ServerId) => (voters.includes(id) ? !isAway(id) : isCaughtUp(id));
-    const safe = zoneSafeVoters(servers.filter(({ id }) => isAble(id)));
+    const safe = zoneSafeVoters(
+      servers.filter(({ id }) => isAble(id)),
+      rules,
+    );
     if (safe !== null) return safe;
     // If the servers that are catching up will allow a safe choice, nobody gives a vote away
     // before.
-    if (zoneSafeVoters(servers.filter(({ id }) => !isAway(id))) !== null) return voters;
+    if (
+      zoneSafeVoters(
+        servers.filter(({ id }) => !isAway(id)),
+        rules,
+      ) !== null
+    )
+      return voters;
   }
   const able = servers.filter(({ id }) => voters.includes(id) || isCaughtUp(id));
-  const left = withoutAwayZone(able, isAway).map(({ id }) => id);
+  const count = Math.min(servers.length, (choosesByZone && rules.votersMax) || servers.length);
+  const left = inTurnsByZone(withoutAwayZone(able, isAway), count).map(({ id }) => id);
   // If not enough servers can take over the votes of those that go, the old voters stay too: fewer
   // could not hold what is acknowledged.
-  return left.length >= majority(servers.length) ? left : [...new Set([...voters, ...left])];
+  return left.length >= majority(count) ? left : [...new Set([...voters, ...left])];
 }
 
 /**

@@ -57,4 +57,10 @@ export class ReadRounds<Read> {
   dropWaiting(): void {
     this.#waiting.splice(0).forEach(this.#drop);
   }
+
+  /** Call this when the replica ends, so that consensus reports nothing more. */
+  dropAll(): void {
+    this.dropWaiting();
+    for (const context of [...this.#asked.keys()]) this.dropped(context);
+  }
 }

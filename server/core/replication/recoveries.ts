@@ -11,9 +11,9 @@ export class Recoveries {
   #groups: readonly Group[];
   #dueMs = 0;
 
-  /** Losses are only found at start, so later groups never join. */
-  constructor(groups: readonly Group[], log: LogLine) {
-    this.#groups = groups.filter(({ raft }) => raft.recovering);
+  /** Losses are only found at start, so later groups never join the `damaged` ones. */
+  constructor(damaged: readonly Group[], log: LogLine) {
+    this.#groups = damaged;
     this.#log = log;
   }
 
@@ -21,8 +21,10 @@ export class Recoveries {
     return this.#groups.filter(({ raft }) => raft.recovering);
   }
 
-  step(nowMs: number): void {
+  /** `held` are the groups that this server has now. */
+  step(nowMs: number, held: readonly Group[]): void {
     if (this.#groups.length === 0) return;
+    this.#groups = this.#groups.filter((group) => held.includes(group));
     const left = this.groups;
     for (const { unit } of this.#groups.filter((group) => !left.includes(group)))
       this.#log('info', 'holds again all that rot took', { unit });

@@ -8,6 +8,12 @@ import type { UnitEnvironment } from '../unit/environment.ts';
  */
 export interface Environment extends UnitEnvironment {
   readonly disk: Disk;
+  hasBooks(unit: number): boolean;
+  /**
+   * Deletes all that this server keeps of the unit beside its log, half-built books too, and calls
+   * `done` later, when that is durable. The books must be closed, or not opened by this process.
+   */
+  removeBooks(unit: number, done: (error: Error | null) => void): void;
   /** Draws a u32 from a stream of the server's own. */
   readonly random: () => number;
   /** Each process of this server has another epoch. */

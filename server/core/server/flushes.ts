@@ -8,8 +8,8 @@ export interface FlushesOptions {
   /** The disk has begun to make something durable, or has ended it. */
   started(): void;
   ended(): void;
-  /** The flush is durable, so these steps may run. */
-  flushed(steps: readonly AfterFlush[]): void;
+  /** The flush is durable, so these steps and callbacks may run. */
+  flushed(steps: readonly AfterFlush[], callbacks: readonly (() => void)[]): void;
   /** A sync has failed, so nothing that rests on it may ever be said. */
   failed(error: LogError | Error): void;
 }
@@ -23,6 +23,7 @@ export class Flushes {
   readonly #options: FlushesOptions;
   /** Steps that run after the next flush. */
   #steps: AfterFlush[] = [];
+  #callbacks: (() => void)[] = [];
   #isRequested = false;
   #ticksUnderWay = 0;
 
@@ -52,6 +53,12 @@ export class Flushes {
     this.#isRequested = true;
   }
 
+  /** `done` is called once all that was written so far is durable. */
+  requestAndThen(done: () => void): void {
+    this.#callbacks.push(done);
+    this.request();
+  }
+
   /** Call this once a turn. */
   startIfRequested(): void {
     if (this.#isRequested && !this.#log.flushing) this.start();
@@ -59,6 +66,7 @@ export class Flushes {
 
   start(): void {
     const steps = this.#steps;
+    const callbacks = this.#callbacks.splice(0);
     this.#steps = [];
     this.#isRequested = false;
     this.#ticksUnderWay = 0;
@@ -72,7 +80,7 @@ export class Flushes {
       // Steps that came meanwhile and need no sync of their own have waited for this flush only,
       // and no other may come.
       if (!this.#isRequested) steps.push(...this.#steps.splice(0));
-      this.#options.flushed(steps);
+      this.#options.flushed(steps, callbacks);
     });
   }
 }

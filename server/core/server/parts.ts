@@ -21,13 +21,14 @@ import type { Router } from '../peers/router.ts';
 import type { Cluster } from '../registry/cluster.ts';
 import type { RegistryState } from '../registry/state.ts';
 import { RegistryUnit } from '../registry/unit.ts';
-import type { Group, GroupOptions } from '../replication/group.ts';
+import type { GroupOptions } from '../replication/group.ts';
 import { MembershipReconciler } from '../replication/membership-reconciler.ts';
-import { isRemote, REGISTRY_UNIT, slotOwners } from '../topology.ts';
+import { placementOf, REGISTRY_UNIT, slotOwners } from '../topology.ts';
 import { LedgerUnit } from '../unit/unit.ts';
 import type { Environment } from './environment.ts';
 import type { Flushes } from './flushes.ts';
 import type { ServerOptions } from './options.ts';
+import type { Replicas } from './replicas.ts';
 import type { Rounds } from './rounds.ts';
 
 export function openLog(options: ServerOptions, { disk }: Environment): Log {
@@ -62,11 +63,11 @@ export function openPeers(
 export function openCopies(
   options: ServerOptions,
   env: Environment,
-  units: readonly LedgerUnit[],
+  replicas: Replicas,
   room: DiskRoom,
 ): Copies {
   return new Copies({
-    unit: (unit) => units[unit - 1],
+    unit: (unit) => replicas.unit(unit),
     send: (to, message) => env.send(to, message),
     nowMs: () => env.clock.monotonicMs(),
     random: env.random,
@@ -79,7 +80,7 @@ export function openCopies(
 
 export function openMembers(
   { self, shrinkAfterMs }: ServerOptions,
-  units: readonly LedgerUnit[],
+  replicas: Replicas,
   { silences }: PeerPort,
   cluster: Cluster,
   health: Health,
@@ -89,7 +90,8 @@ export function openMembers(
     shrinkAfterMs,
     silentMs: (server) => silences.silentMs(server),
     isHeard: (server) => silences.isHeard(server),
-    choosesByZone: (unit) => choosesByZone(unit, units, cluster.peers, health),
+    siteOf: cluster.siteOf,
+    choosesByZone: (unit) => choosesByZone(unit, replicas, cluster.peers, health),
   });
 }
 
@@ -98,6 +100,8 @@ export interface SharedParts {
   readonly options: ServerOptions;
   readonly env: Environment;
   readonly log: Log;
+  readonly room: DiskRoom;
+  readonly replicas: Replicas;
   readonly cluster: Cluster;
   readonly health: Health;
   readonly members: MembershipReconciler;
@@ -111,23 +115,19 @@ export interface SharedParts {
   readonly unpacker: EntryUnpacker;
 }
 
-/** `units` is filled later with all units of this server. */
-export function lookIntoUnits({ topology }: ServerOptions, units: readonly LedgerUnit[]): IsInside {
+export function lookIntoUnits({ topology }: ServerOptions, replicas: Replicas): IsInside {
   const owners = slotOwners(topology.units);
   return (scope, ids, at) => {
-    const { machine } = units[owners[slotOf(ids, at)]! - 1]!;
+    const machine = replicas.unit(owners[slotOf(ids, at)]!)?.machine;
+    if (machine === undefined) return undefined;
     const handle = machine.findAccount(ids, at);
     return handle < 0 ? null : scope.has(machine.ledgerOf(handle), machine.codeOf(handle));
   };
 }
 
-/** `groups` is filled later with all groups of this server. */
-export function openRegistry(
-  shared: SharedParts,
-  state: RegistryState,
-  groups: readonly Group[],
-): RegistryUnit {
-  const { options, env, log, members, peers, router } = shared;
+export function openRegistry(shared: SharedParts, state: RegistryState): RegistryUnit {
+  const { options, env, log, members, peers, router, replicas, cluster, health } = shared;
+  const { self, release } = options;
   return new RegistryUnit(
     {
       group: groupOptions(shared, REGISTRY_UNIT),
@@ -136,7 +136,17 @@ export function openRegistry(
       beginsWithRights: options.beginsWithRights === true,
       log: env.log,
       membersView: (servers) => members.viewOf(REGISTRY_UNIT, servers),
-      memberships: () => groups.map(({ raft }) => raft.membership),
+      memberships: () =>
+        replicas.groups
+          .filter(({ unit }) => placementOf(cluster.topology, unit) === undefined)
+          .map(({ raft }) => raft.membership),
+      siteOf: cluster.siteOf,
+      isHeard: (server) => peers.silences.isHeard(server),
+      isFit: (server) => (server === self ? health.ailment === null : health.isFit(server)),
+      ruleVersionOf: (server) =>
+        server === self ? release.ruleVersion : health.ruleVersionOf(server),
+      hasUnitGoneOver: () =>
+        replicas.units.some(({ machine }) => machine.ruleVersion >= RuleVersion.layout),
       sendRaft: (message) => peers.sendRaft(REGISTRY_UNIT, message),
     },
     log,
@@ -176,12 +186,12 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
 }
 
 export function openGateway(
-  { env, router }: SharedParts,
+  shared: SharedParts,
   registry: RegistryUnit,
   ledgers: RegistryLedgers,
   open: OpenRequests,
-  units: readonly LedgerUnit[],
 ): UnitGateway {
+  const { env, router } = shared;
   return new UnitGateway(
     registry,
     router,
@@ -190,24 +200,43 @@ export function openGateway(
     () => env.clock.monotonicMs(),
     env.random,
     () => env.wake(),
-    // All servers replicate all units, so one unit that has adopted these rules proves that all
-    // servers know them.
-    () => units.some(({ machine }) => machine.ruleVersion >= RuleVersion.checkedTokens),
+    () => doAllKnow(shared, RuleVersion.checkedTokens),
   );
 }
 
+/**
+ * True if all servers know these rules, which must be no newer than RuleVersion.layout. Without a
+ * layout all servers replicate all units, so one unit that has adopted the rules proves it.
+ */
+export function doAllKnow(
+  { cluster, replicas }: Pick<SharedParts, 'cluster' | 'replicas'>,
+  ruleVersion: number,
+): boolean {
+  if (cluster.topology.layout !== undefined) return true;
+  return replicas.units.some(({ machine }) => machine.ruleVersion >= ruleVersion);
+}
+
+/** Gives the shortest and the longest candidacy timeout. A remote server campaigns last. */
+export function candidacyTicksOf(options: ServerOptions, cluster: Cluster): [number, number] {
+  const { min, max } = cluster.isRemote(options.self)
+    ? options.candidacyRemoteMs
+    : options.candidacyCityMs;
+  return [ticksOf(min, options), ticksOf(max, options)];
+}
+
 function groupOptions({ options, env, cluster }: SharedParts, unit: number): GroupOptions {
-  const { self, topology, founders, voteRefusalMs, heartbeatMs } = options;
-  const candidacy = isRemote(topology, self) ? options.candidacyRemoteMs : options.candidacyCityMs;
+  const { self, founders, voteRefusalMs, heartbeatMs } = options;
+  const [candidacyTicksMin, candidacyTicksMax] = candidacyTicksOf(options, cluster);
   return {
     unit,
     self,
     founders,
     zoneOf: (server) => cluster.zoneOf(server),
+    cityOf: (server) => cluster.cityOf(server),
     heartbeatTicks: ticksOf(heartbeatMs, options),
     voteRefusalTicks: ticksOf(voteRefusalMs, options),
-    candidacyTicksMin: ticksOf(candidacy.min, options),
-    candidacyTicksMax: ticksOf(candidacy.max, options),
+    candidacyTicksMin,
+    candidacyTicksMax,
     random: env.random,
   };
 }
@@ -219,20 +248,21 @@ export function ticksOf(ms: number, { tickMs }: ServerOptions): number {
 /**
  * True if all replicas of a unit choose its members by RuleVersion.members.
  *
- * The registry's group has no rules of its own. But all servers replicate all units, so one unit
- * that has adopted these rules proves that all servers know them.
+ * The registry's group has no rules of its own. But until there is a layout all servers replicate all
+ * units, so one unit that has adopted these rules proves that all servers know them.
  *
  * A server without initialised units goes by what the others say of themselves. If it chose
  * otherwise than they do, each leader of the registry would undo what the one before has done.
  */
 function choosesByZone(
   unit: number,
-  units: readonly LedgerUnit[],
+  replicas: Replicas,
   peers: readonly ServerId[],
   health: Health,
 ): boolean {
   const isOver = ({ machine }: LedgerUnit) => machine.ruleVersion >= RuleVersion.members;
-  if (unit !== REGISTRY_UNIT) return isOver(units[unit - 1]!);
+  if (unit !== REGISTRY_UNIT) return isOver(replicas.unit(unit)!);
+  const { units } = replicas;
   if (units.some(({ machine }) => machine.initialised)) return units.some(isOver);
   return peers.every((server) => {
     const known = health.ruleVersionOf(server);

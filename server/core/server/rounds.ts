@@ -1,13 +1,13 @@
 import type { RegistryUnit } from '../registry/unit.ts';
 import type { Group } from '../replication/group.ts';
-import { REGISTRY_UNIT } from '../topology.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import type { Flushes } from './flushes.ts';
+import type { Replicas } from './replicas.ts';
 import { WorkList } from './work-list.ts';
 
 export interface RoundsOptions {
   readonly registry: RegistryUnit;
-  readonly units: readonly LedgerUnit[];
+  readonly replicas: Replicas;
   readonly flushes: Flushes;
   readonly gateway: { runDue(): void };
   readonly router: { sendWaiting(): void; readonly hasNew: boolean };
@@ -37,29 +37,30 @@ export class Rounds {
   }
 
   run(options: RoundsOptions): void {
-    const { units, router } = options;
+    const { replicas, router } = options;
     let rounds = 0;
     do {
       this.#round(options);
       rounds += 1;
     } while (rounds < ROUNDS_MAX && (router.hasNew || !this.#work.isEmpty));
-    for (const unit of this.#touched.take()) units[unit - 1]?.endTurn();
+    for (const unit of this.#touched.take()) replicas.unit(unit)?.endTurn();
   }
 
-  #round({ registry, units, flushes, gateway, router }: RoundsOptions): void {
+  #round({ registry, replicas, flushes, gateway, router }: RoundsOptions): void {
     gateway.runDue();
     for (const unit of this.#work.take()) {
-      units[unit - 1]?.driveCrossings();
+      replicas.unit(unit)?.driveCrossings();
       this.#work.mark(unit);
     }
     router.sendWaiting();
     const marked = this.#work.take();
     registry.prepare();
-    for (const unit of marked) units[unit - 1]?.prepare();
+    for (const unit of marked) replicas.unit(unit)?.prepare();
     for (const unit of marked) {
-      const { group } = unit === REGISTRY_UNIT ? registry : units[unit - 1]!;
+      const group = replicas.group(unit);
+      if (group === undefined) continue;
       if (group.collect((promised) => flushes.runAfter(promised))) flushes.request();
-      if (hasMore(group, units[unit - 1])) this.#work.mark(unit);
+      if (hasMore(group, replicas.unit(unit))) this.#work.mark(unit);
       this.#touched.mark(unit);
     }
   }

@@ -32,13 +32,17 @@ import type { MembershipReconciler } from '../replication/membership-reconciler.
 import { standbysOf } from '../replication/next-members.ts';
 import { setPatience } from '../replication/patience.ts';
 import { Recoveries } from '../replication/recoveries.ts';
-import { REGISTRY_UNIT } from '../topology.ts';
+import { placementOf, REGISTRY_UNIT, type Topology } from '../topology.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import { asWords } from '../words.ts';
+import { Directions } from './directions.ts';
 import type { Environment } from './environment.ts';
 import { Flushes } from './flushes.ts';
+import { Holdings } from './holdings.ts';
 import type { ServerOptions } from './options.ts';
 import {
+  candidacyTicksOf,
+  doAllKnow,
   lookIntoUnits,
   openCopies,
   openGateway,
@@ -46,15 +50,15 @@ import {
   openMembers,
   openPeers,
   openRegistry,
-  openUnit,
   ticksOf,
 } from './parts.ts';
+import { Replicas } from './replicas.ts';
 import { Rounds } from './rounds.ts';
 
 export type { ServerOptions } from './options.ts';
 
 /**
- * One server: the replicas of all units over one log, its gateway, and its connections to the
+ * One server: the replicas of its units over one log, its gateway, and its connections to the
  * leaders. It does nothing by itself. Its host (server/node in production, sim in simulations)
  * calls `receive`, `tick` and the gateway, and then `turn` once, before anything else happens.
  */
@@ -63,6 +67,7 @@ export class Server implements PeerHandlers {
   readonly ledgers: Ledgers;
   readonly changes: ClusterChanges;
   readonly registry: RegistryUnit;
+  /** The units of which this server has a copy now, ascending. The list changes in place. */
   readonly units: readonly LedgerUnit[];
   readonly isInside: IsInside;
   readonly #options: ServerOptions;
@@ -79,10 +84,13 @@ export class Server implements PeerHandlers {
   readonly #copies: Copies;
   readonly #members: MembershipReconciler;
   readonly #leadership: Leadership;
-  readonly #groups: readonly Group[];
+  readonly #replicas: Replicas;
+  readonly #directions: Directions;
+  readonly #holdings: Holdings;
   readonly #recoveries: Recoveries;
   readonly #rounds: Rounds;
   #ticks = 0;
+  #zones: Topology['zones'] | null = null;
   #cleanDueMs = 0;
   #isCutOff = false;
   /**
@@ -95,16 +103,16 @@ export class Server implements PeerHandlers {
     const { self, topology, tickMs } = options;
     const { clock, log } = env;
     const registryState = new RegistryState();
-    // Both lists are filled below. Parts that are made before the units look into them later.
-    const units: LedgerUnit[] = [];
-    const groups: Group[] = [];
+    // Parts that are made before the replicas look into this later.
+    const replicas = new Replicas();
     const cluster = new Cluster(self, topology, registryState);
     const health = new Health({ tickMs, clock, isRemote: (server) => cluster.isRemote(server) });
     this.#options = options;
     this.#env = env;
-    this.units = units;
-    this.isInside = lookIntoUnits(options, units);
-    this.#groups = groups;
+    this.units = replicas.units;
+    this.isInside = lookIntoUnits(options, replicas);
+    this.#replicas = replicas;
+    this.#directions = new Directions(self, cluster, replicas, (peer) => health.isInTouch(peer));
     this.#cluster = cluster;
     this.#health = health;
     this.#rounds = new Rounds(topology.units);
@@ -113,7 +121,7 @@ export class Server implements PeerHandlers {
     this.#flushes = new Flushes(this.#log, {
       started: () => health.flushStarted(),
       ended: () => health.flushEnded(),
-      flushed: (promised) => this.#flushed(promised),
+      flushed: (promised, callbacks) => this.#flushed(promised, callbacks),
       failed: (error) => this.#fail(error),
     });
     this.#peers = openPeers(options, env, cluster, health, this.#log);
@@ -121,37 +129,36 @@ export class Server implements PeerHandlers {
       self,
       epoch: env.epoch,
       nowMs: () => clock.monotonicMs(),
-      leaderOf: (unit) => groups[unit]?.leader ?? 0,
+      leaderOf: (unit) => this.#directions.leaderOf(unit),
+      listed: (unit) => this.#directions.listed(unit),
+      hint: (unit) => this.#directions.hint(unit),
       send: (to, message) => this.#peers.send(to, message),
       anyPeerInTouch: () => this.#peers.anyPeerInTouch(),
       receive: (from, message) => this.request(from, message),
     });
-    this.#copies = openCopies(options, env, units, this.#room);
-    this.#members = openMembers(options, units, this.#peers, cluster, health);
+    this.#copies = openCopies(options, env, replicas, this.#room);
+    this.#members = openMembers(options, replicas, this.#peers, cluster, health);
     const shared = {
       ...{ options, env, cluster, health, log: this.#log, members: this.#members },
       ...{ peers: this.#peers, router: this.#router, copies: this.#copies, rounds: this.#rounds },
-      flushes: this.#flushes,
+      ...{ flushes: this.#flushes, room: this.#room, replicas },
       isInside: this.isInside,
       unpacker: new EntryUnpacker(),
     };
-    this.registry = openRegistry(shared, registryState, groups);
-    groups.push(this.registry.group);
-    for (let number = 1; number <= topology.units; number += 1) {
-      const unit = openUnit(shared, this.registry, number);
-      units.push(unit);
-      groups.push(unit.group);
-      this.#copies.opened(unit);
-    }
+    this.registry = openRegistry(shared, registryState);
+    replicas.addRegistry(this.registry);
+    this.#holdings = new Holdings(shared, this.registry);
     if (this.#log.rot !== null) this.#noteRot(this.#log.rot);
-    this.#recoveries = new Recoveries(groups, log);
+    this.#recoveries = new Recoveries(
+      this.#log.recovering.flatMap(({ id }) => replicas.group(id) ?? []),
+      log,
+    );
     const onWork = (unit: number) => this.#rounds.mark(unit);
-    const ledUnits = [this.registry, ...units];
-    this.#leadership = new Leadership({ self, units: ledUnits, health, log, onWork });
+    this.#leadership = new Leadership({ self, units: replicas.all, health, log, onWork });
     const ledgers = new RegistryLedgers(this.#router, this.#open, () => env.wake());
     this.ledgers = ledgers;
-    this.changes = new ClusterChanges(this.#router, this.#open, () => env.wake());
-    this.#gateway = openGateway(shared, this.registry, ledgers, this.#open, units);
+    this.changes = new ClusterChanges(this.#router, this.#open, () => env.wake(), this.registry);
+    this.#gateway = openGateway(shared, this.registry, ledgers, this.#open);
     this.gateway = this.#gateway;
     this.#flushes.start();
   }
@@ -168,7 +175,7 @@ export class Server implements PeerHandlers {
     this.#ticks += 1;
     this.#flushes.tick();
     const nowMs = this.#env.clock.monotonicMs();
-    const { topology, serversIndex } = this.registry;
+    const { topology } = this.registry;
     if (this.#room.step(nowMs)) for (const unit of this.units) unit.diskFull = this.#room.isLow;
     const isNews = this.#health.tick({
       isDiskFull: this.#room.isLow,
@@ -179,18 +186,23 @@ export class Server implements PeerHandlers {
     const isHeartbeat = this.#ticks % ticksOf(this.#options.heartbeatMs, this.#options) === 0;
     if (isNews || isHeartbeat) this.#peers.announce();
     // This comes before the groups' ticks, which then see its effects.
-    for (const peer of this.#peers.step(nowMs)) this.#router.connectionLost(peer);
+    for (const peer of this.#peers.step(nowMs)) this.#router.serverDown(peer);
+    this.#holdings.step(nowMs);
     this.#leadership.step(nowMs, topology);
-    if (topology !== null) this.#members.step(nowMs, { topology, serversIndex }, this.#groups);
+    if (topology !== null) {
+      const decisionIndex = (unit: number) => this.registry.decisionIndex(unit);
+      this.#members.step(nowMs, { topology, decisionIndex }, this.#replicas.groups);
+    }
     if (isHeartbeat) {
       this.#setPatience();
+      this.#setCandidacy();
       this.#open.step();
     }
-    this.registry.group.raft.tick();
+    this.registry.tick(nowMs);
     this.#rounds.mark(REGISTRY_UNIT);
     for (const unit of this.units) if (unit.tick(nowMs)) this.#rounds.mark(unit.unit);
     this.#cleanLog(nowMs);
-    this.#recoveries.step(nowMs);
+    this.#recoveries.step(nowMs, this.#replicas.groups);
     this.#copies.tick();
   }
 
@@ -202,7 +214,7 @@ export class Server implements PeerHandlers {
     if (this.#state !== 'running') return;
     this.#rounds.run({
       registry: this.registry,
-      units: this.units,
+      replicas: this.#replicas,
       flushes: this.#flushes,
       gateway: this.#gateway,
       router: this.#router,
@@ -259,6 +271,11 @@ export class Server implements PeerHandlers {
 
   // --- Status, metrics and the simulator read the server here. ---
 
+  /** The result is undefined if this server has no copy of the unit. */
+  unit(unit: number): LedgerUnit | undefined {
+    return this.#replicas.unit(unit);
+  }
+
   /** True if this server has just told its clients to ask another one. */
   get isCutOff(): boolean {
     return this.#isCutOff;
@@ -273,10 +290,10 @@ export class Server implements PeerHandlers {
     return this.#health.view;
   }
 
-  /** Lists the members of a group that have caught up and are to stay without a vote. */
+  /** Lists the members of a group on all servers that have caught up and are to stay without a vote. */
   standbysOf({ unit, raft }: Group): readonly ServerId[] {
     const { topology } = this.registry;
-    if (topology === null) return [];
+    if (topology === null || placementOf(topology, unit) !== undefined) return [];
     return standbysOf(raft.membership, this.#members.viewOf(unit, topology));
   }
 
@@ -310,7 +327,7 @@ export class Server implements PeerHandlers {
 
   /** Counts the unanswered requests of each unit, the registry's first. */
   unansweredByUnit(): readonly number[] {
-    return this.#router.unansweredByUnit(this.units.length);
+    return this.#router.unansweredByUnit(this.#options.topology.units);
   }
 
   /** How the requests of this server's clients have ended since it started. */
@@ -330,9 +347,9 @@ export class Server implements PeerHandlers {
   }
 
   receiveRaft(unit: number, message: Message): void {
-    const group = this.#groups[unit];
+    const group = this.#replicas.group(unit);
     if (group === undefined) return;
-    const replica = this.units[unit - 1];
+    const replica = this.unit(unit);
     if (this.#room.isSpent && takesRoom(message)) return;
     if (message.type === 'append' && replica?.knowsRules(newestRules(message.entries)) === false)
       return;
@@ -344,13 +361,14 @@ export class Server implements PeerHandlers {
   }
 
   request(from: ServerId, request: RequestMessage): void {
-    const unit = request.unit === REGISTRY_UNIT ? this.registry : this.units[request.unit - 1];
-    if (unit === undefined) {
+    const unit = request.unit === REGISTRY_UNIT ? this.registry : this.unit(request.unit);
+    if (unit !== undefined) {
+      unit.receive(from, request);
+      this.#rounds.mark(request.unit);
+    } else if (request.unit <= this.#options.topology.units)
+      this.#directions.refuse(this.#router, from, request);
+    else
       this.#env.log('error', 'request refused: no such unit', { server: from, unit: request.unit });
-      return;
-    }
-    unit.receive(from, request);
-    this.#rounds.mark(request.unit);
   }
 
   reply(from: ServerId, message: ReplyMessage): void {
@@ -359,7 +377,7 @@ export class Server implements PeerHandlers {
 
   copy(from: ServerId, message: CopyMessage): void {
     this.#copies.receive(from, message);
-    if (this.units[message.unit - 1] !== undefined) this.#rounds.mark(message.unit);
+    if (this.unit(message.unit) !== undefined) this.#rounds.mark(message.unit);
   }
 
   /** `epoch` is that of the peer's next process, or null if that was not heard yet. */
@@ -374,24 +392,35 @@ export class Server implements PeerHandlers {
     const { self, tickMs } = this.#options;
     const { silences } = this.#peers;
     const patienceTicksOf = (peer: ServerId) => Math.floor(silences.patienceMs(peer) / tickMs);
-    setPatience(self, this.#groups, patienceTicksOf);
+    setPatience(self, this.#replicas.groups, patienceTicksOf);
+  }
+
+  /** New weights can make this server a remote one, or a near one. */
+  #setCandidacy(): void {
+    const { zones } = this.#cluster.topology;
+    const isKnown = this.#cluster.siteOf(this.#options.self) !== undefined;
+    if (zones === this.#zones || !isKnown) return;
+    this.#zones = zones;
+    const ticks = candidacyTicksOf(this.#options, this.#cluster);
+    for (const { raft } of this.#replicas.groups) raft.setCandidacy(...ticks);
   }
 
   #cleanLog(nowMs: number): void {
     if (nowMs < this.#cleanDueMs) return;
     this.#cleanDueMs = nowMs + LOG_CLEAN_MS;
     if (this.#log.cleanSegments(LOG_CLEAN_BYTES)) this.#flushes.request();
-    if (this.units.some(({ machine }) => machine.ruleVersion >= COMPRESSED_LOG_RULES))
+    if (doAllKnow({ cluster: this.#cluster, replicas: this.#replicas }, COMPRESSED_LOG_RULES))
       this.#log.compressSegments();
   }
 
-  #flushed(promises: readonly AfterFlush[]): void {
+  #flushed(promises: readonly AfterFlush[], callbacks: readonly (() => void)[]): void {
     if (this.#state === 'stopped') return;
     this.#state = 'running';
     for (const promised of promises) {
       promised.group.flushed(promised);
       this.#rounds.mark(promised.group.unit);
     }
+    for (const callback of callbacks) callback();
     for (const unit of this.units) if (unit.hasWork) this.#rounds.mark(unit.unit);
     this.#env.wake();
   }

@@ -91,6 +91,11 @@ export class AppliedState implements StateMachine {
     return this.#machine.unfoldedBytes < UNFOLDED_BYTES_MAX;
   }
 
+  /** True while nothing is written to the books, and no copied ones wait. */
+  get isAtRest(): boolean {
+    return !this.#isFolding && this.#copied === null;
+  }
+
   get #unit(): number {
     return this.#options.machine.unit;
   }

@@ -8,6 +8,7 @@ import type { LogLine } from '../log-line.ts';
 export interface UnitEnvironment {
   readonly clock: Clock;
   readonly log: LogLine;
+  /** Makes empty books if there are none. */
   openBooks(unit: number): Books;
   /** Work has come in by itself, through the gateway or from the disk: call `turn` before long. */
   wake(): void;

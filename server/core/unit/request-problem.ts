@@ -36,6 +36,8 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
       return bytes % WORD_BYTES === 0 ? crossingsQueryProblem(asWords(body)) : 'no whole words';
     case RequestKind.seal:
       return bytes === SEAL_QUERY_WORDS * WORD_BYTES ? null : 'no query of a seal';
+    case RequestKind.members:
+      return bytes === 0 ? null : 'members are asked for with nothing';
     default:
       return 'its kind is unknown';
   }

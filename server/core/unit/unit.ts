@@ -14,6 +14,7 @@ import { readSealPart } from '../reads/seal.ts';
 import { releaseTooOld } from '../release.ts';
 import { Compaction, type CompactionOptions } from '../replication/compaction.ts';
 import { Group, type GroupOptions } from '../replication/group.ts';
+import { reportMembers } from '../replication/members-report.ts';
 import { ReadRounds } from '../replication/read-rounds.ts';
 import { asWords } from '../words.ts';
 import { AppliedState } from './applied-state.ts';
@@ -68,6 +69,7 @@ export class LedgerUnit implements ProposalBlockers {
   );
   readonly #reads: ReadQueue<WaitingRead>;
   #differsIndex = 0;
+  #isClosed = false;
 
   constructor(options: LedgerUnitOptions, log: Log, router: Router, env: UnitEnvironment) {
     const { unit, self } = options.group;
@@ -203,8 +205,10 @@ export class LedgerUnit implements ProposalBlockers {
     }
     if (request.kind === RequestKind.propose) this.#receiveProposals(from, request);
     else if (request.kind === RequestKind.cancel) this.#cancel(from, request);
-    else if (this.group.serving) this.#receiveRead(from, request);
-    else this.#router.answer(from, request, 0, 1, ReplyOutcome.notLeader, NO_WORDS);
+    else if (!this.group.serving)
+      this.#router.answer(from, request, 0, 1, ReplyOutcome.notLeader, NO_WORDS);
+    else if (request.kind !== RequestKind.members) this.#receiveRead(from, request);
+    else this.#router.answer(from, request, 0, 1, ReplyOutcome.done, reportMembers(this.group));
   }
 
   /**
@@ -345,6 +349,24 @@ export class LedgerUnit implements ProposalBlockers {
   /** True while the books don't hold everything that is applied. Each call has them catch up. */
   foldNow(): boolean {
     return this.#state.fold(this.group.membership);
+  }
+
+  /** True if this replica does not lead and has nothing under way, so that it may be closed. */
+  get isAtRest(): boolean {
+    const isBusy =
+      this.leads || this.group.serving || this.#compaction.isSyncing || !this.#reads.isEmpty;
+    return !isBusy && this.group.isAtRest && this.#state.isAtRest;
+  }
+
+  /** The books of a closed replica must not be read: the unit has left this server. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#readRounds.dropAll();
+    this.books.close();
   }
 
   #wake(): void {

@@ -18,6 +18,7 @@ export function coreOptions(
       servers: config.servers.map(({ id, zone }) => ({ id, zone })),
       ledgers: config.ledgers,
       units: config.units,
+      copies: config.copies,
     },
     beginsWithRights: config.access.administrators.length > 0,
     founders,

@@ -3,14 +3,10 @@ import { SERVER_ID_MAX } from '../../../consensus/types.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
 import { LEDGERS_MAX } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
+import { COPIES_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
 
 const CLUSTER_ID = /^[0-9a-f]{32}$/;
 
-/**
- * Zone names are used in folder names and in link rules. There a number means a server, and '*'
- * every other zone.
- */
-const ZONE_NAME = /^[a-z][a-z0-9-]{0,31}$/;
 const MIB = 1 << 20;
 
 function address(): z.ZodString {
@@ -264,7 +260,13 @@ export const configSchema = z.strictObject({
       { name: 'hz2', city: 'hangzhou', leaderWeight: 1 },
       { name: 'sh1', city: 'shanghai', leaderWeight: 0 },
     ])
-    .meta({ description: 'The data centres. The same on all servers.' }),
+    .meta({
+      description: 'The data centres of a new cluster. `evenkeel zone` changes them afterwards.',
+    }),
+  copies: z.literal([3, 5]).default(COPIES_BY_DEFAULT).meta({
+    description:
+      'Copies of each unit in a new cluster. With more servers than this the units are spread at once. `evenkeel unit balance --copies` changes it afterwards.',
+  }),
   servers: z.array(serverSchema).min(1).meta({
     description:
       'The servers that the cluster began with; with `join` also this one. Later ones are in the registry.',

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -452,6 +453,10 @@ export class ServerProcess {
       random: () => randomInt(0, 2 ** 32),
       epoch,
       openBooks: (unit) => this.#storage.open(unit, folder, clusterId),
+      hasBooks: (unit) => existsSync(booksFile(folder, unit)),
+      removeBooks: (unit, done) => {
+        this.#storage.remove(unit, folder).then(() => done(null), done);
+      },
       send: (to, message) => this.links.send(to, message),
       wake: () => this.#turns.soon(),
       log,

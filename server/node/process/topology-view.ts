@@ -6,18 +6,19 @@ import {
   GetTopologyResponseSchema,
   type RecoverySchema,
   Role,
-  type UnitSchema,
+  Survives,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
+import { COPIES_BY_DEFAULT, type Placement, placementOf } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { Access } from '../access/access.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
 import type { TlsState } from '../tls/server-tls.ts';
-import { type SlotRange, slotRanges } from './slot-ranges.ts';
+import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 
 /**
@@ -43,8 +44,9 @@ export function topologyView(
     protocolVersion: protocol.max,
     serverId: config.server,
     zone: config.zone,
-    zones: (topology?.zones ?? []).map(({ name, leaderWeight, drained = false }) => ({
+    zones: (topology?.zones ?? []).map(({ name, city, leaderWeight, drained = false }) => ({
       name,
+      city,
       leaderWeight,
       drained,
     })),
@@ -54,15 +56,23 @@ export function topologyView(
       currency,
       scale,
     })),
-    units: core.units.map((unit) =>
-      unitView(unit, {
-        slots: slots?.get(unit.unit) ?? [],
-        self: config.server,
-        unansweredRequests: unanswered[unit.unit]!,
-        isDiskSpent: core.isDiskSpent,
-        standbys: core.standbysOf(unit.group),
-      }),
-    ),
+    units: Array.from({ length: config.units }, (_, i) => {
+      const id = i + 1;
+      const unit = core.unit(id);
+      const ranges = slots?.get(id) ?? [];
+      const placement = topology && placementOf(topology, id);
+      return {
+        id,
+        slotCount: ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0),
+        slots: [...ranges],
+        unansweredRequests: unanswered[id]!,
+        ...(placement && { placement: placementView(placement) }),
+        ...(unit === undefined ? { role: Role.NONE } : replicaView(unit, config.server, core)),
+      };
+    }),
+    survives: topology?.layout?.survives === 'city' ? Survives.CITY : Survives.ZONE,
+    copies: topology?.copies ?? COPIES_BY_DEFAULT,
+    keepers: [...(topology?.layout?.keepers ?? [])],
     registryLeaderServerId: core.registry.group.leader,
     ailment: ailment ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
@@ -104,22 +114,17 @@ function roleOf({ role, membership }: RaftStatus, self: number): Role {
   return role === 'follower' && !votersOf(membership).includes(self) ? Role.NONE : ROLES[role];
 }
 
-interface UnitPlace {
-  readonly slots: readonly SlotRange[];
-  readonly self: number;
-  readonly unansweredRequests: number;
-  readonly isDiskSpent: boolean;
-  readonly standbys: readonly number[];
+function placementView({ servers, zones = [], before = [], goal = [] }: Placement) {
+  return { servers: [...servers], zones: [...zones], before: [...before], goal: [...goal] };
 }
 
-function unitView(unit: LedgerUnit, place: UnitPlace): MessageInitShape<typeof UnitSchema> {
-  const { slots, self, standbys, unansweredRequests, isDiskSpent } = place;
+function replicaView(unit: LedgerUnit, self: number, core: Server) {
+  const standbys = core.standbysOf(unit.group);
   const status = unit.group.raft.status();
   const { count, ageNs } = unit.openCrossings;
   return {
-    id: unit.unit,
-    slotCount: slots.reduce((sum, { first, last }) => sum + last - first + 1, 0),
-    slots: [...slots],
+    hasCopy: true,
+    survives: status.membership.inTwoCities ? Survives.CITY : Survives.ZONE,
     leaderServerId: status.leader,
     term: BigInt(status.term),
     commitIndex: BigInt(status.commit),
@@ -135,10 +140,9 @@ function unitView(unit: LedgerUnit, place: UnitPlace): MessageInitShape<typeof U
     ruleVersion: unit.machine.ruleVersion,
     differsIndex: BigInt(unit.machine.differsIndex),
     transfersLed: BigInt(unit.transfersLed),
-    unansweredRequests,
     openCrossings: BigInt(count),
     oldestCrossingAgeMs: ageNs / 1_000_000n,
-    standstill: standstillOf(unit, isDiskSpent),
+    standstill: standstillOf(unit, core.isDiskSpent),
     timeAheadMs: BigInt(Math.max(0, Number(unit.machine.lastTimestamp / 1_000_000n) - Date.now())),
   };
 }

@@ -24,6 +24,7 @@ import { openDoors } from './doors.ts';
 import type { Front } from './front.ts';
 import { gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
+import { layoutHandlers } from './layout.ts';
 import {
   CALLS_PER_CONNECTION_MAX,
   KEEPALIVE_MS,
@@ -59,7 +60,7 @@ export interface ServiceDeps {
   readonly gateway: Gateway;
   readonly access: AccessParts;
   readonly ledgers: Ledgers;
-  readonly changes: Pick<ClusterChanges, 'make'>;
+  readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
   readonly topology: () => GetTopologyResponse;
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
@@ -94,7 +95,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     },
     WatchEvents: watches.open,
   });
-  server.addService(definitionOf(Cluster), clusterHandlers(deps));
+  server.addService(definitionOf(Cluster), { ...clusterHandlers(deps), ...layoutHandlers(deps) });
   server.addService(definitionOf(AuditService), auditHandlers(deps));
   server.addService(definitionOf(Access), accessHandlers(deps));
   const { accessLog, readiness } = deps.access;

@@ -46,6 +46,8 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'ledger_differs':
     case 'ledger_name_taken':
     case 'member_exists':
+    case 'zone_exists':
+    case 'copy_exists':
       return { code: status.ALREADY_EXISTS, details };
     case 'too_many_ledgers':
     case 'server_id_used':
@@ -55,6 +57,18 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'quorum_at_risk':
     case 'zone_loss_at_risk':
     case 'change_in_flight':
+    case 'zone_in_use':
+    case 'too_many_zones':
+    case 'no_leading_zone':
+    case 'copy_missing':
+    case 'move_under_way':
+    case 'server_silent':
+    case 'no_room':
+    case 'zone_not_allowed':
+    case 'too_few_zones':
+    case 'too_few_cities':
+    case 'keeper_shut_out':
+    case 'city_silent':
     case 'release_too_old':
     case 'answer_too_long':
     case 'audit_off':
@@ -72,6 +86,7 @@ function statusOf(error: EvenkeelError): CallStatus {
       return { code: status.FAILED_PRECONDITION, details };
     case 'account_not_found':
     case 'member_unknown':
+    case 'unit_unknown':
     case 'epoch_gone':
     case 'no_checkpoint':
     case 'no_seal':

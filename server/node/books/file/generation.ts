@@ -8,6 +8,7 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { syncPath } from '../../files/whole-file.ts';
 
@@ -53,6 +54,15 @@ export function dropOtherGenerations(file: string): void {
     if (former || (ofFirst && name.startsWith(basename(file))))
       rmSync(join(dirname(file), name), { force: true });
   }
+}
+
+/** Removes the books durably, with all generations and whatever SQLite keeps beside them. */
+export async function removeAllGenerations(file: string): Promise<void> {
+  const folder = dirname(file);
+  if (!existsSync(folder)) return;
+  const names = (await readdir(folder)).filter((name) => name.startsWith(`${stem(file)}.`));
+  for (const name of names) await rm(join(folder, name), { force: true });
+  if (names.length > 0) syncPath(folder);
 }
 
 /** Gives the number of the generation in force, which is 0 for the first. */

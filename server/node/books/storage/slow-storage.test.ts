@@ -103,6 +103,10 @@ function startServer(): Server {
       },
       random: () => 7,
       epoch: 1,
+      hasBooks: () => false,
+      removeBooks: () => {
+        throw new Error('a lone server keeps all its units');
+      },
       openBooks: (unit) => storage.open(unit, folder, CLUSTER),
       send: () => {},
       wake: () => turns.soon(),

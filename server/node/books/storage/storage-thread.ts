@@ -6,7 +6,7 @@ import { arraysOf, foldBytes } from '../../../core/books/fold.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import type { LogLine } from '../../../core/log-line.ts';
 import { booksFile, lockToWrite, prepareFile } from '../file/connection.ts';
-import { dropOtherGenerations } from '../file/generation.ts';
+import { dropOtherGenerations, removeAllGenerations } from '../file/generation.ts';
 import { takeInWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
 import type { FeedEnd } from './commit-feed.ts';
@@ -149,6 +149,12 @@ export class StorageThread {
       const text = `${file} can't be opened: ${message.slice(0, REASON_CHARS_MAX)}`;
       throw new EvenkeelError(isRot ? 'books_rotten' : 'disk_failed', text, { cause: error });
     }
+  }
+
+  /** Deletes the files of the unit's books, which must have been closed if they were open. */
+  async remove(unit: number, folder: string): Promise<void> {
+    await this.#units.get(unit)?.books.closed;
+    await removeAllGenerations(booksFile(folder, unit));
   }
 
   /**

@@ -1,10 +1,17 @@
 import { EvenkeelError } from '../../../core/error.ts';
 import type { RequestHandle } from '../../../core/gateway/api.ts';
+import {
+  type LayoutPlan,
+  type LayoutRequest,
+  layoutRequestProblem,
+} from '../../../core/placement/request.ts';
 import { type ClusterChange, changeProblem } from '../../../core/registry/cluster-change.ts';
 
 /** Keeps the changes that it is asked for, and answers in a later turn. */
 export class FakeChanges {
   readonly made: ClusterChange[] = [];
+  readonly layoutRequests: LayoutRequest[] = [];
+  plan: LayoutPlan = { moves: [], keepers: [] };
   refusal: EvenkeelError | null = null;
 
   make(change: ClusterChange, done: (error: EvenkeelError | null) => void): RequestHandle {
@@ -12,6 +19,17 @@ export class FakeChanges {
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);
     if (this.refusal === null) this.made.push(change);
     setImmediate(() => done(this.refusal));
+    return { cancel: () => {} };
+  }
+
+  changeLayout(
+    request: LayoutRequest,
+    done: (error: EvenkeelError | null, plan: LayoutPlan | null) => void,
+  ): RequestHandle {
+    const problem = layoutRequestProblem(request);
+    if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    if (this.refusal === null) this.layoutRequests.push(request);
+    setImmediate(() => done(this.refusal, this.refusal === null ? this.plan : null));
     return { cancel: () => {} };
   }
 }

@@ -1,0 +1,218 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { COPIES_BY_DEFAULT, type Placement, placementOf, type Topology } from '../topology.ts';
+import {
+  type Decision,
+  refusal,
+  type Situation,
+  unavailable,
+  unknownServer,
+  unknownUnit,
+  unknownZone,
+} from './decision.ts';
+import { chooseKeepers, KEEPERS } from './keepers.ts';
+import { swapped, without } from './lists.ts';
+import { aimOf, Planner } from './planner.ts';
+import type { LayoutChange, LayoutRefusal } from './request.ts';
+import { aimedAt, isAimedAt, isAtRest, revised } from './revision.ts';
+import { canCommit, outlivesLossOf, riskOf } from './risk.ts';
+
+export function moveUnit(
+  situation: Situation,
+  change: LayoutChange & { change: 'moveUnit' },
+): Decision {
+  const { topology } = situation;
+  const { unit, from, to } = change;
+  const unknown =
+    unknownUnit(topology, unit) ?? unknownServer(topology, from) ?? unknownServer(topology, to);
+  if (unknown !== null) return unknown;
+  const placement = placementOf(topology, unit);
+  if (placement === undefined)
+    return refusal(
+      'copy_exists',
+      `unit ${unit} is on all servers, so server ${to} has it; 'evenkeel unit balance --apply' gives each unit servers of its own`,
+    );
+  const list = aimOf(placement);
+  // A move to a server that can't take the copy would never end, so it may be sent elsewhere.
+  const isStuck = isComing(placement, from) && !situation.isAvailable(from);
+  if (!isAtRest(placement) && !isStuck) return underWay(placement);
+  if (!list.includes(from))
+    return refusal(
+      'copy_missing',
+      `server ${from} is not among those of unit ${unit}: ${list.join(', ')}`,
+    );
+  if (list.includes(to))
+    return refusal(
+      'copy_exists',
+      `server ${to} is among those of unit ${unit} already: ${list.join(', ')}`,
+    );
+  const next = swapped(list, from, to);
+  return (
+    outsideLimit(situation, placement, to) ??
+    moreRisk(situation, unit, list, next) ??
+    unavailable(situation, to) ?? { placements: [aimedAt(placement, next)] }
+  );
+}
+
+export function placeUnit(situation: Situation, unit: number, zones: readonly string[]): Decision {
+  const { topology, siteOf, isAvailable } = situation;
+  const unknown = [
+    unknownUnit(topology, unit),
+    ...zones.map((zone) => unknownZone(topology, zone)),
+  ];
+  const refused = unknown.find((one) => one !== null);
+  if (refused !== undefined) return refused;
+  const placement = placementOf(topology, unit);
+  const { zones: _, ...unlimited } = placement ?? { unit, servers: [] };
+  if (zones.length === 0) return placement === undefined ? {} : { placements: [unlimited] };
+  if (!isAtRest(unlimited)) return underWay(unlimited);
+  const limited = { ...unlimited, zones: zones.toSorted() };
+  const planned = revised(topology, { placements: [limited] });
+  const tooFew = tooFewZones({ ...situation, topology: planned }, unit);
+  if (tooFew !== null) return tooFew;
+  const present = topology.layout?.keepers ?? [];
+  const shutOut = present.find((id) => !zones.includes(siteOf(id)!.zone));
+  if (shutOut !== undefined) return keeperShutOut(situation, shutOut, unit);
+  const keepers = chooseKeepers(planned, isAvailable);
+  const list = new Planner(revised(planned, { keepers }), siteOf, isAvailable).mended(unit);
+  const next =
+    placement === undefined ? placedFirst(topology, limited, list) : aimedAt(limited, list);
+  return firstUnavailable(situation, [next]) ?? { keepers, placements: [next] };
+}
+
+export function balance(situation: Situation, asked: number | undefined): Decision {
+  const { topology, siteOf, isAvailable } = situation;
+  const copies = asked ?? topology.copies ?? COPIES_BY_DEFAULT;
+  const keepers = chooseKeepers(topology, isAvailable);
+  const planned = revised(topology, { copies, keepers });
+  const planner = new Planner(planned, siteOf, isAvailable);
+  for (let unit = 1; unit <= topology.units; unit += 1) {
+    const tooFew = tooFewZones({ ...situation, topology: planned }, unit, planner);
+    if (tooFew !== null) return tooFew;
+  }
+  const placements = [...planner.balanced()].flatMap(([unit, list]) => {
+    const placement = placementOf(topology, unit);
+    if (placement === undefined) return [placedFirst(topology, { unit, servers: [] }, list)];
+    return isAimedAt(placement, list) ? [] : [aimedAt(placement, list)];
+  });
+  return firstUnavailable(situation, placements) ?? { copies, keepers, placements };
+}
+
+export function setKeepers(situation: Situation, keepers: readonly ServerId[]): Decision {
+  const { topology, siteOf } = situation;
+  const unknown = unknownServer(topology, keepers[0]!) ?? unknownServer(topology, keepers[1]!);
+  if (unknown !== null) return unknown;
+  const { keepers: present = [], placements = [] } = topology.layout ?? {};
+  const [zone, otherZone] = keepers.map((id) => siteOf(id)!.zone);
+  if (zone === otherZone)
+    return refusal(
+      'zone_loss_at_risk',
+      `both servers are in zone ${zone}, whose loss would leave no server with all units; choose two zones`,
+    );
+  const coming = without(keepers, present);
+  if (coming.length === KEEPERS && placements.length > 0)
+    return refusal(
+      'quorum_at_risk',
+      `for a while no server would have all units; keep one of ${present.join(' and ')}, and replace that one next`,
+    );
+  const refusals = coming.flatMap((id) => [
+    ...placements.map((placement) => outsideLimit(situation, placement, id)),
+    unavailable(situation, id),
+  ]);
+  return refusals.find((one) => one !== null) ?? { keepers: keepers.toSorted((a, b) => a - b) };
+}
+
+/** Refuses a unit whose zones can't take its copies so that any one of them may be lost. */
+export function tooFewZones(
+  { topology, siteOf }: Situation,
+  unit: number,
+  planner = new Planner(topology, siteOf, () => true),
+): LayoutRefusal | null {
+  const list = planner.safest(unit);
+  const copies = topology.copies ?? COPIES_BY_DEFAULT;
+  const zones = placementOf(topology, unit)?.zones;
+  const where = zones === undefined ? 'the cluster' : zones.join(', ');
+  if (list.length < copies || !outlivesLossOf('zone', list, siteOf)) {
+    const each =
+      copies === COPIES_BY_DEFAULT ? 'each in a zone of its own' : 'at most two in a zone';
+    return refusal(
+      'too_few_zones',
+      `unit ${unit} needs ${copies} servers, ${each}, and there are too few in ${where}; add a zone or a server first`,
+    );
+  }
+  if (canCommit(list, () => true, siteOf, topology.layout?.survives ?? 'zone')) return null;
+  return refusal(
+    'too_few_cities',
+    `commits need two cities, and unit ${unit} would have one in ${where}; give it a zone of another city`,
+  );
+}
+
+/** A unit that is on all servers needs no new copy, so it gets its whole list at once. */
+function placedFirst(
+  { servers: all }: Topology,
+  placement: Placement,
+  servers: readonly ServerId[],
+): Placement {
+  return { ...placement, servers, before: all.map(({ id }) => id) };
+}
+
+function isComing(
+  { servers, before = servers, goal = servers }: Placement,
+  server: ServerId,
+): boolean {
+  return goal.includes(server) && !(before.includes(server) && servers.includes(server));
+}
+
+function firstUnavailable(
+  situation: Situation,
+  placements: readonly Placement[],
+): LayoutRefusal | null {
+  const coming = placements.flatMap(({ servers, goal = servers }) => without(goal, servers));
+  const silent = placements.flatMap(aimOf).filter((id) => !situation.isHeard(id));
+  return (
+    [...silent, ...coming].map((id) => unavailable(situation, id)).find((one) => one !== null) ??
+    null
+  );
+}
+
+function underWay(placement: Placement): LayoutRefusal {
+  return refusal(
+    'move_under_way',
+    `unit ${placement.unit} is on its way to servers ${aimOf(placement).join(', ')}; ask again when 'evenkeel unit list' shows it done`,
+  );
+}
+
+function outsideLimit(
+  { siteOf }: Situation,
+  { unit, zones }: Placement,
+  server: ServerId,
+): LayoutRefusal | null {
+  const { zone } = siteOf(server)!;
+  if (zones === undefined || zones.includes(zone)) return null;
+  return refusal(
+    'zone_not_allowed',
+    `unit ${unit} is limited to ${zones.join(', ')}, and server ${server} is in ${zone}; choose another, or change the limit with 'evenkeel unit place'`,
+  );
+}
+
+function moreRisk(
+  { topology, siteOf }: Situation,
+  unit: number,
+  list: readonly ServerId[],
+  next: readonly ServerId[],
+): LayoutRefusal | null {
+  const { survives } = topology.layout!;
+  if (riskOf(next, siteOf, survives) <= riskOf(list, siteOf, survives)) return null;
+  const what = riskOf(next, siteOf, 'zone') > riskOf(list, siteOf, 'zone') ? 'zone' : 'city';
+  const places = next.map((id) => siteOf(id)![what]).join(', ');
+  return refusal(
+    'zone_loss_at_risk',
+    `unit ${unit} would lie in ${places}, with more copies in one ${what} than need be; choose a server in another ${what}`,
+  );
+}
+
+function keeperShutOut({ siteOf }: Situation, keeper: ServerId, unit: number): LayoutRefusal {
+  return refusal(
+    'keeper_shut_out',
+    `server ${keeper} in ${siteOf(keeper)!.zone} keeps all units for auditors, unit ${unit} too; add its zone, or choose another with 'evenkeel unit keepers' first`,
+  );
+}

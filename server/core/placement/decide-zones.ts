@@ -1,0 +1,133 @@
+import { ZONES_MAX } from '../limits.ts';
+import type { Survives, Topology, Zone } from '../topology.ts';
+import { type Decision, refusal, type Situation, unknownZone } from './decision.ts';
+import { Planner } from './planner.ts';
+import type { LayoutChange, LayoutRefusal } from './request.ts';
+import { aimedAt, isAimedAt, revised } from './revision.ts';
+import { canCommit, countOf } from './risk.ts';
+
+export function addZone(
+  { topology }: Situation,
+  change: LayoutChange & { change: 'addZone' },
+): Decision {
+  const { zone: name, city, leaderWeight } = change;
+  const there = topology.zones.find((zone) => zone.name === name);
+  if (there !== undefined)
+    return refusal(
+      'zone_exists',
+      `zone ${name} exists, in ${there.city}; 'evenkeel zone set' changes it`,
+    );
+  if (topology.zones.length >= ZONES_MAX)
+    return refusal(
+      'too_many_zones',
+      `there are ${ZONES_MAX} zones, as many as may be; remove one first`,
+    );
+  const zones = [...topology.zones, { name, city, leaderWeight }];
+  return { zones: zones.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+export function setZone(
+  situation: Situation,
+  change: LayoutChange & { change: 'setZone' },
+): Decision {
+  const { topology, siteOf, isAvailable } = situation;
+  const old = topology.zones.find(({ name }) => name === change.zone);
+  if (old === undefined) return unknownZone(topology, change.zone)!;
+  const { city = old.city, leaderWeight = old.leaderWeight } = change;
+  // What was committed in two cities would lie in one.
+  const used = city === old.city ? null : inUse(situation, old.name, 'change its city');
+  if (used !== null) return used;
+  const zones = topology.zones.map((zone) =>
+    zone === old ? { ...old, city, leaderWeight } : zone,
+  );
+  if (leaderWeight === old.leaderWeight) return { zones };
+  if (leaderWeight === 0 && !hasLeadingZone(topology, zones))
+    return refusal(
+      'no_leading_zone',
+      'no zone with servers would have a leader weight above 0; raise another one first',
+    );
+  const lists = new Planner(revised(topology, { zones }), siteOf, isAvailable).reordered();
+  const placements = (topology.layout?.placements ?? [])
+    .filter((placement) => !isAimedAt(placement, lists.get(placement.unit)!))
+    .map((placement) => aimedAt(placement, lists.get(placement.unit)!));
+  return { zones, placements };
+}
+
+export function removeZone(situation: Situation, zone: string): Decision {
+  const { topology } = situation;
+  const refused = unknownZone(topology, zone) ?? inUse(situation, zone, 'remove the zone');
+  if (refused !== null) return refused;
+  // A zone that gets the name later may be elsewhere, so no limit may name it any more.
+  const placements = (topology.layout?.placements ?? [])
+    .filter(({ zones }) => zones?.includes(zone))
+    .map((placement) => ({
+      ...placement,
+      zones: placement.zones!.filter((name) => name !== zone),
+    }));
+  return { zones: topology.zones.filter(({ name }) => name !== zone), placements };
+}
+
+export function survive(situation: Situation, survives: Survives): Decision {
+  if (survives === (situation.topology.layout?.survives ?? 'zone')) return {};
+  return (
+    silentCity(situation, survives) ??
+    (survives === 'city' ? secondCityRefusal(situation) : null) ?? { survives }
+  );
+}
+
+/** A silent city may be cut off and working on: under the weaker rule both sides could book. */
+function silentCity(
+  { topology, siteOf, isHeard }: Situation,
+  survives: Survives,
+): LayoutRefusal | null {
+  const cityOf = ({ id }: { id: number }) => siteOf(id)!.city;
+  const heard = topology.servers.filter(({ id }) => isHeard(id)).map(cityOf);
+  const silent = topology.servers.map(cityOf).find((city) => !heard.includes(city));
+  if (silent === undefined) return null;
+  const why = survives === 'zone' ? 'both sides could then book' : 'commits would wait for it';
+  return refusal(
+    'city_silent',
+    `no server in ${silent} answers, and ${why}; bring that city back first`,
+  );
+}
+
+function secondCityRefusal({ topology, siteOf }: Situation): LayoutRefusal | null {
+  const all = topology.servers.map(({ id }) => id);
+  if (countOf('city', all, siteOf) < 2)
+    return refusal(
+      'too_few_cities',
+      'all servers are in one city; add a zone and a server in another one first',
+    );
+  const planner = new Planner(revised(topology, { survives: 'city' }), siteOf, () => true);
+  const stuck = topology.layout?.placements.find(
+    ({ unit }) => !canCommit(planner.safest(unit), () => true, siteOf, 'city'),
+  );
+  if (stuck === undefined) return null;
+  return refusal(
+    'too_few_cities',
+    `unit ${stuck.unit} can't have copies in two cities; give it other zones with 'evenkeel unit place' first`,
+  );
+}
+
+function inUse({ topology, siteOf }: Situation, zone: string, then: string): LayoutRefusal | null {
+  const there = topology.servers.filter((server) => server.zone === zone).map(({ id }) => id);
+  if (there.length > 0)
+    return refusal(
+      'zone_in_use',
+      `zone ${zone} still has servers: ${there.join(', ')}; remove them, and then ${then}`,
+    );
+  const staying = topology.layout?.placements.find(({ servers, before = [] }) =>
+    [...servers, ...before].some((id) => siteOf(id)?.zone === zone),
+  );
+  if (staying === undefined) return null;
+  return refusal(
+    'change_in_flight',
+    `a copy of unit ${staying.unit} has yet to leave zone ${zone}; ask again when 'evenkeel unit list' shows it done`,
+  );
+}
+
+function hasLeadingZone({ servers }: Topology, zones: readonly Zone[]): boolean {
+  return zones.some(
+    ({ name, leaderWeight }) => leaderWeight > 0 && servers.some(({ zone }) => zone === name),
+  );
+}

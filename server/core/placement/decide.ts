@@ -1,0 +1,38 @@
+import { placementOf, type Topology } from '../topology.ts';
+import { balance, moveUnit, placeUnit, setKeepers } from './decide-units.ts';
+import { addZone, removeZone, setZone, survive } from './decide-zones.ts';
+import type { Decision, Situation } from './decision.ts';
+import { aimOf } from './planner.ts';
+import type { LayoutChange, LayoutPlan } from './request.ts';
+import type { Revision } from './revision.ts';
+
+/** Turns an operator's change into an entry of the registry's log, or says why it is refused. */
+export function decide(situation: Situation, change: LayoutChange): Decision {
+  switch (change.change) {
+    case 'addZone':
+      return addZone(situation, change);
+    case 'setZone':
+      return setZone(situation, change);
+    case 'removeZone':
+      return removeZone(situation, change.zone);
+    case 'moveUnit':
+      return moveUnit(situation, change);
+    case 'placeUnit':
+      return placeUnit(situation, change.unit, change.zones);
+    case 'balance':
+      return balance(situation, change.copies);
+    case 'setKeepers':
+      return setKeepers(situation, change.keepers);
+    case 'survive':
+      return survive(situation, change.survives);
+  }
+}
+
+/** Tells an operator what a revision does to the topology. */
+export function planOf(topology: Topology, { keepers, placements = [] }: Revision): LayoutPlan {
+  const moves = placements.map((placement) => {
+    const { unit } = placement;
+    return { unit, from: placementOf(topology, unit)?.servers ?? [], to: aimOf(placement) };
+  });
+  return { moves, keepers: keepers ?? topology.layout?.keepers ?? [] };
+}

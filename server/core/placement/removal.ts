@@ -1,0 +1,84 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { type Placement, votersOfList } from '../topology.ts';
+import { tooFewZones } from './decide-units.ts';
+import { refusal, type Situation } from './decision.ts';
+import { chooseKeepers, KEEPERS } from './keepers.ts';
+import type { LayoutRefusal } from './request.ts';
+import { canCommit, countOf } from './risk.ts';
+
+/**
+ * Says why the layout can't do without these servers, or null. A removed server may be switched off
+ * at once, so each unit must commit without it until its copy is made anew.
+ */
+export function removalRefusal(
+  situation: Situation,
+  ids: readonly ServerId[],
+): LayoutRefusal | null {
+  const { topology, siteOf } = situation;
+  const { layout } = topology;
+  if (layout === undefined) return null;
+  const servers = topology.servers.filter(({ id }) => !ids.includes(id));
+  const left = { ...situation, topology: { ...topology, servers } };
+  const cities = countOf(
+    'city',
+    servers.map(({ id }) => id),
+    siteOf,
+  );
+  if (layout.survives === 'city' && cities < 2)
+    return refusal(
+      'too_few_cities',
+      "commits need two cities, and one would be left; add a server in another city, or go back with 'evenkeel survive zone' first",
+    );
+  const limited = layout.placements.filter(({ zones }) => zones !== undefined);
+  const refusals = [
+    ...layout.placements.map((placement) => stoppedUnit(left, placement, ids)),
+    ...limited.map(({ unit }) => tooFewZones(left, unit)),
+  ];
+  const refused = refusals.find((one) => one !== null);
+  if (refused !== undefined) return refused;
+  if (limited.length === 0 || chooseKeepers(left.topology, () => true).length === KEEPERS)
+    return null;
+  return refusal(
+    'keeper_shut_out',
+    "the limits of the units would leave no two servers that may keep all of them; widen one with 'evenkeel unit place' first",
+  );
+}
+
+/** While a copy moves, either list may be the one that votes. */
+export function voterSetsOfPlacement({ servers, before }: Placement): (readonly ServerId[])[] {
+  // A unit that was on all servers had voters of its own choice.
+  const hadList = before !== undefined && before.length <= servers.length + 1;
+  return (hadList ? [servers, before] : [servers]).map(votersOfList);
+}
+
+function stoppedUnit(
+  { topology, siteOf, isHeard }: Situation,
+  placement: Placement,
+  ids: readonly ServerId[],
+): LayoutRefusal | null {
+  const isLeft = (id: ServerId) => topology.servers.some((server) => server.id === id);
+  const { survives } = topology.layout!;
+  // Only majorities count here: a removed server that is the last of its city serves until the end.
+  const stopped = voterSetsOfPlacement(placement).find(
+    (voters) =>
+      voters.some((id) => ids.includes(id)) &&
+      !canCommit(voters, (id) => isLeft(id) && isHeard(id), siteOf, 'zone'),
+  );
+  const text = `unit ${placement.unit} is on servers ${(stopped ?? placement.servers).join(', ')}`;
+  if (stopped === undefined) {
+    if (canCommit(placement.servers, isHeard, siteOf, survives)) return null;
+    return refusal(
+      'quorum_at_risk',
+      `${text}, of which too few answer to change anything; bring them back first`,
+    );
+  }
+  if (stopped.some((id) => !isLeft(id) && !ids.includes(id)))
+    return refusal(
+      'change_in_flight',
+      `${text}, and has yet to replace one that was removed; ask again when 'evenkeel unit list' shows it done`,
+    );
+  return refusal(
+    'quorum_at_risk',
+    `${text}, of which too few would be left that answer; remove fewer at once, or bring the others back first`,
+  );
+}

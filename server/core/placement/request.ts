@@ -1,0 +1,166 @@
+import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
+import { CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
+import { type Survives, ZONE_NAME } from '../topology.ts';
+import { KEEPERS } from './keepers.ts';
+
+/** An operator's change of the zones, of where units live, or of what commits rest on. */
+export type LayoutChange =
+  | {
+      readonly change: 'addZone';
+      readonly zone: string;
+      readonly city: string;
+      readonly leaderWeight: number;
+    }
+  | {
+      readonly change: 'setZone';
+      readonly zone: string;
+      readonly city?: string;
+      readonly leaderWeight?: number;
+    }
+  | { readonly change: 'removeZone'; readonly zone: string }
+  | {
+      readonly change: 'moveUnit';
+      readonly unit: number;
+      readonly from: ServerId;
+      readonly to: ServerId;
+    }
+  /** An empty list lifts the unit's limit. */
+  | { readonly change: 'placeUnit'; readonly unit: number; readonly zones: readonly string[] }
+  | { readonly change: 'balance'; readonly copies?: number }
+  | { readonly change: 'setKeepers'; readonly keepers: readonly ServerId[] }
+  | { readonly change: 'survive'; readonly survives: Survives };
+
+export interface LayoutRequest {
+  /** Messages between servers may come twice and late: a change must be made once all the same. */
+  readonly id: string;
+  readonly change: LayoutChange;
+  /** A trial is answered as the change would be, and changes nothing. */
+  readonly isTrial: boolean;
+}
+
+/** Says why a change is refused: `code` is stable, and `message` says what to do. */
+export interface LayoutRefusal {
+  readonly code:
+    | 'zone_unknown'
+    | 'zone_exists'
+    | 'zone_in_use'
+    | 'too_many_zones'
+    | 'no_leading_zone'
+    | 'unit_unknown'
+    | 'member_unknown'
+    | 'copy_exists'
+    | 'copy_missing'
+    | 'move_under_way'
+    | 'server_silent'
+    | 'no_room'
+    | 'zone_not_allowed'
+    | 'zone_loss_at_risk'
+    | 'too_few_zones'
+    | 'too_few_cities'
+    | 'keeper_shut_out'
+    | 'city_silent'
+    | 'quorum_at_risk'
+    | 'change_in_flight'
+    | 'release_too_old';
+  readonly message: string;
+}
+
+/** A unit goes from one list of servers to another. `from` is empty if it was on all servers. */
+export interface PlannedMove {
+  readonly unit: number;
+  readonly from: readonly ServerId[];
+  readonly to: readonly ServerId[];
+}
+
+export interface LayoutPlan {
+  readonly moves: readonly PlannedMove[];
+  readonly keepers: readonly ServerId[];
+}
+
+export type LayoutAnswer = { readonly refusal: LayoutRefusal } | { readonly plan: LayoutPlan };
+
+const ID_CHARS_MAX = 64;
+
+/** Says why this is no valid request, or null. The sender may be of another release. */
+export function layoutRequestProblem({ id, change, isTrial }: LayoutRequest): string | null {
+  const hasId = typeof id === 'string' && id.length <= ID_CHARS_MAX;
+  return hasId && typeof isTrial === 'boolean' ? changeProblem(change) : 'it has no id';
+}
+
+function changeProblem(change: LayoutChange): string | null {
+  switch (change.change) {
+    case 'addZone':
+      return (
+        nameProblem(change.zone) ?? cityProblem(change.city) ?? weightProblem(change.leaderWeight)
+      );
+    case 'setZone':
+      return nameProblem(change.zone) ?? settingsProblem(change);
+    case 'removeZone':
+      return nameProblem(change.zone);
+    case 'moveUnit':
+      return (
+        unitProblem(change.unit) ??
+        serverProblem('from', change.from) ??
+        serverProblem('to', change.to)
+      );
+    case 'placeUnit':
+      return unitProblem(change.unit) ?? limitProblem(change.zones);
+    case 'balance':
+      return [undefined, 3, 5].includes(change.copies) ? null : 'copies: must be 3 or 5';
+    case 'setKeepers':
+      return keepersProblem(change.keepers);
+    case 'survive':
+      return ['zone', 'city'].includes(change.survives) ? null : 'survives: must be zone or city';
+    default:
+      return 'its kind is unknown';
+  }
+}
+
+function nameProblem(zone: unknown): string | null {
+  if (typeof zone === 'string' && ZONE_NAME.test(zone)) return null;
+  return 'zone: must be up to 32 of a-z, 0-9 and -, and begin with a letter';
+}
+
+function cityProblem(city: unknown): string | null {
+  const isText = typeof city === 'string' && city.length <= CITY_CHARS_MAX && !/\p{C}/u.test(city);
+  if (isText && city !== '' && city === city.trim()) return null;
+  return `city: must be 1 to ${CITY_CHARS_MAX} printable characters, without a space at either end`;
+}
+
+function weightProblem(weight: unknown): string | null {
+  return isWhole(weight, 0, LEADER_WEIGHT_MAX)
+    ? null
+    : `leader weight: must be 0 to ${LEADER_WEIGHT_MAX}`;
+}
+
+function settingsProblem({
+  city,
+  leaderWeight,
+}: LayoutChange & { change: 'setZone' }): string | null {
+  if (city === undefined && leaderWeight === undefined) return 'give a leader weight, or a city';
+  return (city === undefined ? null : cityProblem(city)) ?? weightProblem(leaderWeight ?? 0);
+}
+
+function unitProblem(unit: unknown): string | null {
+  return isWhole(unit, 0, Number.MAX_SAFE_INTEGER) ? null : 'unit: not given';
+}
+
+function serverProblem(field: string, server: unknown): string | null {
+  return isWhole(server, 1, SERVER_ID_MAX) ? null : `${field}: must be 1 to ${SERVER_ID_MAX}`;
+}
+
+function limitProblem(zones: readonly string[]): string | null {
+  if (!Array.isArray(zones) || zones.length > ZONES_MAX) return `zones: at most ${ZONES_MAX}`;
+  if (new Set(zones).size < zones.length) return 'zones: one is given twice';
+  return zones.map(nameProblem).find((problem) => problem !== null) ?? null;
+}
+
+function keepersProblem(keepers: readonly ServerId[]): string | null {
+  if (!Array.isArray(keepers) || keepers.length !== KEEPERS || keepers[0] === keepers[1])
+    return 'keepers: name two servers';
+  return serverProblem('keepers', keepers[0]) ?? serverProblem('keepers', keepers[1]);
+}
+
+function isWhole(value: unknown, min: number, max: number): boolean {
+  return Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
+}

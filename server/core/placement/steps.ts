@@ -1,0 +1,90 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import type { Placement, Topology } from '../topology.ts';
+import { best } from './best.ts';
+import type { Situation } from './decision.ts';
+import { isSameOrder, swapped, withFirst, without } from './lists.ts';
+import type { Lists } from './planner.ts';
+import { aimedAt, isAimedAt } from './revision.ts';
+import { riskOf } from './risk.ts';
+
+/**
+ * The placements that change now, on the way to `aims`: each by one copy at most, and so that one
+ * copy at a time goes out of a server and into one.
+ */
+export function nextSteps(situation: Situation, aims: Lists): Placement[] {
+  const { placements } = situation.topology.layout!;
+  const current = new Map(placements.map((placement) => [placement.unit, placement]));
+  const changed: Placement[] = [];
+  for (const placement of placements) {
+    const aim = aims.get(placement.unit)!;
+    if (isSameOrder(placement.servers, aim) && placement.goal === undefined) continue;
+    current.delete(placement.unit);
+    const next = stepOf(situation, placement, aim, [...current.values()]);
+    current.set(placement.unit, next);
+    if (next !== placement) changed.push(next);
+  }
+  return changed;
+}
+
+function stepOf(
+  situation: Situation,
+  placement: Placement,
+  aim: readonly ServerId[],
+  others: readonly Placement[],
+): Placement {
+  const { topology, isHeard, isAvailable } = situation;
+  const { servers, before = servers } = placement;
+  const waiting = isAimedAt(placement, aim) ? placement : aimedAt(placement, aim);
+  // A move is given up if its server was removed, or if the unit is no longer to get there.
+  const isGivenUp = without(servers, before).some((id) => !aim.includes(id) && !isAvailable(id));
+  const lostOne = servers.some((id) => !isMember(topology, id) && !isHeard(id));
+  if (placement.before !== undefined && !isGivenUp && !lostOne) return waiting;
+  const next = nextList(situation, servers, aim);
+  const step = { ...aimedAt({ ...placement, servers: next }, aim), before };
+  if (isSameOrder(next, servers)) return aimedAt(placement, aim);
+  const traffic = trafficOf({ ...step, before: servers }, isHeard);
+  const isBusy = others.some((other) => {
+    const { into, outOf } = trafficOf(other, isHeard);
+    return (
+      into.some((id) => traffic.into.includes(id)) || outOf.some((id) => traffic.outOf.includes(id))
+    );
+  });
+  return isBusy || !traffic.into.every(isAvailable) ? waiting : step;
+}
+
+/** Of all single steps towards the aim this takes the safest, so no list on the way is worse. */
+function nextList(
+  { topology, siteOf, isAvailable }: Situation,
+  servers: readonly ServerId[],
+  aim: readonly ServerId[],
+): readonly ServerId[] {
+  const coming = without(aim, servers);
+  const going = without(servers, aim);
+  if (coming.length === 0) return aim;
+  const steps = coming.flatMap((to) =>
+    going.length === 0
+      ? [{ from: 0, to, list: [...servers, to] }]
+      : going.map((from) => ({ from, to, list: swapped(servers, from, to) })),
+  );
+  const { list } = best(steps, ({ from, to, list: one }) => [
+    riskOf(one, siteOf, topology.layout!.survives),
+    Number(isAvailable(from)),
+    Number(!isAvailable(to)),
+  ])!;
+  // The fourth server of a list has no vote, so it must keep its place until the fifth is there.
+  return list.length !== 4 && list.includes(aim[0]!) ? withFirst(list, aim[0]!) : list;
+}
+
+/** A copy leaves the server that gives it up, and its rows leave the one that leads. */
+function trafficOf({ servers, before = servers }: Placement, isHeard: Situation['isHeard']) {
+  const into = without(servers, before);
+  const source = before.filter(isHeard).slice(0, 1);
+  return {
+    into,
+    outOf: into.length === 0 ? [] : [...source, ...without(before, servers).filter(isHeard)],
+  };
+}
+
+function isMember({ servers }: Topology, server: ServerId): boolean {
+  return servers.some(({ id }) => id === server);
+}

@@ -1,0 +1,37 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
+import { refusal } from '../placement/decision.ts';
+import type { LayoutRefusal } from '../placement/request.ts';
+import type { Topology } from '../topology.ts';
+
+export interface KnownReleases {
+  /** The newest rules that a server can apply, this one included; 0 while it is silent. */
+  readonly ruleVersionOf: (server: ServerId) => number;
+  /** True if a unit on this server has gone over to RuleVersion.layout. */
+  readonly hasUnitGoneOver: () => boolean;
+}
+
+/**
+ * Refuses unless every server can read entries about the layout: the first release would end at one.
+ * Before the first such entry all units are on all servers, so a unit that has gone over to the
+ * rules proves it, also of a server that is silent now.
+ */
+export function releaseRefusal(
+  { servers, layout }: Topology,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  if (layout !== undefined) return null;
+  const versions = servers.map(({ id }) => ({ id, version: known.ruleVersionOf(id) }));
+  const older = versions.find(({ version }) => version > 0 && version < RuleVersion.layout);
+  if (older !== undefined)
+    return refusal(
+      'release_too_old',
+      `server ${older.id} is of an older release, in which zones and copies never change; upgrade it first`,
+    );
+  const silent = versions.find(({ version }) => version === 0);
+  if (silent === undefined || known.hasUnitGoneOver()) return null;
+  return refusal(
+    'server_silent',
+    `server ${silent.id} does not answer, and may be of an older release; start it, or remove it`,
+  );
+}

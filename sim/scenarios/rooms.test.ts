@@ -1,0 +1,135 @@
+import { expect, it, vi } from 'vitest';
+import { votersOf } from '../../consensus/membership.ts';
+import { RoomsWorld } from '../testing/rooms-world.ts';
+import { OLDER_RELEASE } from '../world/releases.ts';
+
+const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
+// The tests take simulated minutes, on a machine that does other things too.
+vi.setConfig({ testTimeout: 120_000 });
+
+const ascending = (a: number, b: number) => a - b;
+
+const FIVE_ROOMS = {
+  zones: [
+    { name: 'bj1', city: 'bj', leaderWeight: 0 },
+    { name: 'hz1', city: 'hz', leaderWeight: 1 },
+    { name: 'hz2', city: 'hz', leaderWeight: 1 },
+    { name: 'sh1', city: 'sh', leaderWeight: 0 },
+    { name: 'sh2', city: 'sh', leaderWeight: 0 },
+  ],
+  servers: ['hz1', 'hz2', 'sh1', 'sh2', 'bj1'].map((zone, i) => ({ id: i + 1, zone })),
+  copies: 3,
+};
+
+it('goes from three rooms to five and back under load', () => {
+  const rooms = new RoomsWorld({ seed, units: 4 });
+  expect(rooms.change({ change: 'balance' })).toBe('done');
+  expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 1 })).toBe('done');
+  expect(rooms.addZone({ name: 'bj1', city: 'bj', leaderWeight: 1 })).toBe('done');
+  const added = [rooms.addServer('sh2'), rooms.addServer('bj1')];
+  expect(added.map((id) => rooms.world.host(id).books.size)).toEqual([0, 0]);
+  expect(rooms.change({ change: 'balance' })).toBe('done');
+  rooms.settle();
+  expect([1, 2, 3, 4].map((unit) => rooms.leaderOf(unit)).sort(ascending)).toEqual([1, 2, 4, 5]);
+  expect(rooms.change({ change: 'removeZone', zone: 'bj1' })).toBe('zone_in_use');
+  for (const id of added) {
+    rooms.until(
+      'removed',
+      () => rooms.changeCluster({ change: 'removeServers', ids: [id] }) === 'done',
+    );
+    rooms.settle();
+    rooms.until('let go', () =>
+      rooms.topology.layout!.placements.every(({ servers }) => !servers.includes(id)),
+    );
+    rooms.world.kill(id);
+  }
+  for (const zone of ['sh2', 'bj1'])
+    expect(rooms.change({ change: 'removeZone', zone })).toBe('done');
+  expect(rooms.topology.zones.map(({ name }) => name)).toEqual(['hz1', 'hz2', 'sh1']);
+  for (const unit of [1, 2, 3, 4])
+    expect(rooms.serversOf(unit).toSorted(ascending)).toEqual([1, 2, 3]);
+  expect(rooms.finish()).toEqual([]);
+});
+
+it('spreads the units of nine founders, and lets one server a zone vote in the registry', () => {
+  const servers = Array.from({ length: 9 }, (_, i) => ({
+    id: i + 1,
+    zone: ['hz1', 'hz2', 'sh1'][i % 3]!,
+  }));
+  const rooms = new RoomsWorld({ seed, units: 6, servers, copies: 3 });
+  rooms.until('spread', () => rooms.serversOf(6).length === 3);
+  rooms.settle();
+  const { keepers } = rooms.topology.layout!;
+  const held = servers.map(({ id }) => rooms.world.host(id).books.size);
+  expect(held).toEqual(servers.map(({ id }) => (keepers.includes(id) ? 6 : 2)));
+  const voters = votersOf(rooms.world.host(1).server!.registry.group.raft.membership);
+  expect(voters.map((id) => servers[id - 1]!.zone).sort()).toEqual(['hz1', 'hz2', 'sh1']);
+  expect(rooms.finish()).toEqual([]);
+});
+
+it.each([
+  ['the log', {}],
+  ['the books', { logKeepBytes: 1 }],
+])('moves the leading copy away and back by %s, and the new server takes the lead', (_, server) => {
+  const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
+  const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server });
+  rooms.until('spread', () => rooms.serversOf(2).length === 3);
+  rooms.settle();
+  const unit = [1, 2].find((one) => rooms.serversOf(one)[0] !== 1)!;
+  const from = rooms.serversOf(unit)[0]!;
+  const to = from === 2 ? 4 : 2;
+  for (const move of [
+    { from, to },
+    { from: to, to: from },
+  ]) {
+    rooms.pause(3);
+    rooms.lines.length = 0;
+    expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('done');
+    expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('move_under_way');
+    rooms.settle();
+    const saying = (text: string) =>
+      rooms.lines
+        .filter((line) => line.text === `unit ${unit}: ${text}`)
+        .map((line) => line.server);
+    expect(saying('leading')).toEqual([move.to]);
+    expect(saying('its copy is deleted here')).toEqual([move.from]);
+    expect(saying('books installed')).toEqual('logKeepBytes' in server ? [move.to] : []);
+  }
+  expect(rooms.finish()).toEqual([]);
+});
+
+it('goes on without its first city once commits survive one, and keeps that rule meanwhile', () => {
+  const rooms = new RoomsWorld({ seed, units: 4, ...FIVE_ROOMS });
+  rooms.until('spread', () => rooms.serversOf(4).length === 3);
+  expect(rooms.change({ change: 'survive', survives: 'city' })).toBe('done');
+  rooms.settle();
+  for (const id of [1, 2]) rooms.world.kill(id);
+  rooms.until('all are led', () => [1, 2, 3, 4].every((unit) => rooms.leaderOf(unit) !== 0), 2);
+  rooms.pause(2);
+  expect(rooms.change({ change: 'survive', survives: 'zone' })).toBe('city_silent');
+  for (const id of [1, 2]) rooms.world.restart(id);
+  rooms.pause(1);
+  expect(rooms.change({ change: 'survive', survives: 'zone' })).toBe('done');
+  rooms.settle();
+  expect(rooms.finish()).toEqual([]);
+});
+
+it('hands leaders over when weights change, with placements and without', () => {
+  const rooms = new RoomsWorld({ seed, units: 4 }, 0);
+  const leaders = () => [1, 2, 3, 4].map((unit) => rooms.leaderOf(unit)).sort(ascending);
+  expect(rooms.change({ change: 'setZone', zone: 'hz1', leaderWeight: 75 })).toBe('done');
+  expect(rooms.change({ change: 'setZone', zone: 'hz2', leaderWeight: 25 })).toBe('done');
+  rooms.settle();
+  expect(leaders()).toEqual([1, 1, 1, 2]);
+  expect(rooms.change({ change: 'balance' })).toBe('done');
+  expect(rooms.change({ change: 'setZone', zone: 'hz1', leaderWeight: 0 })).toBe('done');
+  expect(rooms.change({ change: 'setZone', zone: 'hz2', leaderWeight: 0 })).toBe('no_leading_zone');
+  rooms.settle();
+  expect(leaders()).toEqual([2, 2, 2, 2]);
+});
+
+it('writes nothing about the layout beside an older release', () => {
+  const rooms = new RoomsWorld({ seed, units: 1, server: { release: OLDER_RELEASE } }, 0);
+  expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('release_too_old');
+  expect(rooms.topology.layout).toBeUndefined();
+});
