@@ -58,6 +58,8 @@ export class LeaderLookup {
 
   /** The server `by` does not lead, and says that `leader` does; 0 if it can't tell. */
   refused(by: ServerId, leader: ServerId): void {
+    // A server that was passed over refuses its other requests too, and must not lead back.
+    if (by !== this.current && this.#listed().length > 0) return;
     if (by === this.#named && leader !== 0) this.#hints += 1;
     // Servers whose registries lag may name each other for ever.
     if (leader === 0 || this.#hints > HINTS_IN_A_ROW_MAX) {
