@@ -120,8 +120,10 @@ describe.each(DECODERS)('$name', (decoder) => {
     let bytes = new Uint8Array(0);
     for (let depth = 0; depth < 1_000; depth += 1) bytes = wrap(bytes);
     const groups = new Uint8Array(1 << 20).fill(0x0b);
-    // This request is a list of packed numbers, which may be any bytes.
-    const isPacked = decoder.messages.includes('RemoveServersRequest');
+    // These requests are lists of packed numbers, which may be any bytes.
+    const isPacked = ['RemoveServersRequest', 'SetKeepersRequest'].some((name) =>
+      decoder.messages.includes(name),
+    );
     if (!isPacked) expect(outcome(decoder, bytes)).not.toBe('decoded');
     expect(outcome(decoder, groups)).not.toBe('decoded');
   });

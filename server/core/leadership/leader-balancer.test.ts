@@ -35,6 +35,9 @@ function setUp() {
       raft: {
         role: 'leader',
         term: 1,
+        get membership() {
+          return { voters: state.votes ? [PREFERRED, SELF, OTHER] : [SELF, OTHER] };
+        },
         status: () => ({
           lastIndex: 10,
           peers: [

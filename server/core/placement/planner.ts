@@ -35,7 +35,7 @@ export class Planner {
   /** No list within a limit to zones has less risk than this. */
   readonly #leastRisk = new Map<string, number>();
 
-  /** Of servers that would do equally well, the available ones get new copies. */
+  /** Among servers that would do equally well, the available ones get new copies. */
   constructor(topology: Topology, siteOf: SiteOf, isAvailable: (server: ServerId) => boolean) {
     this.#topology = topology;
     this.#siteOf = siteOf;

@@ -52,7 +52,7 @@ function stepOf(
   return isBusy || !traffic.into.every(isAvailable) ? waiting : step;
 }
 
-/** Of all single steps towards the aim this takes the safest, so no list on the way is worse. */
+/** Takes the safest single step towards the aim, so that no list on the way is worse than the ends. */
 function nextList(
   { topology, siteOf, isAvailable }: Situation,
   servers: readonly ServerId[],

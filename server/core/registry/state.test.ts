@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LEDGERS_MAX } from '../limits.ts';
+import type { Revision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 import { checkConfigured, LedgerOutcome, missingLedgers, RegistryState } from './state.ts';
@@ -122,12 +123,49 @@ describe('a configuration held against the registry', () => {
     expect(() => checkConfigured(state, { ...TOPOLOGY, servers })).not.toThrow();
   });
 
-  it('must have the same units and zones, and each server in its zone', () => {
+  it('must have the same units, and each server in its zone, but may have other zones', () => {
     const { state } = registry();
     const moved = TOPOLOGY.servers.map((server) => ({ ...server, zone: 'elsewhere' }));
-    const others: Partial<Topology>[] = [{ units: 2 }, { zones: [] }, { servers: moved }];
+    const others: Partial<Topology>[] = [{ units: 2 }, { servers: moved }];
     for (const other of others) {
       expect(() => checkConfigured(state, { ...TOPOLOGY, ...other })).toThrow('topology_differs');
     }
+    expect(() => checkConfigured(state, { ...TOPOLOGY, zones: [] })).not.toThrow();
+  });
+});
+
+describe("the registry's layout", () => {
+  const layout = (revision: Revision): RegistryEntry => ({ entry: 'layout', revision });
+
+  it('names for each unit the last entry that bears on its members', () => {
+    const { state } = registry(
+      layout({ keepers: [1, 2], placements: [1, 2].map((unit) => ({ unit, servers: [1, 2, 3] })) }),
+      layout({ placements: [{ unit: 1, servers: [1, 2, 4] }] }),
+      layout({ placements: [{ unit: 2, servers: [3, 2, 1], goal: [3, 2, 4] }] }),
+    );
+    expect([1, 2, 3].map((unit) => state.decisionIndex(unit))).toEqual([3, 2, 1]);
+    state.apply(layout({ survives: 'city' }), 5);
+    expect([1, 2, 3].map((unit) => state.decisionIndex(unit))).toEqual([5, 5, 5]);
+  });
+
+  it('recognises a request that it has made', () => {
+    const { state } = registry(layout({ request: 'a' }));
+    expect(['a', 'b'].map((id) => state.hasMade(id))).toEqual([true, false]);
+  });
+
+  it('spreads only a cluster that was founded with more servers than copies', () => {
+    const isDue = (topology: Topology, ...later: RegistryEntry[]) => {
+      const state = new RegistryState();
+      [{ entry: 'topology', topology } as const, ...later].forEach(
+        (entry, i) => void state.apply(entry, i + 1),
+      );
+      return state.isSpreadDue;
+    };
+    const servers = [1, 2, 3, 4].map((id) => ({ id, zone: 'hz1' }));
+    const server = { id: 9, zone: 'hz1', address: 'a:1', peerAddress: 'a:2' };
+    const added: RegistryEntry = { entry: 'cluster', change: { change: 'addServer', server } };
+    expect(isDue({ ...TOPOLOGY, servers, copies: 3 })).toBe(true);
+    expect(isDue({ ...TOPOLOGY, servers })).toBe(false);
+    expect(isDue({ ...TOPOLOGY, servers: servers.slice(1), copies: 3 }, added)).toBe(false);
   });
 });

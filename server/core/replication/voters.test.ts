@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { survivesAnyZone } from './voters.fixture.ts';
 import { type Candidate, zoneSafeVoters } from './voters.ts';
@@ -63,4 +63,22 @@ it.each([
 
 it('are the first ones first', () => {
   expect(zoneSafeVoters(servers(2, 2, 2).toReversed())).toEqual([6, 5, 4, 3, 2]);
+});
+
+describe('voters under further rules', () => {
+  const among = (...zones: string[]) => zones.map((zone, i) => ({ id: i + 1, zone }));
+  const byCity = (zones: string[]) => ({ cityOf: (id: number) => zones[id - 1]!.slice(0, 2) });
+
+  it('are no more than asked for, and one a zone if asked', () => {
+    const nine = among('a', 'a', 'a', 'b', 'b', 'b', 'c', 'c', 'c');
+    expect(zoneSafeVoters(nine, { votersMax: 5 })).toEqual([1, 2, 4, 5, 7]);
+    expect(zoneSafeVoters(nine, { votersMax: 5, perZoneMax: 1 })).toEqual([1, 4, 7]);
+  });
+
+  it('outlive any one of three cities, and stand in both of two', () => {
+    const three = ['hz1', 'hz2', 'hz3', 'sh1', 'bj1'];
+    expect(zoneSafeVoters(among(...three), byCity(three))).toEqual([1, 4, 5]);
+    const two = ['hz1', 'hz2', 'hz3', 'sh1'];
+    expect(zoneSafeVoters(among(...two), byCity(two))).toEqual([1, 2, 4]);
+  });
 });

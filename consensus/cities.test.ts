@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import { decodeMembership, encodeMembership, isJoint, votersOnly } from './membership.ts';
+import { reachedInTwoCities, UNKNOWN_ZONE } from './quorum.ts';
+import { Cluster } from './testing/cluster.ts';
+
+const VOTERS = [1, 2, 3];
+
+/** Server 1 leads, and server 3 stands in the other city. */
+function twoCities() {
+  const cluster = new Cluster({ config: { cityOf: (id) => (id === 3 ? 1 : 0) } });
+  cluster.elect(1);
+  const { raft } = cluster.node(1);
+  const setRule = (inTwoCities: boolean) => {
+    raft.changeMembership({ voters: VOTERS, learners: [], inTwoCities });
+    cluster.settle();
+  };
+  const commits = () => {
+    cluster.propose(1, 'a');
+    cluster.tick(10);
+    return raft.commit === raft.status().lastIndex;
+  };
+  const cutCity = (isCut: boolean) => {
+    cluster.drop = ({ to }) => isCut && to === 3;
+  };
+  return { cluster, setRule, commits, cutCity };
+}
+
+describe('commits in two cities', () => {
+  it('wait for the other city once the membership says so', () => {
+    const { setRule, commits, cutCity } = twoCities();
+    cutCity(true);
+    expect(commits()).toBe(true);
+    setRule(true);
+    expect(commits()).toBe(false);
+    cutCity(false);
+    expect(commits()).toBe(true);
+  });
+
+  it('are given up only by an entry that the other city has', () => {
+    const { setRule, commits, cutCity } = twoCities();
+    setRule(true);
+    cutCity(true);
+    setRule(false);
+    expect(commits()).toBe(false);
+    cutCity(false);
+    expect(commits()).toBe(true);
+    cutCity(true);
+    expect(commits()).toBe(true);
+  });
+
+  it('outlast other changes of members', () => {
+    const { cluster, setRule } = twoCities();
+    setRule(true);
+    cluster.change([1, 3], [2]);
+    expect(cluster.status(3).membership).toMatchObject({ voters: [1, 3], inTwoCities: true });
+  });
+
+  it('never rest on voters of one city, and on one of unknown city only with all others', () => {
+    const reached = (id: number) => [9, 8, 5][id - 1]!;
+    expect(reachedInTwoCities([VOTERS], reached, () => 0)).toBe(0);
+    expect(reachedInTwoCities([VOTERS], reached, (id) => (id === 2 ? UNKNOWN_ZONE : 0))).toBe(5);
+    expect(reachedInTwoCities([VOTERS, [1, 2]], reached, (id) => (id === 3 ? 1 : 0))).toBe(0);
+  });
+
+  it('are written in a format of their own', () => {
+    const membership = { ...votersOnly(VOTERS), inTwoCities: true } as const;
+    expect(encodeMembership(membership)[0]).toBe(3);
+    expect(decodeMembership(encodeMembership(membership))).toEqual(membership);
+  });
+});
+
+describe('a joint change that its leader holds', () => {
+  function held() {
+    const cluster = new Cluster({ size: 4, voters: VOTERS });
+    cluster.elect(1);
+    cluster.change(VOTERS, [4]);
+    cluster.node(1).raft.holdJoint(true);
+    cluster.change([2, 3, 4]);
+    cluster.tick(20);
+    expect([cluster.leader(), isJoint(cluster.status(1).membership)]).toEqual([1, true]);
+    return cluster;
+  }
+
+  it('is ended by the new voter that takes the lead', () => {
+    const cluster = held();
+    cluster.node(1).raft.transferLeadership(4);
+    cluster.settle();
+    expect([cluster.leader(), cluster.status(4).membership]).toEqual([4, votersOnly([2, 3, 4])]);
+  });
+
+  it('ends when the leader lets go', () => {
+    const cluster = held();
+    cluster.node(1).raft.holdJoint(false);
+    cluster.settle();
+    expect(cluster.status(4).membership).toEqual(votersOnly([2, 3, 4]));
+  });
+});

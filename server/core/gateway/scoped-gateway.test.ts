@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { unlimitedGrant } from '../access/grant.ts';
+import { rightsOf } from '../access/rights.ts';
+import type { GatewayDone, LedgerGateway } from './api.ts';
+import { ScopedGateway } from './scoped-gateway.ts';
+
+const OWN_LEDGER = 978;
+
+function accountIn(ledger: number): Uint32Array {
+  const record = new Uint32Array(RECORD_WORDS);
+  record[AccountWord.id] = 7;
+  record[AccountWord.ledger] = ledger;
+  return record;
+}
+
+it.each([
+  ['permission_denied', accountIn(840)],
+  ['passed on', accountIn(OWN_LEDGER)],
+  ['passed on', new Uint32Array(0)],
+])(
+  'an account of a unit that this server lacks is %s by what its leader has (%#)',
+  (outcome, stored) => {
+    const answers =
+      (words: Uint32Array) => (_records: Uint32Array, _count: number, done: GatewayDone) => {
+        done(null, words);
+        return { cancel: () => {} };
+      };
+    const gateway = {
+      lookupAccounts: answers(stored),
+      createAccounts: answers(new Uint32Array(0)),
+    };
+    const rights = rightsOf([{ ...unlimitedGrant('teller', 'writer'), ledger: OWN_LEDGER }]);
+    const scoped = new ScopedGateway(gateway as LedgerGateway, () => undefined, 'teller', rights);
+    const outcomes: string[] = [];
+    scoped.createAccounts(accountIn(OWN_LEDGER), 1, (error) =>
+      outcomes.push(error?.code ?? 'passed on'),
+    );
+    expect(outcomes).toEqual([outcome]);
+  },
+);

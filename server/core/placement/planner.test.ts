@@ -1,0 +1,136 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { ServerId } from '../../../consensus/types.ts';
+import { sitesOf, type Topology, votersOfList } from '../topology.ts';
+import { decide, planOf } from './decide.ts';
+import { isRefusal } from './decision.ts';
+import { without } from './lists.ts';
+import { aimOf, Planner } from './planner.ts';
+import { revised } from './revision.ts';
+import { countOf, outlivesLossOf } from './risk.ts';
+import { arrived, balanced, decided, situationOf, topologyOf } from './situation.fixture.ts';
+import { nextSteps } from './steps.ts';
+
+const THREE = ['hz1', 'hz2', 'sh1'];
+const FIVE = [...THREE, 'sh2', 'bj1'];
+const NINE = [...THREE, ...THREE, ...THREE];
+const listsOf = ({ layout }: Topology) => layout!.placements.map(aimOf);
+const counts = (topology: Topology, ids: readonly ServerId[]) =>
+  topology.servers.map(({ id }) => ids.filter((one) => one === id).length);
+
+/** Does what the registry's leader does until nothing moves, and checks each step. */
+function carriedOut(
+  start: Topology,
+  siteOf = sitesOf(start),
+): { topology: Topology; copied: number } {
+  let copied = 0;
+  for (let topology = start; ; ) {
+    const situation = { ...situationOf(topology), siteOf };
+    const planner = new Planner(topology, siteOf, () => true);
+    const aims = new Map(
+      topology.layout!.placements.map(({ unit }) => [unit, planner.mended(unit)]),
+    );
+    const placements = nextSteps(situation, aims);
+    if (placements.length === 0) return { topology, copied };
+    const moves = placements.map(({ servers, before = servers }) => ({
+      before,
+      servers,
+      coming: without(servers, before),
+    }));
+    const into = moves.flatMap(({ coming }) => coming);
+    const outOf = moves.flatMap(({ before, servers, coming }) =>
+      coming.length > 0 ? [...new Set([before[0], ...without(before, servers)])] : [],
+    );
+    expect([new Set(into).size, new Set(outOf).size]).toEqual([into.length, outOf.length]);
+    for (const { servers, coming } of moves) {
+      expect(coming.length).toBeLessThanOrEqual(1);
+      expect(outlivesLossOf('zone', votersOfList(servers), siteOf)).toBe(true);
+    }
+    copied += into.length;
+    topology = arrived(revised(topology, { placements }));
+  }
+}
+
+describe('a balanced cluster', () => {
+  it('of nine servers has as many copies on each, and its keepers lead nothing', () => {
+    const topology = balanced(topologyOf(NINE, 12));
+    expect(topology.layout!.keepers).toEqual([1, 3]);
+    const lists = listsOf(topology);
+    expect(counts(topology, lists.flat())).toEqual(new Array(9).fill(4));
+    expect(
+      counts(
+        topology,
+        lists.map((list) => list[0]!),
+      ),
+    ).toEqual([0, 2, 0, 3, 2, 0, 3, 2, 0]);
+  });
+
+  it('of five rooms commits in the first city, and has a copy in another', () => {
+    const lists = listsOf(balanced(topologyOf(FIVE, 6)));
+    expect(lists.map((list) => list.toSorted((a, b) => a - b).slice(0, 2))).toEqual(
+      new Array(6).fill([1, 2]),
+    );
+    expect(counts(topologyOf(FIVE), lists.flat())).toEqual([6, 6, 2, 2, 2]);
+  });
+
+  it.each([3, 5])(
+    'with %i copies keeps a majority without any one city once commits survive one',
+    (copies) => {
+      const start = decided(balanced(topologyOf([...FIVE, 'hz3']), copies), {
+        change: 'survive',
+        survives: 'city',
+      });
+      const { topology } = carriedOut(start);
+      for (const list of listsOf(topology))
+        expect(outlivesLossOf('city', list, sitesOf(topology))).toBe(true);
+    },
+  );
+
+  it('replaces a removed server, and copies nothing else', () => {
+    const before = balanced(topologyOf(NINE, 12));
+    const servers = before.servers.filter(({ id }) => id !== 5);
+    const { topology, copied } = carriedOut({ ...before, servers }, sitesOf(before));
+    expect(copied).toBe(4);
+    expect(counts(topology, listsOf(topology).flat())).toEqual([4, 6, 4, 4, 4, 4, 6, 4]);
+  });
+});
+
+it('reaches any plan by safe single copies, and then plans nothing more', () => {
+  const zones = fc.array(fc.constantFrom(...FIVE, 'hz3'), { maxLength: 7 });
+  const copies = fc.constantFrom(3, 5);
+  const weight = fc.integer({ min: 0, max: 100 });
+  fc.assert(
+    fc.property(
+      zones,
+      zones,
+      copies,
+      copies,
+      weight,
+      fc.boolean(),
+      fc.integer({ min: 1, max: 12 }),
+      (first, later, copiesBefore, copiesAfter, leaderWeight, byCity, units) => {
+        const founders = [...THREE, 'hz1', 'sh1', ...first];
+        let topology = balanced(topologyOf(founders, units), copiesBefore);
+        const { zones: allZones, servers } = topologyOf([...founders, ...later]);
+        topology = decided(
+          { ...topology, zones: allZones, servers },
+          { change: 'setZone', zone: 'sh1', leaderWeight },
+        );
+        if (byCity) topology = decided(topology, { change: 'survive', survives: 'city' });
+        const planned = decided(topology, { change: 'balance', copies: copiesAfter });
+        const done = carriedOut(planned).topology;
+        expect(done.layout!.placements.map((one) => one.servers)).toEqual(listsOf(planned));
+        for (const list of listsOf(done)) {
+          expect(list).toHaveLength(copiesAfter);
+          if (!byCity)
+            expect(countOf('zone', list, sitesOf(done))).toBe(
+              Math.min(copiesAfter, allZones.length),
+            );
+        }
+        const again = decide(situationOf(done), { change: 'balance' });
+        expect(isRefusal(again) || planOf(done, again).moves).toEqual([]);
+      },
+    ),
+    { numRuns: 60 },
+  );
+});

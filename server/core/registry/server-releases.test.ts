@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { RuleVersion } from '../../../ledger/layout.ts';
+import { topologyOf } from '../placement/situation.fixture.ts';
+import { releaseRefusal } from './server-releases.ts';
+
+it.each([
+  [undefined, RuleVersion.layout, false],
+  ['release_too_old', RuleVersion.common, false],
+  ['release_too_old', RuleVersion.layout - 1, true],
+  ['server_silent', 0, false],
+  [undefined, 0, true],
+])(
+  'the first entry about the layout is refused as %s beside rules %i',
+  (code, third, hasGoneOver) => {
+    const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.layout);
+    const known = { ruleVersionOf, hasUnitGoneOver: () => hasGoneOver };
+    expect(releaseRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
+  },
+);
