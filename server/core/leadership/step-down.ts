@@ -1,3 +1,4 @@
+import { votes } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { CAUGHT_UP_ENTRIES, SICK_LEADERLESS_MS_MAX, STEP_DOWN_GIVE_UP_MS } from '../limits.ts';
 import type { Group } from '../replication/group.ts';
@@ -25,12 +26,14 @@ export class StepDown {
   }
 
   /**
-   * Call this every tick while this server is sick. `next` lists the peers that may lead, the best
+   * Call this every tick while this server is sick. `better` lists the peers that may lead, the best
    * first.
    */
-  step(nowMs: number, next: readonly ServerId[]): void {
+  step(nowMs: number, better: readonly ServerId[]): void {
     for (const unit of this.#units) {
       const { raft } = unit.group;
+      // A server without a vote in the unit can't take it over, however well it is.
+      const next = better.filter((server) => votes(raft.membership, server));
       if (raft.role === 'leader' && next.length > 0) this.#leave(unit, next, nowMs);
       else this.#stay(unit);
       const leaderlessMs = this.#leaderlessMs(unit.group, nowMs);

@@ -32,8 +32,8 @@ export class Planner {
   readonly #survives: Survives;
   /** Counts the copies that each server has in the plan so far. */
   readonly #load = new Map<ServerId, number>();
-  /** No list within a limit to zones has less risk than this. */
-  readonly #leastRisk = new Map<string, number>();
+  /** Each limit to zones has its safest list here, once that was asked for. */
+  readonly #safest = new Map<string, readonly ServerId[]>();
 
   /** Among servers that would do equally well, the available ones get new copies. */
   constructor(topology: Topology, siteOf: SiteOf, isAvailable: (server: ServerId) => boolean) {
@@ -67,7 +67,7 @@ export class Planner {
     const aim = placement && aimOf(placement);
     const kept = this.#kept(unit);
     const isWhole = kept.length === aim?.length && kept.length === this.#sizeOf(unit);
-    if (isWhole && this.#riskOf(kept) <= this.leastRisk(unit)) return aim;
+    if (isWhole && this.#riskOf(kept) <= this.#riskOf(this.safest(unit))) return aim;
     const list = this.#replan(unit, kept, (some) => this.#riskOf(some), 0);
     if (aim !== undefined && isSameSet(list, aim)) return aim;
     const shares = new LeadShares(this.#topology);
@@ -86,15 +86,12 @@ export class Planner {
 
   /** The unit's limit to zones allows no list with less risk than this one has. */
   safest(unit: number): readonly ServerId[] {
-    const cost: Cost = (list) => this.#riskOf(list);
-    return this.#improved(this.#filled([], unit, cost), unit, cost, 0);
-  }
-
-  leastRisk(unit: number): number {
     const limit = placementOf(this.#topology, unit)?.zones?.join() ?? '';
-    const risk = this.#leastRisk.get(limit) ?? this.#riskOf(this.safest(unit));
-    this.#leastRisk.set(limit, risk);
-    return risk;
+    const cost: Cost = (list) => this.#riskOf(list);
+    const list =
+      this.#safest.get(limit) ?? this.#improved(this.#filled([], unit, cost), unit, cost, 0);
+    this.#safest.set(limit, list);
+    return list;
   }
 
   /** A leader stays if its share allows, else one that has a copy takes over, else any other. */

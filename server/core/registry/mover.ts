@@ -83,6 +83,7 @@ export class Mover {
 
 /** The units stay on all servers while one of these is silent, or if the zones are too few. */
 function spread(situation: Situation): Revision | null {
+  if (!situation.topology.servers.every(({ id }) => situation.isHeard(id))) return null;
   const decision = balance(situation, undefined);
   return isRefusal(decision) ? null : decision;
 }
