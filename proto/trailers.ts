@@ -6,7 +6,18 @@ export const Trailer = {
   message: 'evenkeel-message',
   nothingDone: 'evenkeel-nothing-done',
   otherDisk: 'evenkeel-other-disk',
+  servers: 'evenkeel-servers',
 } as const;
+
+/** Writes the trailer `Trailer.servers`, which may hold only printable ASCII. */
+export function formatServers(addresses: readonly string[]): string {
+  return addresses.map((address) => address.replace(/[^!-+--~]/g, '?')).join(',');
+}
+
+/** Reads the addresses in the trailer `Trailer.servers`. */
+export function parseServers(value: string): string[] {
+  return value.split(',').filter((address) => /^\S+:\d{1,5}$/.test(address));
+}
 
 /** A SubmitTransfers stream that takes bundles has this among its response headers. */
 export const BUNDLES_HEADER = 'evenkeel-bundles';

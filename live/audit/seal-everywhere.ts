@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AuditCalls } from '../../server/node/audit/calls.ts';
+import { type AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
 
 const PAUSE_MS = 100;
 
 /**
  * Comes back once the servers at all these addresses have signed checkpoints of all that was
- * answered. Any of them may begin, for one that has just lost its leaders can't. Throws if it takes
- * longer.
+ * answered. A keeper answers for a server that is none. Any of them may begin, for one that has just
+ * lost its leaders can't. Throws if it takes longer.
  */
 export async function sealEverywhere(
   calls: Pick<AuditCalls, 'seal'>,
@@ -19,7 +19,9 @@ export async function sealEverywhere(
   const seal = async (among: readonly string[], epoch: number): Promise<number> => {
     for (let tried = 0; ; tried += 1) {
       try {
-        return await calls.seal(among[tried % among.length]!, epoch, leftMs());
+        return await atKeeper(among[tried % among.length]!, (at) =>
+          calls.seal(at, epoch, leftMs()),
+        );
       } catch (error) {
         if (leftMs() <= PAUSE_MS) throw error;
         await sleep(PAUSE_MS);

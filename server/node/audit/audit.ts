@@ -6,12 +6,14 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { type ServerRow, serversOf } from '../config/servers.ts';
+import { ElsewhereError } from '../net/elsewhere.ts';
 import type { AuditCalls } from './calls.ts';
 import { ExportThread } from './export/export-thread.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsPlace } from './export/open-logs.ts';
 import type { LogProgress } from './log/progress.ts';
 import { EPOCHS_LOG } from './log/store.ts';
+import { keepsLog } from './log-places.ts';
 import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
@@ -24,6 +26,8 @@ const NEWS_MS = 50;
 const POLL_MS = 10;
 /** Other zones get this long to sign a new epoch before the seal fails. */
 const COVER_MS_MAX = 60_000;
+/** The second keeper stands in for a first one that is silent, or signs no epoch, for this long. */
+const STAND_IN_MS = 2_000;
 
 /** A log has had leaves beyond its checkpoint of this size since `sinceMs`. */
 interface Unsigned {
@@ -37,7 +41,10 @@ export interface AuditView extends LogProgress {
   readonly unsignedMs: number;
 }
 
-type Core = Pick<Server, 'units' | 'registry' | 'gateway' | 'changes' | 'isCutOff'>;
+type Core = Pick<
+  Server,
+  'units' | 'unit' | 'registry' | 'gateway' | 'changes' | 'isCutOff' | 'health'
+>;
 
 /**
  * The audit logs of a running server. A thread of their own keeps them: this class tells it of new
@@ -45,6 +52,7 @@ type Core = Pick<Server, 'units' | 'registry' | 'gateway' | 'changes' | 'isCutOf
  */
 export class Audit {
   readonly thread: AuditThread;
+  readonly #self: number;
   readonly #core: Core;
   readonly #place: LogsPlace;
   readonly #log: LogLine;
@@ -59,6 +67,8 @@ export class Audit {
   readonly #ledgers: LedgersFile;
   /** Maps the number of a log to the leaves that no checkpoint covers. */
   readonly #unsigned = new Map<number, Unsigned>();
+  /** The thread was last told to keep these logs. */
+  #held = '';
   #isSealing = false;
 
   constructor(
@@ -69,6 +79,7 @@ export class Audit {
     log: LogLine,
   ) {
     const { server, zone, clusterId, units, audit, limits } = config;
+    this.#self = server;
     this.#core = core;
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
@@ -79,6 +90,7 @@ export class Audit {
     this.#calls = calls;
     this.#others = () =>
       serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
+    const holds = (id: number, number: number) => keepsLog(core.registry.topology, id, number);
     this.#rounds = new Rounds({
       zone,
       checkpointMs: audit.checkpointMs,
@@ -86,17 +98,20 @@ export class Audit {
       calls: this.#calls,
       led: () => this.#led(),
       others: this.#others,
+      holds,
       log,
     });
     this.#missed = new MissedCheckpoints({
       logs: () => this.view,
       others: this.#others,
+      holds,
       calls: this.#calls,
       keep: (note) => this.thread.ask('keep', [note]),
       log,
     });
     this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
+    this.#tellHeld();
   }
 
   get progress(): readonly LogProgress[] {
@@ -111,12 +126,33 @@ export class Audit {
     });
   }
 
+  /** Has the thread keep the logs of the units held now. Resolves once it has closed all others. */
+  async followHoldings(): Promise<void> {
+    const logs = this.#heldLogs();
+    this.#held = logs.join();
+    // A thread that has ended has told so, and has no files.
+    await this.thread.ask('hold', logs).catch(() => {});
+  }
+
+  /** Gives the newest checkpoint of a log, or null if there is none. Throws `no_copy` and `not_keeper`. */
+  checkpoint(log: number): Promise<string | null> {
+    if (log > this.#place.units || this.#heldLogs().includes(log))
+      return this.thread.ask('checkpoint', log);
+    if (log === EPOCHS_LOG) throw this.#notKeeper('is no keeper');
+    throw new ElsewhereError(
+      'no_copy',
+      `this server has no copy of unit ${log}`,
+      this.#keeping(log),
+    );
+  }
+
   /**
    * Seals a new epoch, or completes one that was begun, and gives its number once this server has
    * checkpoints that cover it. Throws `unavailable` if that takes too long, or if this server is cut
-   * off.
+   * off, and `not_keeper`.
    */
   async seal(asked: number): Promise<number> {
+    this.#assertKeeper();
     const untilMs = performance.now() + COVER_MS_MAX;
     const epoch = asked === 0 ? await this.#takeEpoch() : asked;
     for (const unit of this.#core.units) unit.foldNow();
@@ -126,12 +162,15 @@ export class Audit {
         throw new EvenkeelError('unavailable', text);
       }
       await sleep(POLL_MS);
+      if (!this.#keepsEpochs)
+        throw new EvenkeelError('unavailable', 'this server is a keeper no more');
     }
     return epoch;
   }
 
   /** Gives the generation of the new keys once they have signed all logs. */
   async rotateKeys(): Promise<number> {
+    this.#assertKeeper();
     const generation = await rotateKeys({
       core: this.#core,
       thread: this.thread,
@@ -150,19 +189,20 @@ export class Audit {
   cosign(heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     for (const { log, size } of heads) {
       const own = this.progress.find((progress) => progress.log === log);
-      if (own === undefined || own.size + own.behind < size) this.#core.units[log - 1]?.foldNow();
+      if (own === undefined || own.size + own.behind < size) this.#core.unit(log)?.foldNow();
     }
     return this.thread.ask('cosign', heads);
   }
 
-  /** Whoever asks for an export must close it. */
+  /** Whoever asks for an export must close it. Throws `not_keeper`. */
   export(request: BundleRequest): ExportThread {
+    this.#assertKeeper();
     return new ExportThread({ place: this.#place, request });
   }
 
   /**
    * Seals a new epoch, and exports its cut. Whoever asks must close the export. Throws
-   * `backup_foreign`, and `unavailable` as `seal` does.
+   * `backup_foreign`, and what `seal` does.
    */
   async backup({ clusterId, fromEpoch }: BackupRequest): Promise<ExportThread> {
     const place = this.#place;
@@ -176,6 +216,7 @@ export class Audit {
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
       throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
     }
+    this.#assertKeeper();
     const { fourEyes, grants } = registry.access;
     const crossings = units.map(({ machine }) => machine.sealedCrossings);
     const { ledgers } = registry.topology!;
@@ -204,12 +245,64 @@ export class Audit {
   }
 
   #led(): number[] {
-    const { registry, units } = this.#core;
-    const led = units.filter(({ group }) => group.serving).map(({ unit }) => unit);
-    return registry.group.serving ? [EPOCHS_LOG, ...led] : led;
+    const led = this.#core.units.filter(({ group }) => group.serving).map(({ unit }) => unit);
+    return this.#leadsEpochs() ? [EPOCHS_LOG, ...led] : led;
+  }
+
+  /** Two servers that lead for a moment do no harm, for both sign the same tree. */
+  #leadsEpochs(): boolean {
+    const { registry, health } = this.#core;
+    const [first] = this.#keepers;
+    if (first === undefined) return registry.group.serving;
+    if (first === this.#self) return true;
+    if (!this.#keepsEpochs) return false;
+    const { sinceMs = Number.POSITIVE_INFINITY } = this.#unsigned.get(EPOCHS_LOG) ?? {};
+    return (
+      performance.now() - sinceMs > STAND_IN_MS ||
+      !health.peers.some(({ server, heardMsAgo }) => server === first && heardMsAgo < STAND_IN_MS)
+    );
+  }
+
+  get #keepers(): readonly number[] {
+    return this.#core.registry.topology?.layout?.keepers ?? [];
+  }
+
+  get #keepsEpochs(): boolean {
+    return keepsLog(this.#core.registry.topology, this.#self, EPOCHS_LOG);
+  }
+
+  /** Gives the other servers that keep a log. */
+  #keeping(log: number): ServerRow[] {
+    return this.#others().filter(({ id }) => keepsLog(this.#core.registry.topology, id, log));
+  }
+
+  /** A new keeper may need minutes for its copies and their logs, so callers are sent to the other. */
+  #assertKeeper(): void {
+    if (!this.#keepsEpochs) throw this.#notKeeper('is no keeper');
+    const { units } = this.#core;
+    if (units.length < this.#place.units) throw this.#notKeeper('does not have all units yet');
+    if (this.#keepers.length === 0) return;
+    const isBehind =
+      units.some(({ machine }) => !machine.initialised) ||
+      this.progress.some(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
+    if (isBehind) throw this.#notKeeper('is a keeper that has not caught up yet');
+  }
+
+  #notKeeper(why: string): ElsewhereError {
+    return new ElsewhereError('not_keeper', `this server ${why}`, this.#keeping(EPOCHS_LOG));
+  }
+
+  #heldLogs(): number[] {
+    const units = this.#core.units.map(({ unit }) => unit);
+    return this.#keepsEpochs ? [EPOCHS_LOG, ...units] : units;
+  }
+
+  #tellHeld(): void {
+    if (this.#heldLogs().join() !== this.#held) void this.followHoldings();
   }
 
   #tellNews(): void {
+    this.#tellHeld();
     const { topology } = this.#core.registry;
     if (topology !== null) this.#ledgers.keep(topology.ledgers);
     const news = this.#core.units.filter(({ unit, books }) => books.index() !== this.#told[unit]);
@@ -220,6 +313,8 @@ export class Audit {
 
   #progressed(): void {
     const lags = new Set<number>();
+    const held = new Set(this.progress.map(({ log }) => log));
+    for (const log of this.#unsigned.keys()) if (!held.has(log)) this.#unsigned.delete(log);
     for (const { log, size, checkpointSize, behind, wasLevel, error } of this.progress) {
       if (size <= checkpointSize) this.#unsigned.delete(log);
       else if (this.#unsigned.get(log)?.checkpointSize !== checkpointSize)
@@ -235,7 +330,7 @@ export class Audit {
 
   #sealIfDue(): void {
     const hasNews = this.progress.some(({ size, sealedSize }) => size > sealedSize);
-    if (!hasNews || this.#isSealing || !this.#core.registry.group.serving) return;
+    if (!hasNews || this.#isSealing || !this.#leadsEpochs()) return;
     this.#isSealing = true;
     this.#takeEpoch()
       .catch((error: unknown) => this.#log('warn', 'no seal', { error: String(error) }))

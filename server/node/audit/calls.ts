@@ -2,12 +2,43 @@ import { type ServiceError, status } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { parseServers, Trailer } from '../../../proto/trailers.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import { messageOf } from './export/request.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import type { ServerKeys } from './signing/signatures.ts';
 
 const { method } = Audit;
+
+/**
+ * Gives the addresses of the servers to which a refusal sends its caller, or null for any other
+ * error. Nothing of such a call was done.
+ */
+export function sentTo(error: unknown): string[] | null {
+  const [value] = (error as Partial<ServiceError>).metadata?.get(Trailer.servers) ?? [];
+  return value === undefined ? null : parseServers(value.toString());
+}
+
+/** Asks a server, and while the answer is UNAVAILABLE each server that a refusal has named. */
+export async function atKeeper<T>(
+  address: string,
+  ask: (address: string) => Promise<T>,
+): Promise<T> {
+  const tried = new Set([address]);
+  let last: unknown;
+  // A set's loop also takes what is added on the way.
+  for (const next of tried) {
+    try {
+      return await ask(next);
+    } catch (error) {
+      const named = sentTo(error);
+      if (named === null && (error as ServiceError).code !== status.UNAVAILABLE) throw error;
+      for (const other of named ?? []) tried.add(other);
+      last = error;
+    }
+  }
+  throw last;
+}
 
 /** Calls the Audit service of other servers. */
 export class AuditCalls extends ServerCalls {

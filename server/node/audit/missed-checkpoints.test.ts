@@ -16,13 +16,18 @@ const has = (size: number) => vi.fn(() => Promise.resolve(noteOf(size)));
 const silent = () => vi.fn(() => new Promise<null>(() => {}));
 
 /** Gives what a server with a checkpoint of 5 leaves keeps within 3 s, if others answer so. */
-async function keptFrom(others: readonly Answer[], unsignedMs = 2_000): Promise<string[]> {
+async function keptFrom(
+  others: readonly Answer[],
+  unsignedMs = 2_000,
+  withoutLog = -1,
+): Promise<string[]> {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const kept: string[] = [];
   const missed = new MissedCheckpoints({
     logs: () => [{ log: 1, checkpointSize: 5, unsignedMs: kept.length === 0 ? unsignedMs : 0 }],
     others: () => others.map((_, id) => ({ id, address: `${id}` })),
+    holds: (server) => server !== withoutLog,
     calls: { checkpoint: (address) => others[Number(address)]!() },
     keep: (note) => Promise.resolve(kept.push(note)),
     log: () => {},
@@ -42,6 +47,10 @@ describe('missed checkpoints', () => {
   it('are asked for again at a server that has failed', async () => {
     const back = has(9).mockRejectedValueOnce(new Error('refused'));
     expect(await keptFrom([back])).toEqual([noteOf(9)]);
+  });
+
+  it('are asked for only at servers that keep the log', async () => {
+    expect(await keptFrom([has(7), has(9)], 2_000, 0)).toEqual([noteOf(9)]);
   });
 
   it('cost no call while checkpoints come in time', async () => {

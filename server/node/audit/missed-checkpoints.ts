@@ -15,6 +15,8 @@ export interface MissedCheckpointsOptions {
   readonly logs: () => readonly WaitingLog[];
   /** Gives all servers but this one. */
   readonly others: () => readonly Pick<ServerRow, 'id' | 'address'>[];
+  /** Tells whether a server keeps a log. */
+  readonly holds: (server: number, log: number) => boolean;
   readonly calls: Pick<AuditCalls, 'checkpoint'>;
   /** Keeps a checkpoint if its signature is right and this server has the same root. */
   readonly keep: (note: string) => Promise<unknown>;
@@ -48,15 +50,16 @@ export class MissedCheckpoints {
   }
 
   #askNext(): void {
-    const { logs, others, log } = this.#options;
+    const { logs, others, holds, log } = this.#options;
     const overdue = logs().filter(({ unsignedMs }) => unsignedMs >= OVERDUE_MS);
     if (overdue.length === 0) return;
-    const servers = others();
+    const heldBy = (id: number) => overdue.filter((one) => holds(id, one.log));
+    const servers = others().filter(({ id }) => heldBy(id).length > 0);
     const server = servers[this.#turn % servers.length];
     this.#turn += 1;
     if (server === undefined || this.#asked.has(server.id)) return;
     this.#asked.add(server.id);
-    this.#fetch(server.address, overdue)
+    this.#fetch(server.address, heldBy(server.id))
       .catch((error: unknown) => {
         log('debug', 'checkpoints not fetched', { server: server.id, error: String(error) });
       })

@@ -49,6 +49,7 @@ function start(
       calls,
       led: () => UNITS,
       others: () => [{ id: 2, zone: 'hz2', address: 'two' }] as never,
+      holds: () => true,
       log: () => {},
     }),
   );

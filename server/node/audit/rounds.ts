@@ -2,6 +2,7 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { ServerRow } from '../config/servers.ts';
 import type { AuditCalls } from './calls.ts';
 import type { CosignedHead, LogHead } from './signing/cosignature.ts';
+import { logOfOrigin } from './signing/keys.ts';
 import type { AuditThread } from './thread/audit-thread.ts';
 
 export interface RoundsOptions {
@@ -9,10 +10,12 @@ export interface RoundsOptions {
   readonly checkpointMs: number;
   readonly thread: Pick<AuditThread, 'ask' | 'progress'>;
   readonly calls: Pick<AuditCalls, 'cosign' | 'keep'>;
-  /** Gives the logs that this server signs now, because it leads their groups. */
+  /** Gives the logs that this server signs now. */
   readonly led: () => readonly number[];
   /** Gives all servers but this one. */
   readonly others: () => readonly ServerRow[];
+  /** Tells whether a server keeps a log. */
+  readonly holds: (server: number, log: number) => boolean;
   readonly log: LogLine;
 }
 
@@ -106,11 +109,13 @@ export class Rounds {
     const { items, late } = await this.#cosigned(heads);
     for (const head of late) this.#waiting.set(head.log, head);
     if (items.length === 0) return;
-    const { thread, calls, others, log } = this.#options;
+    const { thread, calls, others, holds, log } = this.#options;
     const notes = await thread.ask('sign', items);
     // A server that does not answer fetches what it has missed, so nobody waits for it.
     for (const { id, address } of others()) {
-      calls.keep(address, notes).catch((error: unknown) => {
+      const held = notes.filter((note) => holds(id, logOfOrigin(note.split('\n', 1)[0]!)));
+      if (held.length === 0) continue;
+      calls.keep(address, held).catch((error: unknown) => {
         log('debug', 'checkpoints not taken', { server: id, error: String(error) });
       });
     }
@@ -124,7 +129,7 @@ export class Rounds {
   async #cosigned(
     heads: readonly LogHead[],
   ): Promise<{ readonly items: CosignedHead[]; readonly late: LogHead[] }> {
-    const { zone, calls, log } = this.#options;
+    const { zone, calls, holds, log } = this.#options;
     const others = this.#options.others().filter((server) => server.zone !== zone);
     if (others.length === 0) {
       return { items: heads.map((head) => ({ head, cosignatures: [] })), late: [] };
@@ -134,11 +139,12 @@ export class Rounds {
     const tooSmall = new Set<LogHead>();
     let left = heads;
     for (const { id, address } of others) {
-      if (left.length === 0) break;
+      const asked = left.filter((head) => holds(id, head.log));
+      if (asked.length === 0) continue;
       try {
-        const answers = await calls.cosign(address, left);
-        const unsigned: LogHead[] = [];
-        for (const [i, head] of left.entries()) {
+        const answers = await calls.cosign(address, asked);
+        const unsigned = left.filter((head) => !asked.includes(head));
+        for (const [i, head] of asked.entries()) {
           const answer = answers[i];
           if (answer === undefined || answer.line === '' || answer.signedSize > 0)
             unsigned.push(head);

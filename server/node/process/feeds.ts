@@ -1,25 +1,44 @@
 import { Feed } from '../../core/feed/feed.ts';
 import type { Server } from '../../core/server/server.ts';
+import { holdersOf, placementOf } from '../../core/topology.ts';
+import type { ServerConfig } from '../config/config.ts';
+import { serversOf } from '../config/servers.ts';
+import { ElsewhereError } from '../net/elsewhere.ts';
 import type { Feeds } from '../services/watch.ts';
 
 /**
  * Clients get events directly from what this server has applied. An error there means that an
- * invariant is broken: it goes to `fatal`, and also to the stream that waits.
+ * invariant is broken: it goes to `fatal`, and also to the stream that waits. A stream of a unit
+ * that is not here, or leaves, ends with `no_copy`.
  */
-export function feedsOf(core: Server, fatal: (error: Error) => void): Feeds {
-  const { units } = core;
+export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error) => void): Feeds {
+  const noCopy = (unit: number) => {
+    const { topology } = core.registry;
+    const servers = serversOf(config, topology).filter(({ id }) => id !== config.server);
+    const holders =
+      topology === null
+        ? servers
+        : holdersOf(topology, unit).flatMap((holder) => servers.filter(({ id }) => id === holder));
+    return new ElsewhereError('no_copy', `this server has no copy of unit ${unit}`, holders);
+  };
+  const isPlaced = (unit: number) => placementOf(core.registry.topology ?? {}, unit) !== undefined;
   return {
-    units: units.length,
+    units: config.units,
     get isCutOff() {
       return core.isCutOff;
     },
     open: (unit, after) => {
-      const feed = new Feed(unit, units[unit - 1]!, after);
+      const replica = core.unit(unit);
+      // A copy that is on its way here would keep the stream silent until it has arrived.
+      if (replica === undefined || (!replica.machine.initialised && isPlaced(unit)))
+        throw noCopy(unit);
+      const feed = new Feed(unit, replica, after);
       return {
         get hasNews() {
-          return feed.hasNews;
+          return replica.isClosed || feed.hasNews;
         },
         next: () => {
+          if (replica.isClosed) throw noCopy(unit);
           try {
             return feed.next();
           } catch (error) {

@@ -13,10 +13,19 @@ it.each([
 ])('hears a removed server that %s, and never again once all groups have let it go', (_, slow) => {
   const former = new FormerMembers();
   const isFormerAfter = (other: typeof slow) => {
-    former.look([3], [group(1), other]);
+    former.look([3], [group(1), other], []);
     return former.has(3);
   };
   const looks = [slow, slow, group(2), group(2), group(0)];
   expect(looks.map(isFormerAfter)).toEqual([false, false, false, true, true]);
   expect(former.has(5)).toBe(false);
+});
+
+it.each([
+  { unit: 7, servers: [3, 5, 6] },
+  { unit: 7, servers: [8, 5, 6], before: [3, 5, 6] },
+])('hears a removed server that a unit held elsewhere still has: %j', (placement) => {
+  const former = new FormerMembers();
+  for (let looks = 0; looks < 3; looks += 1) former.look([3], [group(1)], [placement]);
+  expect(former.has(3)).toBe(false);
 });

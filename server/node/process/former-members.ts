@@ -1,4 +1,5 @@
 import type { Membership, ServerId } from '../../../consensus/types.ts';
+import type { Placement } from '../../core/topology.ts';
 
 interface GroupView {
   readonly leader: ServerId;
@@ -18,9 +19,17 @@ export class FormerMembers {
     return this.#former.has(server);
   }
 
-  /** A replica without a leader may lag, and not know whom its group still needs. */
-  look(removed: readonly ServerId[], groups: readonly GroupView[]): void {
+  /**
+   * A replica without a leader may lag, and not know whom its group still needs. Only the placements
+   * tell of units that are held elsewhere.
+   */
+  look(
+    removed: readonly ServerId[],
+    groups: readonly GroupView[],
+    placements: readonly Placement[],
+  ): void {
     const isNeeded = (id: ServerId) =>
+      placements.some(({ servers, before = [] }) => [...servers, ...before].includes(id)) ||
       groups.some(({ leader, raft }) => {
         const { voters, outgoing, learners } = raft.membership;
         return leader === 0 || [leader, ...voters, ...outgoing, ...learners].includes(id);

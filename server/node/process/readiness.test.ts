@@ -16,7 +16,7 @@ function server() {
     };
   };
   const core = {
-    registry: { ...replica(0), topology: {}, isRemoved: false },
+    registry: { ...replica(0), topology: { units: 2, servers: [{ id: SELF }] }, isRemoved: false },
     units: [replica(1), replica(2)] as const,
     isDiskSpent: false,
     isCutOff: false,
@@ -62,6 +62,15 @@ it('what was committed long ago makes no server ready, however late it is applie
 type Core = ReturnType<typeof server>['core'];
 const learn = (core: Core) => core.units[0].group.raft.membership.learners.push(SELF);
 
+const place = (core: Core, placement: object) =>
+  Object.assign(core.registry.topology, { layout: { placements: [{ unit: 1, ...placement }] } });
+/** The copy of unit 1 knows no leader and has no vote. */
+const lose = (core: Core, placement: object) => {
+  learn(core);
+  core.units[0].group.leader = 0;
+  place(core, placement);
+};
+
 it.each<[string | null, (core: Core) => unknown]>([
   ['this server was removed from the cluster', (core) => (core.registry.isRemoved = true)],
   ['the disk is full, so this server takes no entries', (core) => (core.isDiskSpent = true)],
@@ -69,6 +78,12 @@ it.each<[string | null, (core: Core) => unknown]>([
   ['unit 2 lacks entries, for the log is damaged', (core) => core.recovering.push({ unit: 2 })],
   ['unit 2 has no leader yet, 1 of 2 have', (core) => (core.units[1].group.leader = 0)],
   ['this server has no vote in unit 1 yet', learn],
+  ['unit 3 has no copy here yet', (core) => (core.registry.topology.units = 3)],
+  ['the registry does not name this server yet', (core) => (core.registry.topology.servers = [])],
+  ['unit 1 has no leader yet, 1 of 2 have', (core) => lose(core, { servers: [1, 2, SELF] })],
+  [null, (core) => lose(core, { servers: [1, 2, SELF], before: [1, 2, 4] })],
+  [null, (core) => lose(core, { servers: [1, 2, 4], before: [1, 2, SELF] })],
+  [null, (core) => lose(core, { servers: [1, 2, 4] })],
   [null, (core) => learn(Object.assign(core, { standbysOf: () => [SELF] }))],
 ])('a server that is level says: %s', (why, change) => {
   const { core, readiness, answer } = server();

@@ -1,5 +1,5 @@
 import type { Server } from '../../core/server/server.ts';
-import { REGISTRY_UNIT } from '../../core/topology.ts';
+import { placementOf, REGISTRY_UNIT, votersOfList } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { Authority } from '../access/authority.ts';
 
@@ -13,14 +13,19 @@ export type ReadinessCore = Pick<
   'registry' | 'units' | 'isDiskSpent' | 'isCutOff' | 'recovering' | 'standbysOf'
 >;
 
-/** Says whether a server takes requests, and whether the others could do without one more. */
+/**
+ * Says whether a server takes requests, and whether the others could do without one more.
+ *
+ * Only the units count in which the registry has this server vote for good. A copy that comes, goes
+ * or is kept without a vote holds up no request, so it takes no server from a load balancer.
+ */
 export class Readiness {
   readonly #self: number;
   readonly #core: ReadinessCore;
   readonly #authority: Pick<Authority, 'isKnown'>;
   /** Each unit's replica has applied all that was committed at this time. */
-  readonly #levelAtMs = new Map<number, number>();
-  readonly #asking = new Set<number>();
+  readonly #levelAtMs = new WeakMap<object, number>();
+  readonly #asking = new WeakSet<object>();
 
   constructor(self: number, core: ReadinessCore, authority: Pick<Authority, 'isKnown'>) {
     this.#self = self;
@@ -28,28 +33,38 @@ export class Readiness {
     this.#authority = authority;
   }
 
-  /** Gives null once this server knows a leader and the slots of every unit. gRPC's health says so. */
+  /** Gives null once this server knows a leader and the slots of its units. gRPC's health says so. */
   whyNotServing(): string | null {
-    const { registry, units, isDiskSpent } = this.#core;
+    const { registry, isDiskSpent } = this.#core;
     // Rights are confirmed by an entry, for which a spent disk has no room. Such a server gives no
     // role to anybody, but its start must end, so that `status` is asked and names the disk.
     if (registry.topology === null || !(this.#authority.isKnown || isDiskSpent)) {
       return 'the registry has no leader yet';
     }
+    const { servers, units: count } = registry.topology;
+    if (!registry.isRemoved && !servers.some(({ id }) => id === this.#self))
+      return 'the registry does not name this server yet';
+    const units = this.#core.units.filter(({ unit }) => this.#counts(unit));
+    const held = new Set(units.map(({ unit }) => unit));
+    const missing = Array.from({ length: count }, (_, i) => i + 1).find(
+      (unit) => this.#counts(unit) && !held.has(unit),
+    );
+    if (missing !== undefined && !isDiskSpent && !registry.isRemoved)
+      return `unit ${missing} has no copy here yet`;
     const first = units.find((unit) => !isLed(unit));
     if (first === undefined) return null;
     return `unit ${first.unit} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
   }
 
-  /** Gives null if this server serves, and does its whole part in every unit. */
+  /** Gives null if this server serves, and does its whole part in its units. */
   whyNotReady(nowMs: number): string | null {
     const { registry, isCutOff, isDiskSpent, recovering } = this.#core;
     if (registry.isRemoved) return 'this server was removed from the cluster';
     if (isDiskSpent) return 'the disk is full, so this server takes no entries';
     if (isCutOff) return 'this server reaches no other zone';
-    if (recovering.length > 0) {
-      return `${nameOf(recovering[0]!.unit)} lacks entries, for the log is damaged`;
-    }
+    const damaged = recovering.find(({ unit }) => this.#counts(unit));
+    if (damaged !== undefined)
+      return `${nameOf(damaged.unit)} lacks entries, for the log is damaged`;
     return this.whyNotServing() ?? this.#whyNotLevel(nowMs) ?? this.#whyNoVote();
   }
 
@@ -58,27 +73,33 @@ export class Readiness {
    * how far its unit has come.
    */
   askLeaders(nowMs: number): void {
-    for (const replica of this.#replicas) {
-      const { unit } = replica;
-      if (this.#asking.has(unit) || this.#ageMs(unit, nowMs) < LEVEL_ASK_MS) continue;
-      this.#asking.add(unit);
+    for (const replica of [this.#core.registry, ...this.#core.units]) {
+      if (this.#asking.has(replica) || this.#ageMs(replica, nowMs) < LEVEL_ASK_MS) continue;
+      this.#asking.add(replica);
       replica.confirmCurrent((isCurrent) => {
-        this.#asking.delete(unit);
-        if (isCurrent) this.#levelAtMs.set(unit, nowMs);
+        this.#asking.delete(replica);
+        if (isCurrent) this.#levelAtMs.set(replica, nowMs);
       });
     }
   }
 
   get #replicas() {
-    return [this.#core.registry, ...this.#core.units];
+    return [this.#core.registry, ...this.#core.units].filter(({ unit }) => this.#counts(unit));
   }
 
-  #ageMs(unit: number, nowMs: number): number {
-    return nowMs - (this.#levelAtMs.get(unit) ?? Number.NEGATIVE_INFINITY);
+  #counts(unit: number): boolean {
+    const placement = placementOf(this.#core.registry.topology ?? {}, unit);
+    if (placement === undefined) return true;
+    const { servers, before = servers } = placement;
+    return votersOfList(servers).includes(this.#self) && votersOfList(before).includes(this.#self);
+  }
+
+  #ageMs(replica: object, nowMs: number): number {
+    return nowMs - (this.#levelAtMs.get(replica) ?? Number.NEGATIVE_INFINITY);
   }
 
   #whyNotLevel(nowMs: number): string | null {
-    const behind = this.#replicas.find(({ unit }) => this.#ageMs(unit, nowMs) > LEVEL_MS_MAX);
+    const behind = this.#replicas.find((replica) => this.#ageMs(replica, nowMs) > LEVEL_MS_MAX);
     return behind === undefined ? null : `${nameOf(behind.unit)} has not caught up with its leader`;
   }
 

@@ -11,7 +11,11 @@ import type { ServerConfig } from '../config/config.ts';
  */
 export function assertRestoredBooks(config: ServerConfig, keys: AuditKeys): void {
   const { dataDir, server } = config;
-  if (!keys.isRestored || config.join || existsSync(booksFile(join(dataDir, 'books'), 1))) return;
+  if (!keys.isRestored || config.join) return;
+  const folder = join(dataDir, 'books');
+  // Units may have moved away from a server that has run, which leaves the folder of their books.
+  const hasRun = existsSync(folder) && existsSync(join(dataDir, 'log'));
+  if (hasRun || existsSync(booksFile(folder, 1))) return;
   const text = `restored_books_missing: this cluster was restored from a backup, but ${dataDir} has no books; move there the data folder that 'evenkeel restore' made for server ${server}. If that server has run before, replace it by a new one`;
   throw new EvenkeelError('restored_books_missing', text);
 }

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,6 +16,7 @@ import { type Access, type AccessOptions, openAccess } from '../access/access.ts
 import { TokenKeys } from '../access/token-keys.ts';
 import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
+import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
 import { AuditKeys } from '../audit/signing/keys.ts';
 import { troublesOf } from '../audit/troubles.ts';
 import { booksFile } from '../books/file/connection.ts';
@@ -85,6 +86,8 @@ export class ServerProcess {
   readonly #former = new FormerMembers();
   readonly #knownLogs: KnownLogs;
   readonly #peersTimer: NodeJS.Timeout;
+  /** The files of these copies are being deleted. */
+  readonly #removals = new Set<Promise<void>>();
   #control: { close(): void } | null = null;
   #metrics: { close(): void } | null = null;
   #address = '';
@@ -223,7 +226,7 @@ export class ServerProcess {
       ledgers: this.#core.ledgers,
       changes: this.#core.changes,
       topology: () => this.#topology(),
-      feeds: feedsOf(this.#core, (error) => this.#fatal(error)),
+      feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       onDefect: (error) =>
         log('error', 'a request failed by a fault of ours', { error: String(error) }),
@@ -243,7 +246,7 @@ export class ServerProcess {
   }
 
   /**
-   * Resolves once this server knows a leader of every unit. Until then `tell` gets what it waits
+   * Resolves once this server knows a leader of every unit that it votes in. Until then `tell` gets what it waits
    * for, whenever that changes.
    */
   async ready(tell: (waitsFor: string) => void = () => {}): Promise<void> {
@@ -295,6 +298,7 @@ export class ServerProcess {
     await this.#access.close();
     await this.#audit?.close();
     await this.#storage.close();
+    await Promise.all(this.#removals);
     await this.#noteLogs();
     this.#folder.release();
   }
@@ -359,16 +363,27 @@ export class ServerProcess {
       troubles,
       this.#tls?.state,
       this.#access,
+      {
+        roomBytes: Math.max(0, this.#disk.freeBytes() - this.#config.limits.diskReserveBytes),
+        booksBytes: (unit) => booksBytes(booksFile(booksFolder(this.#folder.path), unit)),
+      },
     );
   }
 
   #work(): ServerWork {
-    const { units, logFlushes } = this.#core;
+    const { logFlushes } = this.#core;
+    const groups = Array.from(
+      { length: this.#config.units },
+      (_, i) => this.#core.unit(i + 1)?.group,
+    );
     return {
       turns: this.#turns.turns,
       flushes: logFlushes,
       ...this.#storage.work,
-      units: units.map(({ group }) => ({ leads: group.serving, commitIndex: group.raft.commit })),
+      units: groups.map((group) => ({
+        leads: group?.serving ?? false,
+        commitIndex: group?.raft.commit ?? 0,
+      })),
     };
   }
 
@@ -413,7 +428,8 @@ export class ServerProcess {
     if (this.#tls === null) return;
     const { registry, units } = this.#core;
     const groups = [registry, ...units].map(({ group }) => group);
-    this.#former.look(registry.topology?.removed ?? [], groups);
+    const { removed = [], layout } = registry.topology ?? {};
+    this.#former.look(removed, groups, layout?.placements ?? []);
   }
 
   #noteLogs(): Promise<void> {
@@ -455,13 +471,23 @@ export class ServerProcess {
       openBooks: (unit) => this.#storage.open(unit, folder, clusterId),
       hasBooks: (unit) => existsSync(booksFile(folder, unit)),
       removeBooks: (unit, done) => {
-        this.#storage.remove(unit, folder).then(() => done(null), done);
+        const removal = this.#removeCopy(unit)
+          .then(() => done(null), done)
+          .finally(() => this.#removals.delete(removal));
+        this.#removals.add(removal);
       },
       send: (to, message) => this.links.send(to, message),
       wake: () => this.#turns.soon(),
       log,
       fatal: (error) => this.#fatal(error),
     };
+  }
+
+  /** The audit log goes first, so that none outlives its books. After a crash the core asks again. */
+  async #removeCopy(unit: number): Promise<void> {
+    await this.#audit?.followHoldings();
+    await removeStoreInBackground(storeFile(this.#folder.path, unit));
+    await this.#storage.remove(unit, booksFolder(this.#folder.path));
   }
 
   #input(run: () => void): void {
@@ -490,6 +516,11 @@ export class ServerProcess {
 
 function booksFolder(dataFolder: string): string {
   return join(dataFolder, 'books');
+}
+
+function booksBytes(file: string): number {
+  const sizeOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return sizeOf(file) + sizeOf(`${existsSync(file) ? realpathSync(file) : file}-wal`);
 }
 
 function booksFiles(dataFolder: string, units: number): string[] {

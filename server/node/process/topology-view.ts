@@ -32,6 +32,7 @@ export function topologyView(
   auditTroubles: readonly AuditTrouble[],
   tls: TlsState | undefined,
   access: Access,
+  disk: { readonly roomBytes: number; booksBytes(unit: number): number },
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
@@ -67,12 +68,14 @@ export function topologyView(
         slots: [...ranges],
         unansweredRequests: unanswered[id]!,
         ...(placement && { placement: placementView(placement) }),
+        booksBytes: BigInt(unit === undefined ? 0 : disk.booksBytes(id)),
         ...(unit === undefined ? { role: Role.NONE } : replicaView(unit, config.server, core)),
       };
     }),
     survives: topology?.layout?.survives === 'city' ? Survives.CITY : Survives.ZONE,
     copies: topology?.copies ?? COPIES_BY_DEFAULT,
     keepers: [...(topology?.layout?.keepers ?? [])],
+    roomBytes: BigInt(Math.floor(disk.roomBytes)),
     registryLeaderServerId: core.registry.group.leader,
     ailment: ailment ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),

@@ -17,7 +17,7 @@ export function auditHandlers(deps: ServiceDeps) {
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
       exports.openBackup(call, callerOf(call)),
     GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
-      const note = await auditOf(deps).thread.ask('checkpoint', log);
+      const note = await auditOf(deps).checkpoint(log);
       if (note !== null) return { note };
       throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
     }),

@@ -1,6 +1,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
-import { Trailer } from '../../../proto/trailers.ts';
+import { formatServers, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { ElsewhereError } from '../net/elsewhere.ts';
 
 /** A client gets to see this much of an error. */
 export interface CallStatus {
@@ -17,7 +18,10 @@ RETRY_LATER.set('grpc-retry-pushback-ms', '500');
 export function toCallStatus(error: unknown): CallStatus {
   if (!(error instanceof EvenkeelError))
     return { code: status.INTERNAL, details: 'internal error' };
-  const callStatus = statusOf(error);
+  const callStatus =
+    error instanceof ElsewhereError
+      ? withTrailer(statusOf(error), Trailer.servers, formatServers(error.addresses))
+      : statusOf(error);
   return error.nothingDone ? withTrailer(callStatus, Trailer.nothingDone, error.code) : callStatus;
 }
 
@@ -108,6 +112,9 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'rights_unknown':
     case 'certificate_lapsed':
     case 'access_log_failed':
+    // Clients that don't know the trailer with the servers go on to their next address.
+    case 'no_copy':
+    case 'not_keeper':
       return { code: status.UNAVAILABLE, details };
     // DEADLINE_EXCEEDED would mean that the client's own time is up, and that it should give in.
     case 'outcome_unknown':

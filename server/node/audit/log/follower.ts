@@ -138,7 +138,8 @@ export class Follower {
     this.#lagMs = lags ? Math.max(0, nowMs() - Number(log.newestRow / 1_000_000n)) : 0;
     // Only the books know whether anything follows a commit.
     if (isMore || recent !== null) return true;
-    this.#wasLevel = true;
+    // Empty books may be about to be replaced by a copy, which the log would take long to follow.
+    this.#wasLevel = log.size > 0;
     this.#isRemade = false;
     return false;
   }

@@ -10,7 +10,7 @@ export interface LogProgress {
   readonly behind: number;
   /** The age of the records that the log takes in, or 0 if it is level with the books. */
   readonly lagMs: number;
-  /** The log has been level with the books at some time since the process began. */
+  /** The log has been level with books that hold records at some time since it was opened. */
   readonly wasLevel: boolean;
   /** Another server has another root for this log. */
   readonly differs: boolean;

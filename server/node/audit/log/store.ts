@@ -1,4 +1,5 @@
 import { mkdirSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database, type Statement, type Transaction } from 'better-sqlite3';
 import { AuditError } from '../../../../ledger/audit/error.ts';
@@ -14,6 +15,7 @@ import { TileStore } from './tile-store.ts';
 
 /** A file of another version is removed and made anew from the books. */
 const STORE_VERSION = 1;
+const FILE_ENDS = ['', '-wal', '-shm'];
 const CACHE_KIB = 2 * 1_024;
 const PAGE_BYTES = 4_096;
 /** The WAL may take 4 MiB. */
@@ -396,7 +398,12 @@ interface SealRow extends Record<SealNumber, bigint> {
 }
 
 export function removeStore(file: string): void {
-  for (const end of ['', '-wal', '-shm']) rmSync(`${file}${end}`, { force: true });
+  for (const end of FILE_ENDS) rmSync(`${file}${end}`, { force: true });
+}
+
+/** Does what `removeStore` does for a thread that must not wait while a large file is freed. */
+export async function removeStoreInBackground(file: string): Promise<void> {
+  for (const end of FILE_ENDS) await rm(`${file}${end}`, { force: true });
 }
 
 /** With another secret nothing in the file would be right. The database is closed in that case. */

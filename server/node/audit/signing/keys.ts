@@ -113,3 +113,8 @@ export class AuditKeys {
     return new Uint8Array(bytes.subarray(0, SEED_BYTES));
   }
 }
+
+/** Gives the number of the log that an origin names, without checking the rest of it. */
+export function logOfOrigin(origin: string): number {
+  return Number(/\/unit-(\d+)$/.exec(origin)?.[1] ?? 0);
+}

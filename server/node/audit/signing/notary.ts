@@ -9,7 +9,7 @@ import { parseVerifierKey } from '../../../../ledger/audit/key.ts';
 import { parseNote, parseSignature, signersOf } from '../../../../ledger/audit/note.ts';
 import type { AuditStore } from '../log/store.ts';
 import type { Cosignature, CosignedHead, LogHead } from './cosignature.ts';
-import { originOf } from './keys.ts';
+import { logOfOrigin, originOf } from './keys.ts';
 import type { Signatures } from './signatures.ts';
 import type { SignedSizes } from './signed-sizes.ts';
 
@@ -207,7 +207,7 @@ export class Notary {
   }
 
   #logOf(origin: string): number {
-    const log = Number(/\/unit-(\d+)$/.exec(origin)?.[1] ?? 0);
+    const log = logOfOrigin(origin);
     if (log < this.#options.logs && this.#originOf(log) === origin) return log;
     throw new AuditError('unknown_log', `there is no log ${origin}`);
   }

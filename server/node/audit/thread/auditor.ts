@@ -21,44 +21,33 @@ export interface AuditorDeps {
 
 /**
  * All audit logs of one server: the log of each unit follows the unit's books, and the log of
- * epochs follows the seals of all units.
+ * epochs follows the seals of all units. There are none until `hold` names them.
  */
 export class Auditor {
   readonly notary: Notary;
   readonly signatures: Signatures;
+  readonly #task: AuditTask;
+  readonly #deps: AuditorDeps;
+  readonly #hasher = new Hasher();
   readonly #signedSizes: SignedSizes;
-  readonly #followers: readonly Follower[];
-  readonly #epochs: EpochsFollower;
+  /** Maps each unit that is held to its follower. */
+  readonly #byUnit = new Map<number, Follower>();
+  /** The followers ascend by their units. */
+  #followers: readonly Follower[] = [];
+  #epochs: EpochsFollower | null = null;
   #turn = 0;
   #sealsAreDue = true;
 
   /** Throws `EvenkeelError` if the secret or the server's own key is not valid. */
-  constructor(task: AuditTask, { openBooks, nowMs, log }: AuditorDeps) {
+  constructor(task: AuditTask, deps: AuditorDeps) {
     const { clusterId, dataDir, units } = task;
+    const { nowMs, log } = deps;
     const folder = join(dataDir, 'audit');
     mkdirSync(folder, { recursive: true });
     const signatures = new Signatures(task, folder);
-    const hasher = new Hasher();
+    this.#task = task;
+    this.#deps = deps;
     this.signatures = signatures;
-    this.#followers = Array.from({ length: units }, (_, i) => {
-      const unit = i + 1;
-      return new Follower({
-        unit,
-        storeFile: storeFile(dataDir, unit),
-        saltKey: signatures.saltKey(unit),
-        hasher,
-        firstKey: signatures.firstKey(unit),
-        openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
-        release: (commit) => release(task.feed, commit),
-        nowMs,
-        log,
-      });
-    });
-    this.#epochs = new EpochsFollower({
-      storeFile: storeFile(dataDir, EPOCHS_LOG),
-      firstKey: signatures.firstKey(EPOCHS_LOG),
-      log,
-    });
     const logs = units + 1;
     this.#signedSizes = new SignedSizes(join(dataDir, 'signed-sizes'), logs);
     const openLog = (number: number) => this.#openLog(number);
@@ -66,14 +55,45 @@ export class Auditor {
     this.notary = new Notary({ clusterId, logs, signatures, signedSizes, openLog, nowMs, log });
   }
 
-  /** Tells that the books of these units have new commits. */
-  news(units: readonly number[]): void {
-    for (const unit of units) this.#followers[unit - 1]?.news();
+  /**
+   * Keeps these logs from now on, which must ascend, and closes the files of all others. What this
+   * server has signed of them stays noted, so it signs no smaller tree if one comes back.
+   */
+  hold(logs: readonly number[]): null {
+    const units = logs.filter((log) => log !== EPOCHS_LOG);
+    for (const [unit, follower] of this.#byUnit) {
+      if (units.includes(unit)) continue;
+      follower.close();
+      this.#byUnit.delete(unit);
+    }
+    for (const unit of units)
+      if (!this.#byUnit.has(unit)) this.#byUnit.set(unit, this.#follow(unit));
+    this.#followers = units.map((unit) => this.#byUnit.get(unit)!);
+    if (logs.includes(EPOCHS_LOG)) {
+      this.#epochs ??= new EpochsFollower({
+        storeFile: storeFile(this.#task.dataDir, EPOCHS_LOG),
+        firstKey: this.signatures.firstKey(EPOCHS_LOG),
+        log: this.#deps.log,
+      });
+    } else {
+      this.#epochs?.close();
+      this.#epochs = null;
+    }
+    this.#turn = 0;
+    this.#sealsAreDue = true;
+    return null;
   }
 
-  /** Takes rows that the storage thread has handed on. */
+  /** Tells that the books of these units have new commits. */
+  news(units: readonly number[]): void {
+    for (const unit of units) this.#byUnit.get(unit)?.news();
+  }
+
+  /** Takes rows that the storage thread has handed on. Their unit may have gone since. */
   committed(commit: Commit): void {
-    this.#followers[commit.unit - 1]!.committed(commit);
+    const follower = this.#byUnit.get(commit.unit);
+    if (follower === undefined) release(this.#task.feed, commit);
+    else follower.committed(commit);
   }
 
   /**
@@ -94,15 +114,17 @@ export class Auditor {
   }
 
   get progress(): LogProgress[] {
-    const all = [this.#epochs, ...this.#followers].map(({ progress }) => progress);
+    const all = [this.#epochs, ...this.#followers].flatMap((log) => log?.progress ?? []);
     return all.map((progress) => ({ ...progress, differs: this.notary.differs(progress.log) }));
   }
 
   /** Throws `unavailable` while a log can't be read, for its generation is not known then. */
   nextKeys(): NextKeys {
-    const logs = this.#followers.map(({ open, progress }) => {
-      if (open !== null) return { unit: progress.log, generation: open.log.generation };
-      throw new EvenkeelError('unavailable', `the audit log of unit ${progress.log} is not open`);
+    const logs = Array.from({ length: this.#task.units }, (_, i) => {
+      const unit = i + 1;
+      const open = this.#byUnit.get(unit)?.open ?? null;
+      if (open !== null) return { unit, generation: open.log.generation };
+      throw new EvenkeelError('unavailable', `the audit log of unit ${unit} is not open`);
     });
     const generation = Math.min(...logs.map((log) => log.generation)) + 1;
     const changes = logs
@@ -113,8 +135,24 @@ export class Auditor {
 
   close(): void {
     for (const follower of this.#followers) follower.close();
-    this.#epochs.close();
+    this.#epochs?.close();
     this.#signedSizes.close();
+  }
+
+  #follow(unit: number): Follower {
+    const { dataDir, feed } = this.#task;
+    const { openBooks, nowMs, log } = this.#deps;
+    return new Follower({
+      unit,
+      storeFile: storeFile(dataDir, unit),
+      saltKey: this.signatures.saltKey(unit),
+      hasher: this.#hasher,
+      firstKey: this.signatures.firstKey(unit),
+      openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
+      release: (commit) => release(feed, commit),
+      nowMs,
+      log,
+    });
   }
 
   /**
@@ -123,15 +161,16 @@ export class Auditor {
   #catchUp(): void {
     this.notary.keepEarly();
     const stores = this.#followers.flatMap(({ open }) => open?.store ?? []);
-    if (!this.#sealsAreDue || stores.length < this.#followers.length) return;
+    if (this.#epochs === null || !this.#sealsAreDue || stores.length < this.#task.units) return;
     this.#sealsAreDue = !this.#epochs.follow(stores);
   }
 
   #openLog(number: number): OpenLog | null {
     if (number !== EPOCHS_LOG) {
-      const open = this.#followers[number - 1]?.open ?? null;
+      const open = this.#byUnit.get(number)?.open ?? null;
       return open && openLog(open.store, open.log, open.log.generation);
     }
+    if (this.#epochs === null || this.#followers.length < this.#task.units) return null;
     // The log of epochs has no entries about keys. It takes the next key when the last unit does.
     const generations = this.#followers.map(({ open }) => open?.log.generation ?? 0);
     const { open } = this.#epochs;

@@ -17,6 +17,8 @@ export interface NextKeys {
 
 /** The main thread asks these questions. Each method maps a question to its answer. */
 export interface Questions {
+  /** Keeps these logs from now on, which ascend. The files of all others are closed by the answer. */
+  hold(logs: readonly number[]): null;
   /** Gives the heads of those of these logs that have grown since their newest checkpoint. */
   heads(logs: readonly number[]): readonly LogHead[];
   cosign(heads: readonly LogHead[]): readonly Cosignature[];

@@ -20,6 +20,10 @@ const auditor = new Auditor(task, {
 const { notary } = auditor;
 
 const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
+  hold: (logs: Parameters<Questions['hold']>[0]) => {
+    workOn();
+    return auditor.hold(logs);
+  },
   heads: (logs: Parameters<Questions['heads']>[0]) => notary.heads(logs),
   cosign: (heads: Parameters<Questions['cosign']>[0]) => notary.cosign(heads),
   sign: (items: Parameters<Questions['sign']>[0]) => notary.sign(items),

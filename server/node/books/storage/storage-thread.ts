@@ -68,7 +68,8 @@ export class StorageThread {
   #state: 'running' | 'closing' | 'dead' = 'running';
   #death: Error | null = null;
   readonly #log: LogLine;
-  readonly #takenIn: ReadonlySet<string>;
+  /** A file is among these only until it is opened or deleted. */
+  readonly #takenIn: Set<string>;
 
   constructor({
     log = () => {},
@@ -78,7 +79,7 @@ export class StorageThread {
     throttle = null,
   }: StorageThreadOptions = {}) {
     this.#log = log;
-    this.#takenIn = takenIn;
+    this.#takenIn = new Set(takenIn);
     this.#worker = new Worker(script, {
       workerData: { throttle, feed } satisfies StorageTask,
       transferList: feed === null ? [] : [feed.port],
@@ -121,7 +122,7 @@ export class StorageThread {
     try {
       const held = lockToWrite(file);
       lock = held;
-      if (!this.#takenIn.has(file)) takeInWal(file);
+      if (!this.#takenIn.delete(file)) takeInWal(file);
       prepareFile(file, unit, clusterId);
       const closed = Promise.withResolvers<void>();
       const release = (): void => {
@@ -154,6 +155,7 @@ export class StorageThread {
   /** Deletes the files of the unit's books, which must have been closed if they were open. */
   async remove(unit: number, folder: string): Promise<void> {
     await this.#units.get(unit)?.books.closed;
+    this.#takenIn.delete(booksFile(folder, unit));
     await removeAllGenerations(booksFile(folder, unit));
   }
 
