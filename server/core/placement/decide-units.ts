@@ -4,7 +4,7 @@ import {
   type Decision,
   refusal,
   type Situation,
-  unavailable,
+  silentServer,
   unknownServer,
   unknownUnit,
   unknownZone,
@@ -49,7 +49,7 @@ export function moveUnit(
   return (
     outsideLimit(situation, placement, to) ??
     moreRisk(situation, unit, list, next) ??
-    unavailable(situation, to) ?? { placements: [aimedAt(placement, next)] }
+    silentServer(situation, to) ?? { placements: [aimedAt(placement, next)] }
   );
 }
 
@@ -76,7 +76,7 @@ export function placeUnit(situation: Situation, unit: number, zones: readonly st
   const list = new Planner(revised(planned, { keepers }), siteOf, isAvailable).mended(unit);
   const next =
     placement === undefined ? placedFirst(topology, limited, list) : aimedAt(limited, list);
-  return firstUnavailable(situation, [next]) ?? { keepers, placements: [next] };
+  return firstSilent(situation, [next]) ?? { keepers, placements: [next] };
 }
 
 export function balance(situation: Situation, asked: number | undefined): Decision {
@@ -94,7 +94,7 @@ export function balance(situation: Situation, asked: number | undefined): Decisi
     if (placement === undefined) return [placedFirst(topology, { unit, servers: [] }, list)];
     return isAimedAt(placement, list) ? [] : [aimedAt(placement, list)];
   });
-  return firstUnavailable(situation, placements) ?? { copies, keepers, placements };
+  return firstSilent(situation, placements) ?? { copies, keepers, placements };
 }
 
 export function setKeepers(situation: Situation, keepers: readonly ServerId[]): Decision {
@@ -116,7 +116,7 @@ export function setKeepers(situation: Situation, keepers: readonly ServerId[]): 
     );
   const refusals = coming.flatMap((id) => [
     ...placements.map((placement) => outsideLimit(situation, placement, id)),
-    unavailable(situation, id),
+    silentServer(situation, id),
   ]);
   return refusals.find((one) => one !== null) ?? { keepers: keepers.toSorted((a, b) => a - b) };
 }
@@ -162,16 +162,9 @@ function isComing(
   return goal.includes(server) && !(before.includes(server) && servers.includes(server));
 }
 
-function firstUnavailable(
-  situation: Situation,
-  placements: readonly Placement[],
-): LayoutRefusal | null {
-  const coming = placements.flatMap(({ servers, goal = servers }) => without(goal, servers));
-  const silent = placements.flatMap(aimOf).filter((id) => !situation.isHeard(id));
-  return (
-    [...silent, ...coming].map((id) => unavailable(situation, id)).find((one) => one !== null) ??
-    null
-  );
+function firstSilent(situation: Situation, placements: readonly Placement[]): LayoutRefusal | null {
+  const silent = placements.flatMap(aimOf).find((id) => !situation.isHeard(id));
+  return silent === undefined ? null : silentServer(situation, silent);
 }
 
 function underWay(placement: Placement): LayoutRefusal {

@@ -53,7 +53,7 @@ describe('a change of the layout', () => {
     ['copy_missing', PLACED, move(1, 4, 6)],
     ['server_silent', PLACED, move(1, 2, 6), [6]],
     ['server_silent', ON_ALL, { change: 'balance' }, [2]],
-    ['no_room', PLACED, move(1, 2, 6), [], [6]],
+    ['done', PLACED, move(1, 2, 6), [], [6]],
     ['move_under_way', MOVING, move(1, 3, 4)],
     ['move_under_way', MOVING, move(1, 6, 2)],
     ['move_under_way', MOVING, place(1, 'hz1', 'sh1', 'sh2')],

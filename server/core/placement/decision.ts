@@ -43,19 +43,11 @@ export function unknownUnit({ units }: Topology, unit: number): LayoutRefusal | 
   return refusal('unit_unknown', `there is no unit ${unit}, only 1 to ${units}`);
 }
 
-/** Refuses a server that is to get copies and can't take them now. */
-export function unavailable(
-  { isHeard, isAvailable }: Situation,
-  server: ServerId,
-): LayoutRefusal | null {
-  if (!isHeard(server))
-    return refusal(
-      'server_silent',
-      `server ${server} does not answer; start it, or choose another`,
-    );
-  if (isAvailable(server)) return null;
-  return refusal(
-    'no_room',
-    `the disk of server ${server} is full, or the server is not well; 'evenkeel status' says which`,
-  );
+/**
+ * Refuses a server that is to get copies and does not answer. One that is not well is mostly well
+ * again within seconds, so its copies wait for that.
+ */
+export function silentServer({ isHeard }: Situation, server: ServerId): LayoutRefusal | null {
+  if (isHeard(server)) return null;
+  return refusal('server_silent', `server ${server} does not answer; start it, or choose another`);
 }

@@ -134,3 +134,11 @@ it('reaches any plan by safe single copies, and then plans nothing more', () => 
     { numRuns: 60 },
   );
 });
+
+it('begins no copy to a server that is not well', () => {
+  const topology = balanced(topologyOf(FIVE, 1));
+  const aims = new Map([[1, [1, 2, 4]]]);
+  const firstStep = (full: number[]) => nextSteps(situationOf(topology, [], full), aims)[0];
+  expect(firstStep([4])).toEqual({ unit: 1, servers: [1, 2, 3], goal: [1, 2, 4] });
+  expect(firstStep([])).toEqual({ unit: 1, servers: [1, 2, 4], before: [1, 2, 3] });
+});

@@ -52,7 +52,6 @@ export interface LayoutRefusal {
     | 'copy_missing'
     | 'move_under_way'
     | 'server_silent'
-    | 'no_room'
     | 'zone_not_allowed'
     | 'zone_loss_at_risk'
     | 'too_few_zones'
