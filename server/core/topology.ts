@@ -118,9 +118,9 @@ export function votersOfList(servers: readonly ServerId[]): readonly ServerId[] 
 }
 
 /**
- * The server that should lead a unit while all is well: the first of its placement outside drained
- * zones. For other units zones take turns by weight, and within a zone its servers take turns. The
- * result is 0 if no zone may lead.
+ * The server that should lead a unit while all is well: the first of its placement, or while that is
+ * drained or removed another one, a near one if there is. For other units zones take turns by weight,
+ * and within a zone its servers take turns. The result is 0 if no zone may lead.
  */
 export function preferredLeader(topology: Places, unit: number): ServerId {
   const placement = placementOf(topology, unit);
@@ -129,7 +129,9 @@ export function preferredLeader(topology: Places, unit: number): ServerId {
     const zone = zoneOfServer(topology, id);
     return zone !== undefined && zone.drained !== true;
   };
-  return placement.servers.find(mayLead) ?? 0;
+  const able = placement.servers.filter(mayLead);
+  const isBest = (id: ServerId) => id === placement.servers[0] || !isRemote(topology, id);
+  return able.find(isBest) ?? able[0] ?? 0;
 }
 
 function leaderByTurns(topology: Places, unit: number): ServerId {
@@ -166,7 +168,7 @@ function turnsOf({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[
  * A server is remote if its zone has no leader weight and all zones that have one are in other
  * cities. It campaigns last.
  */
-export function isRemote(topology: Topology, server: ServerId): boolean {
+export function isRemote(topology: Places, server: ServerId): boolean {
   const zone = zoneOfServer(topology, server);
   if (zone === undefined) return false;
   const leading = topology.zones.filter((candidate) => candidate.leaderWeight > 0);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../../consensus/types.ts';
-import { sitesOf, type Topology, votersOfList } from '../topology.ts';
+import { preferredLeader, sitesOf, type Topology, votersOfList } from '../topology.ts';
 import { decide, planOf } from './decide.ts';
 import { isRefusal } from './decision.ts';
 import { without } from './lists.ts';
@@ -136,9 +136,15 @@ it('reaches any plan by safe single copies, and then plans nothing more', () => 
 });
 
 it('begins no copy to a server that is not well', () => {
-  const topology = balanced(topologyOf(FIVE, 1));
+  const topology = revised(topologyOf(FIVE, 1), { placements: [{ unit: 1, servers: [1, 2, 3] }] });
   const aims = new Map([[1, [1, 2, 4]]]);
   const firstStep = (full: number[]) => nextSteps(situationOf(topology, [], full), aims)[0];
   expect(firstStep([4])).toEqual({ unit: 1, servers: [1, 2, 3], goal: [1, 2, 4] });
   expect(firstStep([])).toEqual({ unit: 1, servers: [1, 2, 4], before: [1, 2, 3] });
+});
+
+it('lets a near server lead in place of a drained first one, wherever it stands in the list', () => {
+  const placed = revised(topologyOf(THREE, 1), { placements: [{ unit: 1, servers: [1, 3, 2] }] });
+  const zones = placed.zones.map((zone) => ({ ...zone, drained: zone.name === 'hz1' }));
+  expect([placed, { ...placed, zones }].map((one) => preferredLeader(one, 1))).toEqual([1, 2]);
 });
