@@ -8,7 +8,9 @@ import {
   GetTrialBalanceRequestSchema,
   ListLedgersResponseSchema,
   ListOpenCrossingsRequestSchema,
+  RemoveZoneRequestSchema,
   RestoreZoneRequestSchema,
+  SurviveRequestSchema,
 } from '../proto/evenkeel/v1/cluster_pb.ts';
 import {
   GetAccountBalanceRequestSchema,
@@ -46,6 +48,16 @@ import {
 } from './decode-reads.ts';
 import { encodeAccounts, encodeIds, encodeTransfers } from './encode.ts';
 import { ClientError, ignoreIfUnseen } from './error.ts';
+import {
+  decodePlan,
+  encodeAddZone,
+  encodeBalance,
+  encodeKeepers,
+  encodeMoveUnit,
+  encodePlaceUnit,
+  encodeSetZone,
+} from './layout.ts';
+import type { LayoutPlan, NewZone, Survives, ZoneSettings } from './layout-types.ts';
 import { encodeRequest, plain } from './messages.ts';
 import {
   type CallOptions,
@@ -58,6 +70,7 @@ import {
   TIMER_MS_MAX,
 } from './options.ts';
 import { allRows } from './pages.ts';
+import { drawParty, type UnitSlots } from './party.ts';
 import type {
   AccountBalance,
   AccountQuery,
@@ -119,6 +132,8 @@ export class EvenkeelClient {
   readonly #submitter: Submitter;
   readonly #calls: Calls;
   readonly #closing = new AbortController();
+  /** Slots never change their unit, so `partyIn` asks for them once. */
+  #unitSlots: readonly UnitSlots[] | null = null;
 
   /** Throws `invalid_argument` for an address or an option that is not valid. */
   constructor(options: ClientOptions) {
@@ -383,6 +398,83 @@ export class EvenkeelClient {
   /** Lets the zone lead units again. */
   restoreZone(zone: string, options: CallOptions = {}): Promise<void> {
     return this.#change('RestoreZone', () => encodeZone(RestoreZoneRequestSchema, zone), options);
+  }
+
+  /**
+   * Adds a zone, in which servers may then be added. This call and those up to `survive` resolve
+   * once the change is decided: copies and leaders follow by themselves. A refusal changes nothing,
+   * and its text begins with a reason that docs/rooms.md lists.
+   */
+  addZone(zone: NewZone, options: CallOptions = {}): Promise<void> {
+    return this.#change('AddZone', () => encodeAddZone(zone), options);
+  }
+
+  /** Gives a zone another leader weight, or while it has no servers another city. */
+  setZone(zone: string, settings: ZoneSettings, options: CallOptions = {}): Promise<void> {
+    return this.#change('SetZone', () => encodeSetZone(zone, settings), options);
+  }
+
+  /** Removes a zone that has no servers any more. */
+  removeZone(zone: string, options: CallOptions = {}): Promise<void> {
+    return this.#change('RemoveZone', () => encodeZone(RemoveZoneRequestSchema, zone), options);
+  }
+
+  /** Moves one copy of a unit to another server, which takes the old one's place and its lead. */
+  moveUnit(
+    unit: number,
+    move: { readonly from: number; readonly to: number },
+    options: CallOptions = {},
+  ): Promise<LayoutPlan> {
+    return this.#write('Cluster/MoveUnit', () => encodeMoveUnit(unit, move), decodePlan, options);
+  }
+
+  /** Limits a unit to zones, and moves the copies that lie elsewhere. No zones lift the limit. */
+  placeUnit(
+    unit: number,
+    zones: readonly string[],
+    options: CallOptions = {},
+  ): Promise<LayoutPlan> {
+    const encode = () => encodePlaceUnit(unit, zones);
+    return this.#write('Cluster/PlaceUnit', encode, decodePlan, options);
+  }
+
+  /**
+   * Plans how copies and leaders are spread evenly, and with `apply` carries that out. `copies` is
+   * the number of copies of each unit from then on.
+   */
+  balanceUnits(
+    options: { readonly apply?: boolean; readonly copies?: 3 | 5 | undefined } & CallOptions = {},
+  ): Promise<LayoutPlan> {
+    const encode = () => encodeBalance(options.apply, options.copies);
+    return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
+  }
+
+  /** Chooses the two servers that hold every unit. One of them must be a keeper already. */
+  setKeepers(ids: readonly number[], options: CallOptions = {}): Promise<void> {
+    return this.#change('SetKeepers', () => encodeKeepers(ids), options);
+  }
+
+  /** Says whether a commit needs servers of two zones, or of two cities. */
+  survive(survives: Survives, options: CallOptions = {}): Promise<void> {
+    const encode = () => encodeRequest(SurviveRequestSchema, { survives }, ['survives']);
+    return this.#change('Survive', encode, options);
+  }
+
+  /**
+   * Draws a new party whose accounts live in this unit, for a customer whose data must stay in a
+   * place. Only the first call asks a server. Rejects with `invalid_argument` if there is no such
+   * unit.
+   *
+   * @example
+   * ```ts
+   * const party = await client.partyIn(1);
+   * await client.createAccounts([{ id: accountId(party), ledger: 978, code: 1 }]);
+   * ```
+   */
+  async partyIn(unit: number, options: CallOptions = {}): Promise<bigint> {
+    const units = this.#unitSlots ?? (await this.topology(options)).units;
+    if (units.some(({ slots }) => slots.length > 0)) this.#unitSlots = units;
+    return drawParty(units, unit);
   }
 
   /** Gives the cluster as the answering server sees it. */

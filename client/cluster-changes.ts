@@ -35,13 +35,13 @@ export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean)
   return encodeRequest(RemoveServersRequestSchema, { ids, acceptRisk });
 }
 
-/** DrainZoneRequest and RestoreZoneRequest have the same field. */
+/** The requests to drain, restore and remove a zone have the same field. */
 export function encodeZone(schema: DescMessage, zone: string): Buffer {
   if (zone === '') throw new ClientError('invalid_argument', 'zone: not given');
   return encodeRequest(schema, { zone }, ['zone']);
 }
 
-function checkId(id: number): void {
+export function checkId(id: number, name = 'id'): void {
   if (Number.isInteger(id) && id >= 1 && id <= SERVER_ID_MAX) return;
-  throw new ClientError('invalid_argument', `id: ${id}, must be 1 .. ${SERVER_ID_MAX}`);
+  throw new ClientError('invalid_argument', `${name}: ${id}, must be 1 .. ${SERVER_ID_MAX}`);
 }

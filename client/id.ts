@@ -88,7 +88,7 @@ export function spreadAccountId(number: bigint): bigint {
   return (SPREAD_PARTY << 64n) | number;
 }
 
-function newParty(): bigint {
+export function newParty(): bigint {
   return (randomBytes(8).readBigUInt64BE() % PARTY_MAX) + 1n;
 }
 

@@ -6,6 +6,7 @@ export { ClientError, type ClientErrorCode } from './error.ts';
 export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';
+export * from './layout-types.ts';
 export type { CallOptions, ClientOptions, CloseOptions, TlsOptions } from './options.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';

@@ -1,5 +1,5 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import { GetTopologyResponseSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
+import { GetTopologyResponseSchema, Survives } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { plain } from './messages.ts';
 import type { Topology } from './types.ts';
 
@@ -7,9 +7,17 @@ const ROLES = ['unspecified', 'none', 'follower', 'candidate', 'leader', 'learne
 
 export function decodeTopology(bytes: Uint8Array): Topology {
   const topology = plain(fromBinary(GetTopologyResponseSchema, bytes));
+  // The first release has a copy of each unit, and tells neither that nor its rule for commits.
+  const hasAll = topology.survives === Survives.UNSPECIFIED;
   const units = topology.units.map((unit) => ({
     ...unit,
     role: ROLES[unit.role] ?? 'unspecified',
+    survives: ruleOf(unit.survives),
+    hasCopy: unit.hasCopy || hasAll,
   }));
-  return { ...topology, units };
+  return { ...topology, survives: ruleOf(topology.survives), units };
+}
+
+function ruleOf(survives: Survives) {
+  return survives === Survives.CITY ? ('city' as const) : ('zone' as const);
 }

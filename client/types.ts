@@ -1,3 +1,4 @@
+import type { Placement, Survives } from './layout-types.ts';
 import type { PendingState } from './read-types.ts';
 import type { AccountStatus, TransferStatus } from './status.ts';
 
@@ -176,12 +177,23 @@ export interface Topology {
   readonly zone: string;
   readonly zones: readonly {
     readonly name: string;
+    /** A server of 0.1.0 leaves this empty. */
+    readonly city: string;
     readonly leaderWeight: number;
     readonly drained: boolean;
   }[];
   readonly servers: readonly ClusterServer[];
   readonly ledgers: readonly Ledger[];
+  /** All units are listed, also those of which the answering server has no copy. */
   readonly units: readonly TopologyUnit[];
+  /** The registry's rule for commits. Each unit says whether it has gone over. */
+  readonly survives: Survives;
+  /** A unit with a placement has this many copies that vote. A server of 0.1.0 says 0. */
+  readonly copies: number;
+  /** These two servers hold every unit. The list is empty while all servers do. */
+  readonly keepers: readonly number[];
+  /** The disk of the answering server has this much room beyond its reserve. */
+  readonly roomBytes: number;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
   /** The reason why the server that answered avoids leading. It is empty if the server is well. */
@@ -266,6 +278,17 @@ export interface TopologyUnit {
   readonly slotCount: number;
   /** Each range includes both of its ends. */
   readonly slots: readonly { readonly first: number; readonly last: number }[];
+  /** A unit without a placement is on all servers. */
+  readonly placement?: Placement | undefined;
+  /**
+   * Tells whether the answering server has a copy. Without one it knows neither leader nor voters,
+   * and all indexes are 0.
+   */
+  readonly hasCopy: boolean;
+  /** The answering server's copy commits by this rule. */
+  readonly survives: Survives;
+  /** The answering server's books of the unit take this much of its disk. */
+  readonly booksBytes: number;
   /** This is 0 if no leader is known. */
   readonly leaderServerId: number;
   readonly term: number;

@@ -1,0 +1,45 @@
+/** A commit outlives the loss of any one zone, or of any one city. */
+export type Survives = 'zone' | 'city';
+
+/** A zone is a data centre. */
+export interface NewZone {
+  /** The name has up to 32 of a-z, 0-9 and -, and begins with a letter. */
+  readonly name: string;
+  /** Zones of one city are near each other. */
+  readonly city: string;
+  /** The zone leads units by this weight, 0 .. 100. With 0 it leads only when it must. */
+  readonly leaderWeight: number;
+}
+
+/** What is left out stays as it is. */
+export interface ZoneSettings {
+  /** Only a zone without servers may get another city. */
+  readonly city?: string | undefined;
+  readonly leaderWeight?: number | undefined;
+}
+
+/** The registry has given a unit these servers. The keepers hold it too. */
+export interface Placement {
+  /** The first server leads while all is well. A removed one stays until another takes its place. */
+  readonly servers: readonly number[];
+  /** No copy may lie outside these zones. The list is empty if any zone will do. */
+  readonly zones: readonly string[];
+  /** While a copy moves, these are the servers from before the move. */
+  readonly before: readonly number[];
+  /** The unit is to get these servers, copy by copy. The list is empty if no further move is due. */
+  readonly goal: readonly number[];
+}
+
+export interface LayoutPlan {
+  /** Units that stay as they are, or as was decided before, are left out. */
+  readonly moves: readonly UnitMove[];
+  /** These servers hold every unit. */
+  readonly keepers: readonly number[];
+}
+
+export interface UnitMove {
+  readonly unitId: number;
+  /** The list is empty if the unit is on all servers. */
+  readonly fromServerIds: readonly number[];
+  readonly toServerIds: readonly number[];
+}
