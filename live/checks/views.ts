@@ -1,15 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClientOptions, EvenkeelClient, Topology } from '../../client/index.ts';
+import type { ClientOptions, EvenkeelClient, Topology, TopologyUnit } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { loneClientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
+import type { LocalServer } from '../cluster/local-server.ts';
+import { copiesOf } from './unit-places.ts';
 
 const LEVEL_MS_MAX = 60_000;
 const POLL_MS = 25;
 
 interface Viewed {
-  readonly id: number;
-  readonly zone: string;
+  readonly local: LocalServer;
   readonly client: EvenkeelClient;
   /** Null until the server has said how it stands. */
   view: Topology | null;
@@ -48,9 +49,8 @@ export class Views {
       this.#isStopping = true;
     });
     const clients = loneClientsOf(cluster, patience);
-    this.#servers = cluster.servers.map(({ id, zone }, i) => ({
-      id,
-      zone,
+    this.#servers = cluster.servers.map((local, i) => ({
+      local,
       client: clients[i]!,
       view: null,
       pid: null,
@@ -79,8 +79,8 @@ export class Views {
 
   /** Gives the last answers of all processes that run now. */
   get all(): Topology[] {
-    return this.#servers.flatMap(({ id, view, pid }) =>
-      view !== null && this.#cluster.server(id).pid === pid ? [view] : [],
+    return this.#servers.flatMap(({ local, view, pid }) =>
+      view !== null && local.pid === pid ? [view] : [],
     );
   }
 
@@ -105,7 +105,11 @@ export class Views {
     const units = Array.from({ length: this.#cluster.units }, (_, i) => i + 1);
     const leaders = units.map((unit) => this.leaderOf(unit));
     return this.#servers
-      .map(({ id, zone }) => ({ id, zone, leads: units.filter((_, i) => leaders[i] === id) }))
+      .map(({ local: { id, zone } }) => ({
+        id,
+        zone,
+        leads: units.filter((_, i) => leaders[i] === id),
+      }))
       .sort((a, b) => b.leads.length - a.leads.length || a.id - b.id);
   }
 
@@ -131,10 +135,10 @@ export class Views {
 
   #look(server: Viewed): Promise<void> {
     const look = async () => {
-      const { pid } = this.#cluster.server(server.id);
+      const { pid } = server.local;
       if (pid === null) return;
       const view = await server.client.topology().catch(() => null);
-      if (view === null || this.#cluster.server(server.id).pid !== pid) return;
+      if (view === null || server.local.pid !== pid) return;
       server.view = view;
       server.pid = pid;
       this.#onView(view, pid);
@@ -144,18 +148,15 @@ export class Views {
   }
 }
 
-/** True if all servers stand at the same entry of every unit, in memory and in their books. */
+/** True if all copies of every unit stand at the same entry, in memory and in their books. */
 export function areLevel(views: readonly Topology[]): boolean {
-  const [first] = views;
-  return views.every((view) =>
-    view.units.every((unit, i) => {
-      const other = first!.units[i]!;
-      return (
-        unit.appliedIndex === other.appliedIndex &&
-        unit.commitIndex === unit.appliedIndex &&
-        unit.executionDigest === other.executionDigest &&
-        unit.booksIndex === unit.appliedIndex
-      );
-    }),
-  );
+  return (views[0]?.units ?? []).every(({ id }) => {
+    const copies = copiesOf(views, id).map(({ unit }) => unit);
+    const isLevel = (unit: TopologyUnit) =>
+      unit.appliedIndex === copies[0]!.appliedIndex &&
+      unit.commitIndex === unit.appliedIndex &&
+      unit.executionDigest === copies[0]!.executionDigest &&
+      unit.booksIndex === unit.appliedIndex;
+    return copies.length > 0 && copies.every(isLevel);
+  });
 }

@@ -4,7 +4,7 @@ import { LOG_FORMAT_VERSION } from '../../server/core/log/format.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
-import { cityLinks } from '../../server/node/peers/emulation.ts';
+import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/node/peers/emulation.ts';
 import {
   certNameOf,
   certsFolderOf,
@@ -42,6 +42,8 @@ export interface LocalClusterPlanOptions {
    * lead and the far one doesn't.
    */
   readonly leaderWeights?: readonly number[];
+  /** Whether zones of other cities will join, whose links are then slow too. @default false */
+  readonly grows?: boolean;
   /** All ports count from this one. Without it servers take whatever is free at the moment. */
   readonly firstPort?: number;
   /**
@@ -61,7 +63,7 @@ export interface LocalClusterPlanOptions {
    * zones and a far one.
    */
   readonly overrides?: Partial<
-    Pick<ConfigInput, 'consensus' | 'limits' | 'links' | 'ledgers' | 'audit'>
+    Pick<ConfigInput, 'consensus' | 'copies' | 'limits' | 'links' | 'ledgers' | 'audit'>
   >;
 }
 
@@ -113,7 +115,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       servers: rows,
       units,
       ...(cluster.ledgers !== undefined && { ledgers: cluster.ledgers }),
-      links: cityLinks(zones),
+      links: linksOf(zones, options.grows === true),
       ...(tls && { tls: { ...tlsFilesIn(certs, certNameOf(id)), plaintext: 'loopback' } }),
       ...(administrators.length > 0 && {
         access: { administrators: administrators.map((name) => `cert:${name}`) },
@@ -142,6 +144,12 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   if (tls) await writeCertificates(certs, certNames, [SUPERVISOR, ...administrators]);
   for (const { folder, config } of plans) writeConfig(folder, config);
   return plans;
+}
+
+/** A configuration can't name the zones that join later, so a rule for all links comes first. */
+export function linksOf(zones: Parameters<typeof cityLinks>[0], grows: boolean): LinkRule[] {
+  const far = grows ? [{ from: '*', to: '*', delayMs: REMOTE_DELAY_MS }] : [];
+  return [...far, ...cityLinks(zones)];
 }
 
 /** Throws `port_in_use` if somebody listens where the servers want to. */

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
-import { EvenkeelClient } from '../../client/index.ts';
+import { EvenkeelClient, type NewZone } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
@@ -16,6 +16,7 @@ import {
   planCluster,
   type ServerPlan,
 } from './cluster-plan.ts';
+import { planJoiners } from './joiner-plan.ts';
 import { LocalServer, type LocalServerEvents } from './local-server.ts';
 import { userChannels } from './user-channel.ts';
 
@@ -70,7 +71,10 @@ const SEAL_UNIT_MS_MAX = 200;
  */
 export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   readonly units: number;
-  readonly servers: readonly LocalServer[];
+  #servers: readonly LocalServer[] = [];
+  /** This server has the highest id, though it may be gone. */
+  #newest: ServerPlan;
+  readonly #serverOptions: ConstructorParameters<typeof LocalServer>[1];
   readonly #certs: string;
   readonly #administrator: string | undefined;
   readonly #log: LogLine;
@@ -99,16 +103,22 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     this.#log = log;
     this.#onWait = onWait;
     const stopMsMax = STOP_MS_MAX + STOP_UNIT_MS_MAX * units;
-    this.servers = plans.map((plan) => new LocalServer(plan, { command, drill, stopMsMax, log }));
+    this.#serverOptions = { command, drill, stopMsMax, log };
     this.#audit = this.#auditOf(options, plans);
-    for (const server of this.servers) {
-      server.on('exit', (exit) => this.emit('exit', exit));
-      server.on('restarted', (restarted) => this.emit('restarted', restarted));
-      // Auditors must know the keys of a server that can start for the first time.
-      server.on('ready', () => {
-        if (this.#phase === 'running') void this.#audit?.writePolicy([server.address]);
-      });
-    }
+    this.#newest = plans.at(-1)!;
+    for (const plan of plans) this.#adopt(plan);
+  }
+
+  #adopt(plan: ServerPlan): LocalServer {
+    const server = new LocalServer(plan, this.#serverOptions);
+    server.on('exit', (exit) => this.emit('exit', exit));
+    server.on('restarted', (restarted) => this.emit('restarted', restarted));
+    // Auditors must know the keys of a server that can start for the first time.
+    server.on('ready', () => {
+      if (this.#phase === 'running') void this.#audit?.writePolicy([server.address]);
+    });
+    this.#servers = [...this.#servers, server];
+    return server;
   }
 
   #auditOf(options: LocalClusterOptions, plans: readonly ServerPlan[]): ClusterAudit | null {
@@ -120,6 +130,31 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     return new ClusterAudit(calls, policyFile, secretFile, () =>
       this.#answering.map(({ address }) => address),
     );
+  }
+
+  get servers(): readonly LocalServer[] {
+    return this.#servers;
+  }
+
+  /** Starts a server in each of these new zones. They get ready once they are added as members. */
+  async startJoiners(zones: readonly NewZone[]): Promise<LocalServer[]> {
+    const plans = await planJoiners(this.#newest, zones);
+    this.#mustBe('running');
+    this.#newest = plans.at(-1)!;
+    return plans.map((plan) => {
+      const server = this.#adopt(plan);
+      server.start();
+      server.restarts = 'after any end';
+      return server;
+    });
+  }
+
+  /** Switches a server off that is a member no more, and forgets it. Its folder stays. */
+  async switchOff(id: number): Promise<void> {
+    const server = this.server(id);
+    server.restarts = 'never';
+    await server.end();
+    this.#servers = this.#servers.filter((other) => other !== server);
   }
 
   /** Lists the host:port of every server for users. */

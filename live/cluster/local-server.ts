@@ -108,6 +108,11 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     return this.plan.address;
   }
 
+  /** The registry is to list the server in this way. */
+  get member(): ServerPlan['config']['servers'][number] {
+    return this.plan.config.servers.find(({ id }) => id === this.id)!;
+  }
+
   get state(): LocalServerState {
     return this.#state;
   }

@@ -58,6 +58,8 @@ export function runLive(plan: Plan, options: LiveOptions): Promise<RunRecord> {
     zones: 3,
     serversPerZone: ZONES.map(({ name }) => servers.filter(({ zone }) => zone === name).length),
     leaderWeights: WEIGHTS[plan.weights],
+    // The plans are about units in which all servers vote.
+    ...(servers.length >= 5 && { overrides: { copies: 5 } }),
     drill: true,
     command,
     onWait: (text) => progress.update(text),

@@ -1,0 +1,56 @@
+import { dirname, join } from 'node:path';
+import type { NewZone } from '../../client/index.ts';
+import { checkConfig } from '../../server/node/config/config.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { certNameOf, certsFolderOf, tlsFilesIn, writeCertificates } from './certificates.ts';
+import { serverFolderOf, writeConfig } from './cluster-folder.ts';
+import { linksOf, type ServerPlan } from './cluster-plan.ts';
+import { freePorts } from './free-ports.ts';
+
+/** With these zones beside the first three a cluster has five rooms in three cities. */
+export const FURTHER_ZONES: readonly NewZone[] = [
+  { name: 'sz1', city: 'shenzhen', leaderWeight: 1 },
+  { name: 'sz2', city: 'shenzhen', leaderWeight: 1 },
+];
+
+/**
+ * Plans a server in each of these new zones that waits to be added, and writes its configuration.
+ * `newest` is the server with the highest id so far.
+ */
+export async function planJoiners(
+  newest: ServerPlan,
+  newZones: readonly NewZone[],
+): Promise<ServerPlan[]> {
+  const root = dirname(newest.folder);
+  const certs = certsFolderOf(root);
+  const { metricsListen: _, tls, ...shared } = newest.config;
+  const free = await freePorts(3 * newZones.length);
+  const rows = newZones.map(({ name }, i) => ({
+    id: newest.id + 1 + i,
+    zone: name,
+    address: `127.0.0.1:${free[3 * i]}`,
+    peerAddress: `127.0.0.1:${free[3 * i + 1]}`,
+    ...(tls && { certName: certNameOf(newest.id + 1 + i) }),
+  }));
+  const zones = [...shared.zones!, ...newZones];
+  const names = rows.map(({ id }) => certNameOf(id));
+  if (tls) await writeCertificates(certs, names, []);
+  return rows.map(({ id, zone, address }, i) => {
+    const folder = serverFolderOf(root, zone, id);
+    const controlPort = free[3 * i + 2]!;
+    const config: ConfigInput = {
+      ...shared,
+      server: id,
+      join: true,
+      dataDir: join(folder, 'data'),
+      zones,
+      servers: [...shared.servers, ...rows],
+      links: linksOf(zones, true),
+      ...(tls && { tls: { ...tls, ...tlsFilesIn(certs, certNameOf(id)) } }),
+      ...(shared.drill && { controlPort }),
+    };
+    checkConfig(config, `server ${id} (${zone})`);
+    writeConfig(folder, config);
+    return { id, zone, folder, address, ports: [], controlPort, config };
+  });
+}
