@@ -10,6 +10,7 @@ import { register as bench } from './bench/bench.ts';
 import { register as cert } from './cert/cert.ts';
 import { register as member } from './cluster/member.ts';
 import { register as status } from './cluster/status.ts';
+import { register as survive } from './cluster/survive.ts';
 import { register as unit } from './cluster/unit.ts';
 import { register as zone } from './cluster/zone.ts';
 import { register as completion } from './completion/completion.ts';
@@ -69,6 +70,7 @@ export function createProgram(json: boolean): Command {
     member,
     zone,
     unit,
+    survive,
     ledger,
     account,
     transfer,

@@ -1,4 +1,5 @@
 import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
+import { FailedError } from '../terminal/exit.ts';
 import { type ServersFlags, withHint } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
 import { reaching } from './reach.ts';
@@ -27,6 +28,23 @@ export async function askAll(flags: ServersFlags): Promise<Answer[]> {
   );
   const more = [...new Set(named)].filter((address) => !addresses.includes(address));
   return [...answers, ...(await Promise.all(more.map(askOne)))];
+}
+
+/** Gives the answers of all servers that answer. Fails only if none does. */
+export async function askViews(flags: ServersFlags): Promise<Topology[]> {
+  return viewsOf(await askAll(flags));
+}
+
+export function viewsOf(answers: readonly Answer[]): Topology[] {
+  const views = topologiesOf(answers);
+  if (views.length > 0) return views;
+  throw new FailedError(silentTexts(answers).join('\n'), { code: 'unavailable' });
+}
+
+export function silentTexts(answers: readonly Answer[]): string[] {
+  return answers.flatMap((answer) =>
+    'error' in answer ? [`${answer.address} does not answer: ${answer.error}`] : [],
+  );
 }
 
 function isAboutCredentials(error: unknown): boolean {

@@ -1,19 +1,20 @@
 import type { Command } from 'commander';
-import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
+import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { asList } from '../terminal/list.ts';
-import { parseWhole } from '../terminal/parse.ts';
 import { table, toJson } from '../terminal/show.ts';
-import { type Answer, ask, topologiesOf } from './ask-servers.ts';
-import { type ChangeFlags, report, timeoutMs, withChange } from './change.ts';
+import { ask, topologiesOf } from './ask-servers.ts';
+import {
+  type ChangeFlags,
+  COPY_TIMEOUT_SECONDS,
+  parseServerId,
+  report,
+  withChange,
+} from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
-import { watchCluster } from './watch-cluster.ts';
+import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
-const SERVER_ID_MAX = 65_535;
-/** A new server copies whole books to catch up. */
-const TIMEOUT_SECONDS = '3600';
-/** A server must be this near to the end of the log before it may vote. */
-const CLOSE_ENTRIES = 64;
 const THROUGH = 'it is through in every unit';
 
 interface AddFlags extends ChangeFlags {
@@ -41,7 +42,7 @@ export function register(program: Command): void {
         'that its certificate bears; by default the host of --peer-address',
       ),
     THROUGH,
-    TIMEOUT_SECONDS,
+    COPY_TIMEOUT_SECONDS,
   ).action((id: string, flags: AddFlags) => withClient(flags, (client) => add(client, id, flags)));
   withChange(
     member
@@ -49,7 +50,7 @@ export function register(program: Command): void {
       .description('take servers out, for good: ids are never used again')
       .option('--accept-risk', 'also if the loss of one zone could stop the cluster from then on'),
     THROUGH,
-    TIMEOUT_SECONDS,
+    COPY_TIMEOUT_SECONDS,
   ).action((ids: string[], flags: RemoveFlags) =>
     withClient(flags, (client) => remove(client, ids, flags)),
   );
@@ -59,28 +60,28 @@ export function register(program: Command): void {
 }
 
 async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Promise<void> {
-  const id = parseId(idText);
+  const id = parseServerId('id', idText);
   const { zone, address, peerAddress, certName } = flags;
   if (certName !== undefined) await checkAllKnowCertNames(client, flags);
   await client.addServer({ id, zone, address, peerAddress, certName });
-  let standsByIn = 0;
-  if (flags.background !== true) {
-    const { units } = await watchCluster(
-      client,
-      `server ${id} catches up`,
-      timeoutMs(flags),
-      async (topology) => unitsBehind(topology, id, await ask(address, flags)),
-    );
-    standsByIn = units.filter(({ standbys }) => standbys.includes(id)).length;
-  }
+  const look = await watchCluster(client, flags, `server ${id} catches up`, (now) =>
+    unitsBehind(now, id),
+  );
+  const units = look?.units ?? [];
+  const standsByIn = units.filter(({ latest }) => latest?.standbys.includes(id)).length;
+  const lacks = units.filter(({ holders }) => !holders.includes(id)).length;
   const followsText =
     standsByIn === 0
       ? ''
       : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
+  const lacksText =
+    lacks === 0
+      ? ''
+      : `; it holds ${units.length - lacks} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
   report(
     flags,
-    { added: id, zone, voting: flags.background !== true, standsByIn, serverId: id },
-    `server ${id} is a member${followsText}`,
+    { added: id, zone, voting: lacks < units.length, standsByIn, serverId: id },
+    `server ${id} is a member${followsText}${lacksText}`,
   );
 }
 
@@ -96,15 +97,21 @@ async function checkAllKnowCertNames(client: EvenkeelClient, flags: AddFlags): P
 }
 
 /**
- * Names the units in which a new server does not vote yet, or is too far behind to take a vote
- * over.
+ * Counts the units that a new server is to hold, and in which it does not vote yet or is too far
+ * behind to take a vote over.
  */
-function unitsBehind(topology: Topology, id: number, answer: Answer): string {
-  const own = 'topology' in answer ? answer.topology.units : [];
-  return unitsLeft(topology, 'without it', ({ id: unit, voters, standbys, commitIndex }) => {
-    if (!standbys.includes(id)) return !voters.includes(id);
-    const applied = own.find((replica) => replica.id === unit)?.appliedIndex ?? 0;
-    return commitIndex - applied > CLOSE_ENTRIES;
+function unitsBehind(look: Look, id: number): string {
+  const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
+  if (!knows(look.registry)) return 'the registry has yet to show it';
+  const own = look.views.find(({ serverId }) => serverId === id);
+  // A server that gets no unit shows by nothing else that it has arrived.
+  const getsNone = look.units.every(({ holders }) => !holders.includes(id));
+  if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
+    return 'it has yet to hear of the cluster: see that it runs, at these addresses';
+  return unitsLeft(look, 'without it', (unit) => {
+    const { latest, holders, level, isPlaced } = unit;
+    if (isPlaced) return holders.includes(id) && !(level.includes(id) && isSettledIn(look, unit));
+    return latest?.standbys.includes(id) ? !level.includes(id) : !latest?.voters.includes(id);
   });
 }
 
@@ -113,33 +120,33 @@ async function remove(
   idTexts: readonly string[],
   flags: RemoveFlags,
 ): Promise<void> {
-  const ids = idTexts.map(parseId);
+  const ids = idTexts.map((text) => parseServerId('id', text));
+  const who = `server ${ids.join(', ')}`;
   await client.removeServers(ids, { acceptRisk: flags.acceptRisk === true });
-  if (flags.background !== true) {
-    const gone = (list: readonly number[]) => ids.every((id) => !list.includes(id));
-    await watchCluster(client, `server ${ids.join(', ')} leaves`, timeoutMs(flags), (topology) =>
-      unitsLeft(topology, 'with it', ({ voters, learners }) => !gone(voters) || !gone(learners)),
-    );
-  }
+  const last = await watchCluster(client, flags, `${who} leaves`, (look) =>
+    unitsLeft(look, 'with it, or without a copy in its place', (unit) => {
+      const { latest, holders, isPlaced } = unit;
+      if (latest === undefined || (isPlaced && !isSettledIn(look, unit))) return true;
+      const named = [...latest.voters, ...latest.learners, ...(isPlaced ? holders : [])];
+      return named.some((id) => ids.includes(id));
+    }),
+  );
+  const when = last === null ? " once 'evenkeel unit list' shows it in no unit" : '';
   report(
     flags,
     { removed: ids, serverIds: ids },
-    `server ${ids.join(', ')} is a member no more: stop it, and keep its id unused`,
+    `${who} is a member no more: stop it${when}, and keep its id unused`,
   );
 }
 
-function unitsLeft(
-  { units }: Topology,
-  how: string,
-  isLeft: (unit: Topology['units'][number]) => boolean,
-): string {
-  const left = units.filter(isLeft).length;
-  return left === 0 && units.length > 0 ? '' : `${left} of ${units.length} units ${how}`;
-}
-
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
-  const { servers, units } = await client.topology();
-  const members = servers.map((server) => ({
+  const first = await client.topology();
+  // A server knows the voters of its own units alone.
+  const others = first.units.every(({ hasCopy }) => hasCopy) ? [] : first.servers;
+  const answers = await Promise.all(others.map(({ address }) => ask(address, flags)));
+  const views = [first, ...topologiesOf(answers)];
+  const units = unitPlaces(views).flatMap(({ latest }) => latest ?? []);
+  const members = registryViewOf(views).servers.map((server) => ({
     ...server,
     votesIn: units.filter(
       ({ voters, standbys }) => voters.includes(server.id) && !standbys.includes(server.id),
@@ -166,8 +173,4 @@ async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<voi
       ...rows,
     ]),
   );
-}
-
-function parseId(text: string): number {
-  return parseWhole('id', text, SERVER_ID_MAX, 1);
 }

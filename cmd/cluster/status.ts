@@ -11,6 +11,7 @@ import { ageText, table, toJson } from '../terminal/show.ts';
 import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
+import { layoutLines, layoutReport } from './layout-text.ts';
 import { NoServerError } from './reach.ts';
 import { standstillTexts } from './standstill.ts';
 
@@ -39,7 +40,9 @@ export function register(program: Command): void {
       throw error;
     });
     const healthy = isHealthy(answers);
-    if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy }));
+    const views = topologiesOf(answers);
+    const layout = views.length === 0 ? null : layoutReport(views);
+    if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy, layout }));
     else console.log(describe(answers));
     if (!healthy) process.exitCode = EXIT_FAILED;
   });
@@ -54,10 +57,23 @@ export function isHealthy(answers: readonly Answer[]): boolean {
       answer.topology.refusedPeers.length === 0 &&
       answer.topology.auditTroubles.every(({ error }) => error === '') &&
       answer.topology.units.length > 0 &&
-      answer.topology.units.every(
-        ({ leaderServerId, differsIndex }) => leaderServerId !== 0 && differsIndex === 0,
-      ),
+      !isAdrift(answer.topology) &&
+      answer.topology.units.every(({ differsIndex }) => differsIndex === 0) &&
+      lastingCopies(answer.topology).every(({ leaderServerId }) => leaderServerId !== 0),
   );
+}
+
+/** A copy that is just being opened, or is about to be deleted, need not hear a leader. */
+function lastingCopies({ serverId, units, keepers }: Topology): TopologyUnit[] {
+  return units.filter(({ hasCopy, placement, role }) => {
+    if (placement === undefined) return hasCopy;
+    return role !== 'none' && [...placement.servers, ...keepers].includes(serverId);
+  });
+}
+
+/** A server without units shows that it is cut off by the registry alone. */
+function isAdrift(topology: Topology): boolean {
+  return topology.registryLeaderServerId === 0 && lastingCopies(topology).length === 0;
 }
 
 export function describe(answers: readonly Answer[]): string {
@@ -98,7 +114,13 @@ export function describe(answers: readonly Answer[]): string {
     }
     for (const recovery of recoveries)
       problems.push(`server ${serverId} ${recoveryText(recovery)}`);
-    for (const unit of units) {
+    if (isAdrift(answer.topology))
+      problems.push(
+        `server ${serverId} does not hear the registry: see that it is a member, and look at its network`,
+      );
+    const held = units.filter(({ hasCopy }) => hasCopy);
+    if (held.length === 0) rows.push(emptyRow(answer.topology));
+    for (const unit of held) {
       const lag = (last.get(unit.id) ?? 0) - unit.appliedIndex;
       rows.push([
         `${serverId}`,
@@ -119,7 +141,9 @@ export function describe(answers: readonly Answer[]): string {
   }
   const topologies = topologiesOf(answers);
   problems.push(...cutOffTexts(topologies));
+  const layout = topologies.length === 0 ? null : layoutReport(topologies);
   const notes = [
+    ...(layout?.warnings ?? []),
     upgradeText(topologies),
     aheadText(topologies),
     ...certificateNotes(topologies),
@@ -130,11 +154,17 @@ export function describe(answers: readonly Answer[]): string {
   const faults = [...standstillTexts(topologies), ...expiredTexts(topologies), ...problems];
   return [
     table(rows),
+    ...(layout === null ? [] : layoutLines(layout)),
     // Without rights a healthy cluster shows the table alone, which scripts rely on.
     ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),
   ].join('\n');
+}
+
+/** A server that holds no unit has a row all the same. */
+function emptyRow({ serverId, zone, program }: Extract<Answer, { topology: unknown }>['topology']) {
+  return [`${serverId}`, zone, ...new Array<string>(9).fill('-'), program?.version ?? '?'];
 }
 
 /** Names the servers that know no leader of units that have one. */
@@ -144,8 +174,11 @@ function cutOffTexts(servers: readonly Topology[]): string[] {
       units.filter(({ role }) => role === 'leader').map(({ id }) => id),
     ),
   );
-  return servers.flatMap(({ serverId, units }) => {
-    const unheard = units.filter(({ id, leaderServerId }) => leaderServerId === 0 && led.has(id));
+  return servers.flatMap((server) => {
+    const { serverId } = server;
+    const unheard = lastingCopies(server).filter(
+      ({ id, leaderServerId }) => leaderServerId === 0 && led.has(id),
+    );
     if (unheard.length === 0) return [];
     const ids = unheard.map(({ id }) => id).join(', ');
     return `server ${serverId} does not hear the leader of unit ${ids}: if that lasts, look at its network`;

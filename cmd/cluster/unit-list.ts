@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import { FailedError } from '../terminal/exit.ts';
+import { copiesOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import type { ListFlags } from '../terminal/list.ts';
 import { ageText, table, toJson } from '../terminal/show.ts';
-import { ask, askAll, topologiesOf } from './ask-servers.ts';
+import { ask, askAll, silentTexts, topologiesOf, viewsOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 
 /** Transfers are counted over this time. */
@@ -25,6 +25,12 @@ export interface UnitRow {
   readonly waiting: number;
   readonly openCrossings: number;
   readonly oldestCrossingAgeMs: number;
+  /** The registry lists these servers. The list is null while the unit is on all servers. */
+  readonly serverIds: readonly number[] | null;
+  /** The unit is limited to these zones, if there are any. */
+  readonly zones: readonly string[];
+  /** The list is null unless a move is under way. */
+  readonly movingTo: readonly number[] | null;
 }
 
 /** Fails only if no server answers: people look at this list when a zone is down. */
@@ -42,10 +48,8 @@ export async function printUnits(flags: ServersFlags & ListFlags): Promise<void>
   const answers = await again();
   const elapsedMs = performance.now() - sinceMs;
   const silent = answers.filter((answer) => 'error' in answer);
-  const silentText = silent.map(({ address, error }) => `${address} does not answer: ${error}`);
-  if (silent.length === answers.length)
-    throw new FailedError(silentText.join('\n'), { code: 'unavailable' });
-  const units = unitRows(topologiesOf(before), topologiesOf(answers), elapsedMs);
+  const silentText = silentTexts(answers);
+  const units = unitRows(topologiesOf(before), viewsOf(answers), elapsedMs);
   // Drills and benchmarks have this name for the rate.
   const items = units.map((unit) => ({ ...unit, transfers_per_second: unit.transfersPerSecond }));
   if (flags.jsonl) {
@@ -61,42 +65,44 @@ export function unitRows(
   now: readonly Topology[],
   elapsedMs: number,
 ): UnitRow[] {
-  const ids = new Set(now.flatMap(({ units }) => units.map(({ id }) => id)));
-  return [...ids].map((id) => {
-    const replicas = replicasOf(now, id);
-    // The replica in the latest term knows the leader. Among several, the one that has applied most
-    // entries knows most.
-    const [latest] = replicas.toSorted(
-      (a, b) => b.unit.term - a.unit.term || b.unit.appliedIndex - a.unit.appliedIndex,
-    );
-    const { leaderServerId, voters, learners } = latest!.unit;
-    const leader = replicas.find(({ serverId }) => serverId === leaderServerId)?.unit;
-    const ledBefore = replicasOf(before, id).find(({ serverId }) => serverId === leaderServerId);
-    const { openCrossings, oldestCrossingAgeMs } = leader ?? latest!.unit;
-    const commit = Math.max(...replicas.map(({ unit }) => unit.commitIndex));
-    const behind = (server: number) => {
-      const replica = replicas.find(({ serverId }) => serverId === server);
-      return replica === undefined ? null : commit - replica.unit.appliedIndex;
-    };
-    return {
-      id,
-      leader:
-        leaderServerId === 0
-          ? null
-          : { serverId: leaderServerId, zone: zoneOf(now, leaderServerId) },
-      replicas: [...voters, ...learners]
-        .filter((server) => server !== leaderServerId)
-        .toSorted((a, b) => a - b)
-        .map((serverId) => ({ serverId, behind: behind(serverId) })),
-      transfersPerSecond: perSecond(ledBefore?.unit, leader, elapsedMs),
-      waiting: replicas.reduce((sum, { unit }) => sum + unit.unansweredRequests, 0),
-      openCrossings,
-      oldestCrossingAgeMs,
-    };
-  });
+  return unitPlaces(now).map(
+    ({ id, latest, holders, isPlaced, servers, zones, isMoving, goal }) => {
+      const copies = copiesOf(now, id);
+      const { leaderServerId = 0, voters = holders, learners = [] } = latest ?? {};
+      const leader = copies.find(({ serverId }) => serverId === leaderServerId)?.unit;
+      const ledBefore = copiesOf(before, id).find(({ serverId }) => serverId === leaderServerId);
+      const { openCrossings = 0, oldestCrossingAgeMs = 0 } = leader ?? latest ?? {};
+      const commit = Math.max(0, ...copies.map(({ unit }) => unit.commitIndex));
+      const behind = (server: number) => {
+        const copy = copies.find(({ serverId }) => serverId === server);
+        return copy === undefined ? null : commit - copy.unit.appliedIndex;
+      };
+      // Servers without a copy hold requests for the leader too.
+      const seen = now.flatMap(({ units }) => units.filter((unit) => unit.id === id));
+      return {
+        id,
+        leader:
+          leaderServerId === 0
+            ? null
+            : { serverId: leaderServerId, zone: zoneOf(now, leaderServerId) },
+        replicas: [...voters, ...learners]
+          .filter((server) => server !== leaderServerId)
+          .toSorted((a, b) => a - b)
+          .map((serverId) => ({ serverId, behind: behind(serverId) })),
+        transfersPerSecond: perSecond(ledBefore?.unit, leader, elapsedMs),
+        waiting: seen.reduce((sum, unit) => sum + unit.unansweredRequests, 0),
+        openCrossings,
+        oldestCrossingAgeMs,
+        serverIds: isPlaced ? servers : null,
+        zones,
+        movingTo: isMoving ? goal : null,
+      };
+    },
+  );
 }
 
 export function unitTable(units: readonly UnitRow[]): string {
+  const anyPlaced = units.some(({ serverIds }) => serverIds !== null);
   const rows = units.map((unit) => [
     `${unit.id}`,
     unit.leader === null ? 'none' : `${unit.leader.serverId} ${unit.leader.zone}`,
@@ -105,6 +111,7 @@ export function unitTable(units: readonly UnitRow[]): string {
     `${unit.waiting}`,
     `${unit.openCrossings}`,
     unit.openCrossings === 0 ? '' : ageText(unit.oldestCrossingAgeMs),
+    ...(anyPlaced ? [placeText(unit)] : []),
   ]);
   const header = [
     'unit',
@@ -114,8 +121,15 @@ export function unitTable(units: readonly UnitRow[]): string {
     'waiting',
     'crossings',
     'oldest',
+    ...(anyPlaced ? ['servers'] : []),
   ];
   return table([header, ...rows]);
+}
+
+function placeText({ serverIds, zones, movingTo }: UnitRow): string {
+  const moving = movingTo === null ? '' : `, moving to ${movingTo.join(' ')}`;
+  const limit = zones.length === 0 ? '' : `, limited to ${zones.join(',')}`;
+  return `${serverIds?.join(' ') ?? 'all'}${moving}${limit}`;
 }
 
 /** A server that was restarted meanwhile counts from 0 again. */
@@ -127,12 +141,6 @@ function perSecond(
   if (before === undefined || now === undefined) return null;
   const transfers = now.transfersLed - before.transfersLed;
   return transfers < 0 ? null : Math.round((transfers * 1_000) / elapsedMs);
-}
-
-function replicasOf(servers: readonly Topology[], id: number) {
-  return servers.flatMap(({ serverId, units }) =>
-    units.filter((unit) => unit.id === id).map((unit) => ({ serverId, unit })),
-  );
 }
 
 function zoneOf(servers: readonly Topology[], id: number): string {

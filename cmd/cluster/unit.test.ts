@@ -13,10 +13,17 @@ const SERVERS = ['hz1', 'hz2', 'sh1'].map((zone, i) => ({
 
 /** Makes a server's answer about its units. */
 function server(serverId: number, units: readonly Partial<TopologyUnit>[]): Topology {
-  const known = { voters: [1, 2, 3], standbys: [], learners: [], term: 4, unansweredRequests: 0 };
+  const known = {
+    voters: [1, 2, 3],
+    standbys: [],
+    learners: [],
+    term: 4,
+    unansweredRequests: 0,
+    hasCopy: true,
+  };
   const idle = { transfersLed: 0, openCrossings: 0, oldestCrossingAgeMs: 0 };
   const all = units.map((unit, i) => ({ id: i + 1, ...known, ...idle, ...unit }));
-  return { serverId, servers: SERVERS, units: all } as unknown as Topology;
+  return { serverId, servers: SERVERS, keepers: [], units: all } as unknown as Topology;
 }
 
 const at = (leaderServerId: number, commitIndex: number, appliedIndex = commitIndex) => ({

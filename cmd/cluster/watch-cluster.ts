@@ -1,34 +1,59 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { EvenkeelClient, type Topology } from '../../client/index.ts';
+import {
+  isSettled,
+  registryViewOf,
+  type UnitPlace,
+  unitPlaces,
+} from '../../live/checks/unit-places.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { Progress } from '../terminal/progress.ts';
+import { type ChangeFlags, timeoutMs } from './change.ts';
+import { credentialsOf } from './credentials.ts';
 
 const POLL_MS = 200;
+/** A silent server holds up each look for this long. */
+const ANSWER_MS = 1_000;
+
+/** The cluster as all servers that answer see it together. */
+export interface Look {
+  readonly registry: Topology;
+  readonly views: readonly Topology[];
+  readonly units: readonly UnitPlace[];
+}
 
 /**
  * Watches the cluster until `left` gives an empty text, and shows on stderr what is left to wait
- * for. Fails after `timeoutMs`, but the change itself goes on.
+ * for. Fails after `--timeout`, but the change itself goes on. With `--background` it gives null at
+ * once.
  */
 export async function watchCluster(
   client: EvenkeelClient,
+  flags: ChangeFlags,
   what: string,
-  timeoutMs: number,
-  left: (topology: Topology) => string | Promise<string>,
-): Promise<Topology> {
+  left: (look: Look) => string,
+): Promise<Look | null> {
+  if (flags.background === true) return null;
   const progress = new Progress();
-  const untilMs = performance.now() + timeoutMs;
+  const untilMs = performance.now() + timeoutMs(flags);
+  const lone = new Map<string, EvenkeelClient>();
+  const ask = (address: string) => {
+    const options = { addresses: [address], ...credentialsOf(flags), retryWindowMs: ANSWER_MS };
+    if (!lone.has(address)) lone.set(address, new EvenkeelClient(options));
+    return lone.get(address)!.topology();
+  };
   progress.step(what);
   try {
     for (;;) {
-      const topology = await client.topology();
-      const waitsFor = await left(topology);
+      const look = await lookAround(await client.topology(), ask);
+      const waitsFor = left(look);
       if (waitsFor === '') {
         progress.done();
-        return topology;
+        return look;
       }
       if (performance.now() >= untilMs) {
         throw new FailedError(
-          `${what}: not through after ${Math.round(timeoutMs / 1_000)} s, ${waitsFor}; it goes on by itself, 'evenkeel status' shows it`,
+          `${what}: not through after ${flags.timeout} s, ${waitsFor}; it goes on by itself, 'evenkeel status' shows it`,
           { code: 'timeout' },
         );
       }
@@ -37,5 +62,36 @@ export async function watchCluster(
     }
   } finally {
     progress.stop();
+    for (const one of lone.values()) one.close();
   }
+}
+
+async function lookAround(
+  first: Topology,
+  ask: (address: string) => Promise<Topology>,
+): Promise<Look> {
+  const answers = await Promise.allSettled(first.servers.map(({ address }) => ask(address)));
+  const views = answers
+    .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
+    .filter(({ clusterId }) => clusterId === first.clusterId);
+  // Behind a proxy the servers' own addresses may be out of reach.
+  if (!views.some(({ serverId }) => serverId === first.serverId)) views.push(first);
+  return { registry: registryViewOf(views), views, units: unitPlaces(views) };
+}
+
+/** Counts the units that are left, for a line of progress. The text is empty if there are none. */
+export function unitsLeft(
+  { units }: Look,
+  how: string,
+  isLeft: (unit: UnitPlace) => boolean,
+): string {
+  const left = units.filter(isLeft).length;
+  return left === 0 && units.length > 0 ? '' : `${left} of ${units.length} units ${how}`;
+}
+
+export function isSettledIn({ views }: Look, unit: UnitPlace): boolean {
+  return isSettled(
+    unit,
+    views.map(({ serverId }) => serverId),
+  );
 }

@@ -1,15 +1,61 @@
 import type { Command } from 'commander';
-import type { EvenkeelClient, Topology } from '../../client/index.ts';
-import { type ChangeFlags, report, timeoutMs, withChange } from './change.ts';
-import { withClient } from './connect.ts';
+import type { EvenkeelClient, ZoneSettings } from '../../client/index.ts';
+import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import { type ChangeFlags, changingLayout, report, withChange } from './change.ts';
+import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
 import { watchCluster } from './watch-cluster.ts';
+import { handOversLeft, homeIn, serversIn, unitsLedIn } from './zone-leaders.ts';
+import { printZones } from './zone-list.ts';
 
 const TIMEOUT_SECONDS = '600';
 const MOVED = 'the leaders have moved';
+const WEIGHT = `its share of the leaders, 0 to ${LEADER_WEIGHT_MAX}; with 0 it leads only when it must`;
 
-/** Adds `zone drain` and `zone restore`, for use before and after work on a data centre. */
+interface AddFlags extends ConnectionFlags {
+  readonly city: string;
+  readonly leaderWeight: number;
+}
+
 export function register(program: Command): void {
-  const zone = program.command('zone').description('take a zone out of service, and back');
+  const zone = program
+    .command('zone')
+    .description('the data centres: add and remove them, take one out of service, and back');
+  withServers(
+    asList(zone.command('list')).description('zones with their city, weight, servers and units'),
+  ).action(printZones);
+  withConnection(
+    zone
+      .command('add <zone>')
+      .description("add a zone, in which 'member add' may then add servers")
+      .requiredOption('--city <name>', 'zones of one city are near each other')
+      .option('--leader-weight <n>', WEIGHT, parseWeight, 0),
+  ).action((name: string, flags: AddFlags) =>
+    changingLayout(flags, (client) => add(client, name, flags)),
+  );
+  withChange(
+    zone
+      .command('set <zone>')
+      .description('give a zone another weight, or while it has no servers another city')
+      .option('--city <name>', 'zones of one city are near each other')
+      .option('--leader-weight <n>', WEIGHT, parseWeight),
+    MOVED,
+    TIMEOUT_SECONDS,
+  ).action((name: string, flags: ChangeFlags & ZoneSettings) => {
+    if (flags.city === undefined && flags.leaderWeight === undefined)
+      throw new MisuseError('give --leader-weight, or --city');
+    return changingLayout(flags, (client) => set(client, name, flags));
+  });
+  withConnection(
+    zone.command('remove <zone>').description('remove a zone that has no servers any more'),
+  ).action((name: string, flags: ConnectionFlags) =>
+    changingLayout(flags, async (client) => {
+      await client.removeZone(name);
+      report(flags, { zone: name, removed: true }, `zone ${name} is removed`);
+    }),
+  );
   withChange(
     zone
       .command('drain <zone>')
@@ -30,55 +76,61 @@ export function register(program: Command): void {
   );
 }
 
+function parseWeight(text: string): number {
+  return parseWhole('--leader-weight', text, LEADER_WEIGHT_MAX);
+}
+
+async function add(client: EvenkeelClient, zone: string, flags: AddFlags): Promise<void> {
+  const { city, leaderWeight } = flags;
+  await client.addZone({ name: zone, city, leaderWeight });
+  const text = `zone ${zone} in ${city} is added, with leader weight ${leaderWeight}: 'evenkeel member add' gives it servers`;
+  report(flags, { zone, city, leaderWeight }, text);
+}
+
+async function set(
+  client: EvenkeelClient,
+  zone: string,
+  flags: ChangeFlags & ZoneSettings,
+): Promise<void> {
+  const { city, leaderWeight } = flags;
+  await client.setZone(zone, { city, leaderWeight });
+  if (leaderWeight !== undefined) {
+    await watchCluster(client, flags, 'leaders follow the weights', (look) =>
+      look.registry.zones.some((one) => one.name === zone && one.leaderWeight === leaderWeight)
+        ? handOversLeft(look)
+        : 'the new weight has yet to show',
+    );
+  }
+  const changes = [
+    ...(city === undefined ? [] : [`is in ${city}`]),
+    ...(leaderWeight === undefined ? [] : [`has leader weight ${leaderWeight}`]),
+  ];
+  report(flags, { zone, city, leaderWeight }, `zone ${zone} ${changes.join(' and ')}`);
+}
+
 async function drain(client: EvenkeelClient, zone: string, flags: ChangeFlags): Promise<void> {
   await client.drainZone(zone);
-  if (flags.background !== true) {
-    await watchCluster(client, `leaders leave ${zone}`, timeoutMs(flags), (topology) => {
-      const { units, registryLeaderServerId } = topology;
-      const here = unitsLedIn(topology, zone);
-      const registryHere = serversIn(topology, zone).includes(registryLeaderServerId);
-      const unknown = units.filter(({ leaderServerId }) => leaderServerId === 0).length;
-      if (here === 0 && unknown === 0 && !registryHere) return '';
-      return `${here} of ${units.length} units${registryHere ? ', and the registry,' : ''} are led there`;
-    });
-  }
-  report(flags, { zone, drained: true }, `zone ${zone} leads nothing: its servers may be stopped`);
+  await watchCluster(client, flags, `leaders leave ${zone}`, (look) => {
+    const { units, registry } = look;
+    const here = unitsLedIn(look, zone);
+    const registryHere = serversIn(registry, zone).includes(registry.registryLeaderServerId);
+    const areLed = units.every(({ latest }) => (latest?.leaderServerId ?? 0) !== 0);
+    if (here === 0 && areLed && !registryHere) return '';
+    return `${here} of ${units.length} units${registryHere ? ', and the registry,' : ''} are led there`;
+  });
+  const text =
+    flags.background === true
+      ? `zone ${zone} is drained: its servers may be stopped once 'evenkeel zone list' shows that it leads nothing`
+      : `zone ${zone} leads nothing: its servers may be stopped`;
+  report(flags, { zone, drained: true }, text);
 }
 
 async function restore(client: EvenkeelClient, zone: string, flags: ChangeFlags): Promise<void> {
-  const before = await client.topology();
   await client.restoreZone(zone);
-  if (flags.background !== true && mayLead(before, zone)) {
-    await watchCluster(client, `leaders come home to ${zone}`, timeoutMs(flags), (topology) => {
-      const here = unitsLedIn(topology, zone);
-      const due = homeIn(topology, zone);
-      return here >= due ? '' : `${here} of ${due} units are led there`;
-    });
-  }
+  await watchCluster(client, flags, `leaders come home to ${zone}`, (look) => {
+    const here = unitsLedIn(look, zone);
+    const due = homeIn(look, zone);
+    return here >= due ? '' : `${here} of ${due} units are led there`;
+  });
   report(flags, { zone, drained: false }, `zone ${zone} is back`);
-}
-
-function serversIn({ servers }: Topology, zone: string): number[] {
-  return servers.filter((server) => server.zone === zone).map(({ id }) => id);
-}
-
-/** Counts the units that the answering server knows to be led in this zone. */
-function unitsLedIn(topology: Topology, zone: string): number {
-  const there = serversIn(topology, zone);
-  return topology.units.filter(({ leaderServerId }) => there.includes(leaderServerId)).length;
-}
-
-function mayLead({ zones }: Topology, zone: string): boolean {
-  return zones.some(({ name, leaderWeight }) => name === zone && leaderWeight > 0);
-}
-
-/**
- * Gives the number of units that the zone leads when all leaders are home. It is at least the
- * zone's share by weight.
- */
-function homeIn({ zones, units }: Topology, zone: string): number {
-  const open = zones.filter(({ drained }) => !drained);
-  const total = open.reduce((sum, { leaderWeight }) => sum + leaderWeight, 0);
-  const own = open.find(({ name }) => name === zone)?.leaderWeight ?? 0;
-  return total === 0 ? 0 : Math.floor((units.length * own) / total);
 }

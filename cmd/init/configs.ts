@@ -17,6 +17,7 @@ const PEER_PORT_OFFSET = 100;
 export interface LayoutFlags {
   readonly server: readonly string[];
   readonly units: string;
+  readonly copies?: '3' | '5';
   readonly configDir: string;
   readonly dataDir: string;
   readonly administrator: readonly string[];
@@ -33,9 +34,12 @@ interface Place {
 /** Gives the configuration of each server, checked as that server will check it. */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
   const places = checkPlaces(flags.server);
+  if (flags.copies === '5' && places.length < 5)
+    throw new MisuseError(`--copies 5 needs five servers, and there are ${places.length}`);
   const shared = {
     dataDir: flags.dataDir,
     units: parseWhole('--units', flags.units, 256, 1),
+    ...(flags.copies && { copies: Number(flags.copies) as 3 | 5 }),
     zones: zonesOf(places),
     servers: places.map(({ zone, address, peerAddress }, i) => ({
       id: i + 1,
@@ -62,17 +66,17 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
   return configs;
 }
 
-function parsePlace(text: string): Place {
+export function parsePlace(text: string, flag = '--server'): Place {
   const [, city, zone, host, portText = '7401'] = PLACE.exec(text) ?? [];
   if (zone === undefined || !isAddress(`${host}:1`)) {
     throw new MisuseError(
-      `--server takes [CITY/]ZONE=HOST[:PORT], such as hz1=10.0.0.1, got '${text}'`,
+      `${flag} takes [CITY/]ZONE=HOST[:PORT], such as hz1=10.0.0.1, got '${text}'`,
     );
   }
   if (host === '0.0.0.0' || host === '[::]') {
-    throw new MisuseError(`--server ${text}: name the host at which others reach this server`);
+    throw new MisuseError(`${flag} ${text}: name the host at which others reach this server`);
   }
-  const port = parseWhole('the port of --server', portText, PORT_MAX - PEER_PORT_OFFSET, 1);
+  const port = parseWhole(`the port of ${flag}`, portText, PORT_MAX - PEER_PORT_OFFSET, 1);
   return {
     city,
     zone,
@@ -84,7 +88,7 @@ function parsePlace(text: string): Place {
 
 /** Reads values of `--server`, which need not make a whole cluster yet. */
 export function checkPlaces(texts: readonly string[]): Place[] {
-  const places = texts.map(parsePlace);
+  const places = texts.map((text) => parsePlace(text));
   const all = places.flatMap((place) => [place.address, place.peerAddress, place.metricsListen]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { MisuseError } from '../terminal/exit.ts';
@@ -14,6 +14,7 @@ import {
   writeClusterFiles,
 } from './cluster-files.ts';
 import { configsOf, type LayoutFlags, SECRET_FILE } from './configs.ts';
+import { initJoiner, type JoinFlags } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from './systemd-unit.ts';
 
@@ -23,7 +24,8 @@ The zones of the first server's city lead.
 
 Example:
   evenkeel init retail --administrator ann --server hangzhou/hz1=10.0.0.1 \\
-    --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1`;
+    --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1
+  evenkeel init retail --join shanghai/sh2=10.1.1.1`;
 
 interface Flags extends LayoutFlags {
   readonly json?: true;
@@ -45,6 +47,7 @@ export function register(program: Command): void {
       (place, places?: string[]) => [...(places ?? []), place],
     )
     .option('--units <n>', 'shards of the books, for good', '4')
+    .addOption(new Option('--copies <n>', 'of each unit (default: 3)').choices(['3', '5']))
     .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
     .option(
@@ -52,9 +55,18 @@ export function register(program: Command): void {
       `who gets a certificate that may grant; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
       addAdministrator,
     )
+    .addOption(
+      new Option(
+        '--join <place>',
+        "[CITY/]ZONE=HOST[:PORT]: add one more server's files to a folder that init wrote",
+      ).conflicts(['server', 'units', 'copies', 'configDir', 'dataDir', 'administrator']),
+    )
+    .option('--id <n>', 'of the server that joins (default: the next in the folder)')
     .option('--json', 'JSON on stdout')
     .addHelpText('after', EXAMPLE)
-    .action(async (folder: string, given: GivenFlags) => {
+    .action(async (folder: string, given: GivenFlags & Partial<JoinFlags>) => {
+      if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
+      if (given.id !== undefined) throw new MisuseError('--id goes with --join');
       checkEmpty(folder);
       init(folder, await completed(given));
     });
@@ -69,7 +81,8 @@ async function completed(given: GivenFlags): Promise<Flags> {
   const check = (places: readonly string[]) =>
     configsOf(newClusterId(), { ...given, server: places, administrator });
   // A wrong flag is told before the first question, for no answer could mend it.
-  check(['zone=localhost']);
+  const { copies: _, ...uncounted } = given;
+  configsOf(newClusterId(), { ...uncounted, server: ['zone=localhost'], administrator });
   const answers = await askForLayout({
     input: process.stdin,
     output: process.stderr,

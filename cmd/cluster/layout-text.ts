@@ -1,0 +1,95 @@
+import type { Survives, Topology } from '../../client/index.ts';
+import { registryViewOf, type UnitPlace, unitPlaces } from '../../live/checks/unit-places.ts';
+import { table } from '../terminal/show.ts';
+
+/** Where units live and what their commits rest on, as `status` and `survive` show it. */
+export interface LayoutReport {
+  readonly survives: Survives;
+  /** This many units commit by the rule already. */
+  readonly unitsGoneOver: number;
+  readonly keepers: readonly number[];
+  readonly units: readonly {
+    readonly id: number;
+    /** The list is null while the unit is on all servers. */
+    readonly serverIds: readonly number[] | null;
+    readonly zones: readonly string[];
+    /** The list is null unless a move is under way. */
+    readonly movingTo: readonly number[] | null;
+  }[];
+  readonly warnings: readonly string[];
+}
+
+export function layoutReport(views: readonly Topology[]): LayoutReport {
+  const registry = registryViewOf(views);
+  const { survives, keepers } = registry;
+  const places = unitPlaces(views);
+  return {
+    survives,
+    unitsGoneOver: places.filter(({ latest }) => latest?.survives === survives).length,
+    keepers,
+    units: places.map(({ id, isPlaced, servers, zones, isMoving, goal }) => ({
+      id,
+      serverIds: isPlaced ? servers : null,
+      zones,
+      movingTo: isMoving ? goal : null,
+    })),
+    warnings: [...cityWarnings(registry, places), ...copyWarnings(views, places)],
+  };
+}
+
+export function ruleText({ survives, unitsGoneOver, units }: LayoutReport): string {
+  const needs = survives === 'city' ? 'two cities' : 'two zones';
+  return `survive ${survives}: a commit needs servers of ${needs}; ${unitsGoneOver} of ${units.length} units commit by this rule`;
+}
+
+/** Gives no line for a cluster that has all units on all servers under the default rule. */
+export function layoutLines(report: LayoutReport): string[] {
+  const { units, keepers, survives } = report;
+  if (units.every(({ serverIds }) => serverIds === null))
+    return survives === 'city' ? [ruleText(report)] : [];
+  const rows = units.map(({ id, serverIds, zones, movingTo }) => [
+    `${id}`,
+    serverIds?.join(' ') ?? 'all',
+    zones.join(','),
+    movingTo?.join(' ') ?? '',
+  ]);
+  return [
+    '',
+    table([['unit', 'servers', 'limited to', 'moving to'], ...rows]),
+    `keepers, which hold every unit: ${keepers.map((id) => `server ${id}`).join(' and ')}`,
+    ruleText(report),
+  ];
+}
+
+function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[] {
+  if (registry.survives !== 'city') return [];
+  const cityOf = (id: number) => {
+    const zone = registry.servers.find((server) => server.id === id)?.zone;
+    return registry.zones.find(({ name }) => name === zone)?.city;
+  };
+  const citiesOf = (ids: readonly number[]) => [...new Set(ids.flatMap((id) => cityOf(id) ?? []))];
+  const cities = citiesOf(registry.servers.map(({ id }) => id));
+  if (cities.length < 3)
+    return [
+      `the servers stand in ${cities.join(' and ')} alone: the loss of one city may stop the bank until operators decide; add a third city`,
+    ];
+  const narrow = places.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
+  if (narrow.length === 0) return [];
+  return [
+    `unit ${narrow.join(', ')}: the copies lie in two cities, and the loss of one may stop them; see 'evenkeel unit place' and 'evenkeel unit balance'`,
+  ];
+}
+
+/** A copy counts while its server is a member and answers. */
+function copyWarnings(views: readonly Topology[], places: readonly UnitPlace[]): string[] {
+  const { copies, servers: members } = registryViewOf(views);
+  const counts = (id: number) =>
+    members.some((member) => member.id === id) && views.some(({ serverId }) => serverId === id);
+  const few = places.filter(
+    ({ isPlaced, servers }) => isPlaced && servers.filter(counts).length < copies,
+  );
+  if (few.length === 0) return [];
+  return [
+    `unit ${few.map(({ id }) => id).join(', ')}: fewer than ${copies} copies answer; bring the servers back, or add others and remove these`,
+  ];
+}

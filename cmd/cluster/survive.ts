@@ -1,0 +1,51 @@
+import { Argument, type Command } from 'commander';
+import type { EvenkeelClient, Survives, Topology } from '../../client/index.ts';
+import { coloured } from '../terminal/colour.ts';
+import { askViews } from './ask-servers.ts';
+import {
+  type ChangeFlags,
+  COPY_TIMEOUT_SECONDS,
+  changingLayout,
+  report,
+  withChange,
+} from './change.ts';
+import { layoutReport, ruleText } from './layout-text.ts';
+import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
+
+export function register(program: Command): void {
+  const loss = new Argument('[loss]', 'without it the present rule is shown');
+  withChange(
+    program
+      .command('survive')
+      .addArgument(loss.choices(['zone', 'city']))
+      .description('what a commit must outlive: the loss of a zone, or of a whole city'),
+    'all units have gone over',
+    COPY_TIMEOUT_SECONDS,
+  ).action(async (survives: Survives | undefined, flags: ChangeFlags) => {
+    if (survives === undefined) show(await askViews(flags), flags);
+    else await changingLayout(flags, (client) => change(client, survives, flags));
+  });
+}
+
+async function change(client: EvenkeelClient, survives: Survives, flags: ChangeFlags) {
+  await client.survive(survives);
+  const last = await watchCluster(client, flags, `units go over to survive ${survives}`, (look) =>
+    unitsLeft(
+      look,
+      'are left',
+      (unit) =>
+        look.registry.survives !== survives ||
+        unit.latest?.survives !== survives ||
+        !isSettledIn(look, unit),
+    ),
+  );
+  if (last !== null) show(last.views, flags);
+  else report(flags, { survives }, `the units go over: 'evenkeel survive' shows how many have`);
+}
+
+function show(views: readonly Topology[], flags: ChangeFlags): void {
+  const layout = layoutReport(views);
+  const { survives, unitsGoneOver, units, warnings } = layout;
+  const lines = [ruleText(layout), ...warnings.map((text) => coloured('yellow', text))];
+  report(flags, { survives, unitsGoneOver, units: units.length, warnings }, lines.join('\n'));
+}

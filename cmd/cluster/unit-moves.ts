@@ -1,0 +1,167 @@
+import { type Command, Option } from 'commander';
+import type { EvenkeelClient, LayoutPlan } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import {
+  type ChangeFlags,
+  COPY_TIMEOUT_SECONDS,
+  changingLayout,
+  parseServerId,
+  report,
+  withChange,
+} from './change.ts';
+import { planText } from './plan-text.ts';
+import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+
+const UNIT_MAX = 65_535;
+
+interface MoveFlags extends ChangeFlags {
+  readonly from: string;
+  readonly to: string;
+}
+
+interface PlaceFlags extends ChangeFlags {
+  readonly zones?: string;
+  readonly anywhere?: true;
+}
+
+interface BalanceFlags extends ChangeFlags {
+  readonly apply?: true;
+  readonly copies?: '3' | '5';
+}
+
+/** Adds the subcommands of `unit` that change where units live. */
+export function registerMoves(unit: Command): void {
+  const moving = (command: Command) =>
+    withChange(command, 'the copies are in place', COPY_TIMEOUT_SECONDS);
+  moving(
+    unit
+      .command('move <unit>')
+      .description('move one copy of a unit to another server, while it books')
+      .requiredOption('--from <server>', 'the server that gives its copy up')
+      .requiredOption('--to <server>', 'the server that takes its place, and its lead'),
+  ).action(move);
+  moving(
+    unit
+      .command('place <unit>')
+      .description('limit a unit to zones, and move the copies that lie elsewhere')
+      .option('--zones <list>', 'the zones that may hold it, separated by commas')
+      .addOption(new Option('--anywhere', 'lift the limit').conflicts('zones')),
+  ).action(place);
+  moving(
+    unit
+      .command('balance')
+      .description('show how copies and leaders would be spread evenly over the servers')
+      .option('--apply', 'carry the plan out')
+      .addOption(
+        new Option('--copies <n>', 'of each unit from now on (default: as now)').choices([
+          '3',
+          '5',
+        ]),
+      ),
+  ).action(balance);
+  moving(
+    unit
+      .command('keepers <server> <other-server>')
+      .description('choose the two servers that hold every unit, for auditors and backups'),
+  ).action(keepers);
+}
+
+function move(unitText: string, flags: MoveFlags): Promise<void> {
+  const unitId = parseWhole('unit', unitText, UNIT_MAX, 1);
+  const [from, to] = [parseServerId('--from', flags.from), parseServerId('--to', flags.to)];
+  return changingLayout(flags, async (client) => {
+    const plan = await client.moveUnit(unitId, { from, to });
+    const what = `unit ${unitId} moves from server ${from} to server ${to}`;
+    const done = await follow(client, flags, what, plan);
+    const text = done ? `unit ${unitId} has moved from server ${from} to server ${to}` : what;
+    report(flags, { unitId, ...plan, done }, text);
+  });
+}
+
+function place(unitText: string, flags: PlaceFlags): Promise<void> {
+  const unitId = parseWhole('unit', unitText, UNIT_MAX, 1);
+  if (flags.zones === undefined && flags.anywhere !== true)
+    throw new MisuseError('give --zones, or --anywhere to lift the limit');
+  const zones = flags.zones?.split(',').map((zone) => zone.trim()) ?? [];
+  if (zones.includes(''))
+    throw new MisuseError(`--zones takes names such as hz1,hz2,sh1, got '${flags.zones}'`);
+  return changingLayout(flags, async (client) => {
+    const plan = await client.placeUnit(unitId, zones);
+    const done = await follow(client, flags, `unit ${unitId} goes to its zones`, plan);
+    const limit = zones.length === 0 ? 'may live in any zone' : `is limited to ${zones.join(', ')}`;
+    const moves = plan.moves.length === 0 ? '' : `${planText(plan, await client.topology())}\n`;
+    report(flags, { unitId, zones, ...plan, done }, `${moves}unit ${unitId} ${limit}`);
+  });
+}
+
+function balance(flags: BalanceFlags): Promise<void> {
+  const applied = flags.apply === true;
+  const copies = flags.copies && (Number(flags.copies) as 3 | 5);
+  return changingLayout(flags, async (client) => {
+    const before = await client.topology();
+    const plan = await client.balanceUnits({ apply: applied, copies });
+    const isEven = plan.moves.length === 0;
+    if (!flags.json && !isEven) console.log(planText(plan, before));
+    // Moves that were decided earlier are part of an even spread, and are waited for too.
+    const all = before.units.map(({ id }) => id);
+    const done = applied && (await follow(client, flags, 'units move', plan, all));
+    const shown = isEven ? 'no unit needs another move' : 'nothing was changed: --apply does it';
+    const carriedOut = done ? 'the units are spread evenly' : "'evenkeel status' shows the moves";
+    report(flags, { applied, ...plan, done }, applied ? carriedOut : shown);
+  });
+}
+
+function keepers(one: string, other: string, flags: ChangeFlags): Promise<void> {
+  const ids = [one, other].map((text) => parseServerId('server', text));
+  const who = `servers ${ids.join(' and ')}`;
+  return changingLayout(flags, async (client) => {
+    await client.setKeepers(ids);
+    const seen = await watchCluster(client, flags, `${who} get all units`, (look) =>
+      unitsLeft(
+        look,
+        'are missing',
+        (unit) => !isSettledIn(look, unit) || ids.some((id) => !unit.level.includes(id)),
+      ),
+    );
+    const done = seen !== null;
+    report(flags, { keepers: ids, done }, `${who} ${done ? 'hold' : 'are getting'} every unit`);
+  });
+}
+
+/** Waits until these units have their servers. Gives false if it was told not to wait. */
+async function follow(
+  client: EvenkeelClient,
+  flags: ChangeFlags,
+  what: string,
+  plan: LayoutPlan,
+  unitIds = plan.moves.map(({ unitId }) => unitId),
+): Promise<boolean> {
+  const look = await watchCluster(client, flags, what, movesLeft(plan, unitIds));
+  return look !== null;
+}
+
+/** Makes the condition to wait for. It throws if a later decision has sent a unit elsewhere. */
+export function movesLeft({ moves }: LayoutPlan, unitIds: readonly number[]) {
+  const goals = new Map(moves.map(({ unitId, toServerIds }) => [unitId, toServerIds]));
+  // The servers that answer may not have heard of the decision yet.
+  const seen = new Set<number>();
+  return (look: Look): string => {
+    const left = look.units.filter((unit) => {
+      if (!unitIds.includes(unit.id)) return false;
+      const goal = goals.get(unit.id) ?? unit.goal;
+      const isAimed = goal.toSorted(ascending).join() === unit.goal.toSorted(ascending).join();
+      if (isAimed) seen.add(unit.id);
+      else if (seen.has(unit.id) && isSettledIn(look, unit))
+        throw new FailedError(
+          `move_superseded: a later change has given unit ${unit.id} servers ${unit.goal.join(', ')}; look at 'evenkeel unit list'`,
+        );
+      return !isAimed || !isSettledIn(look, unit);
+    });
+    return left.length === 0 ? '' : `${left.length} of ${unitIds.length} units under way`;
+  };
+}
+
+function ascending(a: number, b: number): number {
+  return a - b;
+}

@@ -1,0 +1,46 @@
+import type { Topology } from '../../client/index.ts';
+import { preferredLeader } from '../../server/core/topology.ts';
+import { type Look, unitsLeft } from './watch-cluster.ts';
+
+export function serversIn({ servers }: Topology, zone: string): number[] {
+  return servers.filter((server) => server.zone === zone).map(({ id }) => id);
+}
+
+export function unitsLedIn({ registry, units }: Pick<Look, 'registry' | 'units'>, zone: string) {
+  const there = serversIn(registry, zone);
+  return units.filter(({ latest }) => there.includes(latest?.leaderServerId ?? 0)).length;
+}
+
+/**
+ * Gives the number of units that the zone leads at least when all leaders are home: those whose
+ * list says so, or while no unit has a list its share by weight.
+ */
+export function homeIn({ registry, units }: Look, zone: string): number {
+  const placed = units.filter(({ isPlaced }) => isPlaced);
+  const there = serversIn(registry, zone);
+  if (placed.length > 0)
+    return placed.filter(({ id }) => there.includes(homeOf(registry, id))).length;
+  const open = registry.zones.filter(
+    ({ name, drained }) => !drained && serversIn(registry, name).length > 0,
+  );
+  const total = open.reduce((sum, { leaderWeight }) => sum + leaderWeight, 0);
+  const own = open.find(({ name }) => name === zone)?.leaderWeight ?? 0;
+  return total === 0 ? 0 : Math.floor((units.length * own) / total);
+}
+
+/** Counts the units that are yet to be handed over. A server that is away or ails gets none. */
+export function handOversLeft(look: Look): string {
+  const well = look.views.filter(({ ailment }) => ailment === '').map(({ serverId }) => serverId);
+  return unitsLeft(look, 'to hand over', ({ id, isMoving, latest }) => {
+    const home = homeOf(look.registry, id);
+    return isMoving || (well.includes(home) && latest?.leaderServerId !== home);
+  });
+}
+
+function homeOf({ zones, servers, units, survives, keepers }: Topology, unit: number): number {
+  const placements = units.flatMap(({ id, placement }) =>
+    placement === undefined ? [] : [{ unit: id, servers: placement.servers }],
+  );
+  const layout = { survives, keepers, placements };
+  return preferredLeader({ zones, servers, units: units.length, layout }, unit);
+}

@@ -1,0 +1,109 @@
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { hostAndPort } from '../../client/connection/address.ts';
+import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
+import { checkConfig } from '../../server/node/config/config.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { writeWhole } from '../../server/node/files/whole-file.ts';
+import { issueServer } from '../../server/node/tls/issue.ts';
+import { readPair, writePair } from '../../server/node/tls/pem.ts';
+import { parseServerId } from '../cluster/change.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { toJson } from '../terminal/show.ts';
+import { CERTS_FOLDER, CONFIG_FILE } from './cluster-files.ts';
+import { parsePlace, SECRET_FILE, SERVER_PAIR } from './configs.ts';
+import { UNIT_FILE } from './systemd-unit.ts';
+
+export interface JoinFlags {
+  readonly join: string;
+  readonly id?: string;
+  readonly json?: true;
+}
+
+/** Adds the files of one more server to a folder that `init` wrote: all of them, or none. */
+export async function initJoiner(root: string, flags: JoinFlags): Promise<void> {
+  const model = newestIn(root);
+  const config = joinerConfig(model.config, flags);
+  const row = config.servers.at(-1)!;
+  const folder = join(root, `${row.zone}-${row.id}`);
+  const caFiles = tlsFilesIn(join(root, CERTS_FOLDER), 'ca');
+  const ca = await readPair(caFiles.certFile, caFiles.keyFile);
+  mkdirSync(folder);
+  try {
+    for (const file of [SECRET_FILE, UNIT_FILE].filter((one) =>
+      existsSync(join(model.folder, one)),
+    ))
+      copyFileSync(join(model.folder, file), join(folder, file));
+    const files = tlsFilesIn(folder, SERVER_PAIR);
+    writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
+    copyFileSync(caFiles.certFile, files.caFile);
+    writeWhole(folder, CONFIG_FILE, config);
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+  const newZones = config.zones!.slice(model.config.zones!.length);
+  const commands = [
+    ...newZones.map(
+      ({ name, city, leaderWeight }) =>
+        `evenkeel zone add ${name} --city '${city.replaceAll("'", "'\\''")}' --leader-weight ${leaderWeight}`,
+    ),
+    `evenkeel member add ${row.id} --zone ${row.zone} --address ${row.address} --peer-address ${row.peerAddress} --cert-name ${row.certName}`,
+    'evenkeel unit balance --apply',
+  ];
+  const text = `server ${row.id} in ${row.zone}: ${folder}
+
+1. Copy these files to its machine and start it, as you did with the others. It waits to be added.
+2. Run anywhere:
+   ${commands.join('\n   ')}`;
+  console.log(flags.json ? toJson({ server: { ...row, folder }, commands }) : text);
+}
+
+/** The server with the highest id knows of all that were written before it. */
+function newestIn(root: string): { folder: string; config: ConfigInput } {
+  const found = (existsSync(join(root, CERTS_FOLDER)) ? readdirSync(root) : [])
+    .map((name) => join(root, name))
+    .filter((folder) => existsSync(join(folder, CONFIG_FILE)))
+    .map((folder) => ({ folder, config: readConfig(join(folder, CONFIG_FILE)) }));
+  const [newest] = found.toSorted((a, b) => b.config.server - a.config.server);
+  if (newest !== undefined) return newest;
+  throw new MisuseError(`--join: ${root} is no folder that 'evenkeel init' has written`);
+}
+
+function readConfig(file: string): ConfigInput {
+  try {
+    const config = JSON.parse(readFileSync(file, 'utf8')) as ConfigInput;
+    const { zones } = checkConfig(config, file).config;
+    return { ...config, zones: [...zones] };
+  } catch (cause) {
+    throw new MisuseError(`--join: ${file} can't be read: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
+  const { city, zone, address, peerAddress, metricsListen } = parsePlace(flags.join, '--join');
+  const id = flags.id === undefined ? model.server + 1 : parseServerId('--id', flags.id);
+  if (id <= model.server)
+    throw new MisuseError(`--id: ids are never used again, so take one above ${model.server}`);
+  const zones = model.zones!;
+  const known = zones.find(({ name }) => name === zone);
+  if (known === undefined && city === undefined)
+    throw new MisuseError(`--join: zone ${zone} is new, so name its city, as in CITY/${zone}=HOST`);
+  if (known !== undefined && city !== undefined && city !== known.city)
+    throw new MisuseError(`--join: zone ${zone} is in ${known.city}, not in ${city}`);
+  const leaderWeight = zones.find((one) => one.city === city)?.leaderWeight ?? 0;
+  const config = {
+    ...model,
+    server: id,
+    join: true,
+    metricsListen,
+    zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
+    servers: [...model.servers, { id, zone, address, peerAddress, certName: certNameOf(id) }],
+  };
+  try {
+    checkConfig(config, '--join makes no server of this cluster');
+  } catch (cause) {
+    throw new MisuseError((cause as Error).message, { cause });
+  }
+  return config;
+}
