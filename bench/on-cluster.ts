@@ -13,7 +13,10 @@ export interface OnClusterOptions
 /** Runs `work` on new servers with a client beside each, and ends them afterwards. */
 export function onCluster<T>(
   options: OnClusterOptions,
-  more: Pick<LocalClusterOptions, 'zones' | 'drill' | 'overrides' | 'tls' | 'administrators'>,
+  more: Pick<
+    LocalClusterOptions,
+    'zones' | 'grows' | 'drill' | 'overrides' | 'tls' | 'administrators'
+  >,
   work: (cluster: LocalCluster, clients: readonly EvenkeelClient[]) => Promise<T>,
 ): Promise<T> {
   const { dataDir, progress } = options;

@@ -15,6 +15,7 @@ import { register as registerGrowth } from './growth.ts';
 import { register as registerMachine } from './machine.ts';
 import { register as registerOverload } from './overload.ts';
 import { register as registerPeers } from './peers.ts';
+import { register as registerRooms } from './rooms.ts';
 import {
   type FolderFlags,
   type LoadFlags,
@@ -70,6 +71,7 @@ export function register(program: Command): void {
   registerMachine(command);
   registerOverload(command);
   registerPeers(command);
+  registerRooms(command);
   registerShares(command);
 }
 

@@ -1,0 +1,97 @@
+import { type Asked, longestGapMs } from '../failover/gaps.ts';
+import { latencyOf } from '../latency.ts';
+
+/** All times count from the start of the load. */
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** These figures are of the transfers that fell due within a span of time. */
+export interface Figures extends Span {
+  readonly transfers: number;
+  readonly failed: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly slowestMs: number;
+}
+
+export interface PhaseReport extends Figures {
+  readonly name: string;
+  /** The unit that was silent longest gave no client an answer for this long. */
+  readonly pauseMs: number;
+}
+
+export type Part = 'leads' | 'votes' | 'follows';
+
+/** A server had a copy of a unit, in one part, for a span of time. */
+export interface Stay extends Span {
+  readonly unitId: number;
+  readonly serverId: number;
+  readonly part: Part;
+}
+
+export interface RoomsReport {
+  readonly ok: boolean;
+  readonly units: number;
+  readonly perSecond: number;
+  readonly servers: readonly {
+    readonly id: number;
+    readonly zone: string;
+    readonly city: string;
+  }[];
+  readonly acknowledged: number;
+  readonly failed: number;
+  readonly pauseMs: number;
+  readonly phases: readonly PhaseReport[];
+  /** The same figures for each half second. */
+  readonly timeline: readonly Figures[];
+  readonly stays: readonly Stay[];
+  /** The checks have found this wrong. */
+  readonly wrong: readonly string[];
+}
+
+const TIMELINE_STEP_MS = 500;
+
+export function phaseOf(name: string, span: Span, asked: readonly Asked[]): PhaseReport {
+  const units = new Set(asked.flatMap((one) => one.units));
+  // A pause that begins in this phase counts whole, also where it ends in the next one.
+  const gaps = [...units].map((unit) => {
+    const next = asked.reduce(
+      (first, { units: touched, answeredMs: atMs }) =>
+        atMs !== null && atMs >= span.toMs && touched.includes(unit)
+          ? Math.min(first, atMs)
+          : first,
+      Infinity,
+    );
+    const toMs = Number.isFinite(next) ? next : span.toMs;
+    return longestGapMs(asked, new Set([unit]), { fromMs: span.fromMs, toMs });
+  });
+  return { name, ...figuresOf(span, asked), pauseMs: Math.round(Math.max(0, ...gaps)) };
+}
+
+export function timelineOf(endMs: number, asked: readonly Asked[]): Figures[] {
+  const steps = Array.from({ length: Math.ceil(endMs / TIMELINE_STEP_MS) }, (): Asked[] => []);
+  for (const one of asked) steps[Math.floor(one.dueMs / TIMELINE_STEP_MS)]?.push(one);
+  return steps.map((step, i) => {
+    const fromMs = i * TIMELINE_STEP_MS;
+    return figuresOf({ fromMs, toMs: Math.min(endMs, fromMs + TIMELINE_STEP_MS) }, step);
+  });
+}
+
+function figuresOf({ fromMs, toMs }: Span, asked: readonly Asked[]): Figures {
+  const due = asked.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs);
+  const times = due
+    .flatMap(({ dueMs, answeredMs }) => (answeredMs === null ? [] : [answeredMs - dueMs]))
+    .sort((a, b) => a - b);
+  const { p50, p99 } = latencyOf(times);
+  return {
+    fromMs,
+    toMs,
+    transfers: due.length,
+    failed: due.length - times.length,
+    p50Ms: p50,
+    p99Ms: p99,
+    slowestMs: Math.round(times.at(-1) ?? 0),
+  };
+}

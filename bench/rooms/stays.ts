@@ -1,0 +1,31 @@
+import type { Topology, TopologyUnit } from '../../client/index.ts';
+import type { Part, Stay } from './report.ts';
+
+/** Notes from the servers' answers which of them has had each unit, and when. */
+export class Stays {
+  readonly #all: { -readonly [Field in keyof Stay]: Stay[Field] }[] = [];
+  /** Holds the place in `#all` of each copy that was there at the last look. */
+  #open = new Map<string, number>();
+
+  get all(): readonly Stay[] {
+    return this.#all;
+  }
+
+  note(views: readonly Topology[], atMs: number): void {
+    for (const at of this.#open.values()) this.#all[at]!.toMs = atMs;
+    const open = new Map<string, number>();
+    for (const { serverId, units } of views) {
+      for (const unit of units.filter(({ hasCopy }) => hasCopy)) {
+        const stay = { unitId: unit.id, serverId, part: partOf(unit), fromMs: atMs, toMs: atMs };
+        const key = `${unit.id} ${serverId} ${stay.part}`;
+        open.set(key, this.#open.get(key) ?? this.#all.push(stay) - 1);
+      }
+    }
+    this.#open = open;
+  }
+}
+
+function partOf({ role }: TopologyUnit): Part {
+  if (role === 'leader') return 'leads';
+  return role === 'follower' || role === 'candidate' ? 'votes' : 'follows';
+}

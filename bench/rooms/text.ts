@@ -1,0 +1,25 @@
+import { count, timeText } from '../../page/figure-text.ts';
+import type { RoomsReport } from './report.ts';
+
+export const PHASE_COLUMNS = [
+  'phase',
+  'took',
+  'transfers',
+  'failed',
+  'median',
+  '99 %',
+  'slowest',
+  'longest pause',
+];
+
+export function phaseRows({ phases }: RoomsReport): string[][] {
+  return phases.map((phase) => [
+    phase.name,
+    timeText(phase.toMs - phase.fromMs),
+    count(phase.transfers),
+    count(phase.failed),
+    ...[phase.p50Ms, phase.p99Ms, phase.slowestMs, phase.pauseMs].map(timeText),
+  ]);
+}
+
+export const ALL_HOLDS = 'no request failed, nothing is lost or doubled, and all books agree';
