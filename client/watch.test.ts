@@ -1,5 +1,6 @@
-import { type ServerWritableStream, status } from '@grpc/grpc-js';
-import { afterEach, describe, expect, it } from 'vitest';
+import { Metadata, type ServerWritableStream, status } from '@grpc/grpc-js';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { formatServers, Trailer } from '../proto/trailers.ts';
 import { EvenkeelClient } from './client.ts';
 import type { ClientOptions } from './options.ts';
 import { FakeServer } from './testing/fake-server.ts';
@@ -49,6 +50,34 @@ async function take(client: EvenkeelClient, count: number, after = 0n): Promise<
 
 const numbers = (from: number, to: number) =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i);
+
+function sendTo(call: Call, ...servers: { address: string }[]): void {
+  const metadata = new Metadata();
+  metadata.set(Trailer.servers, formatServers(servers.map(({ address }) => address)));
+  call.emit('error', { code: status.UNAVAILABLE, details: 'no_copy: not here', metadata });
+}
+
+describe('watching a unit that lives elsewhere', () => {
+  it('follows it over servers that the client was not given, and calls none failed', async () => {
+    const last = await serve((request, call) => send(call, afterOf(request) + 1, 6));
+    const holder = await serve((_, call) => {
+      send(call, 1, 3);
+      sendTo(call, last);
+    });
+    const broken = await serve((_, call) => call.emit('error', { code: status.UNAVAILABLE }));
+    const given = await serve((_, call) => sendTo(call, broken, holder));
+    const onEvent = vi.fn();
+    expect(await take(connect([given], { onEvent }), 6)).toEqual(numbers(1, 6));
+    expect(onEvent).not.toHaveBeenCalled();
+  });
+
+  it('comes back to its own addresses from servers that name each other', async () => {
+    const one: FakeServer = await serve((_, call) => sendTo(call, other));
+    const other = await serve((_, call) => sendTo(call, one));
+    const holder = await serve((_, call) => send(call, 1, 2));
+    expect(await take(connect([one, holder]), 2)).toEqual([1, 2]);
+  });
+});
 
 describe('watching', () => {
   it('gives what comes, from where it was told to begin', async () => {

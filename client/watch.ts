@@ -16,10 +16,13 @@ const PATH = '/evenkeel.v1.Ledger/WatchEvents';
 const WAITING_MAX = 4;
 /** A stream of this length was served, though the server may have had nothing to send. */
 const SERVED_MS = 1_000;
+/** Of the servers that a refusal names this many are asked. A unit has no more copies. */
+const NAMED_MAX = 8;
 
 /**
  * Gives the events of one unit, whichever server sends them. When a server is lost, the next one
- * continues after the last event, so that no event is missing or comes twice.
+ * continues after the last event, so that no event is missing or comes twice. A server without the
+ * unit names those that have it, which are asked next, also if the client was not given them.
  */
 export class EventStream {
   readonly #options: UnaryOptions;
@@ -72,39 +75,46 @@ export class EventStream {
     const { signal } = this.#ending;
     let start = servers.preferred;
     let isRenewed = false;
-    for (let failures = 0; !this.#closed; failures += 1) {
-      const address = servers.address(start, failures);
+    let failures = 0;
+    /** These are asked before the next of the client's own addresses. */
+    let named: readonly string[] = [];
+    while (!this.#closed) {
+      const isNamed = named.length > 0;
+      const address = named[0] ?? servers.address(start, failures);
       const connection = servers.connection(address, failures);
       const startedMs = performance.now();
       const end =
         (await opened(connection, this.#servedMs + retryWindowMs, signal)) ??
-        (await this.#follow(connection));
+        (await this.#follow(connection, isNamed));
       if (this.#closed) return;
       const wasServed = this.#servedMs >= startedMs;
       // New credentials get one try, at the same server.
       isRenewed = (wasServed || !isRenewed) && end.isRenewable === true;
-      if (isRenewed) {
-        failures -= 1;
-        continue;
-      }
+      if (isRenewed) continue;
       const final = finalError(end, address);
       if (final !== null) throw final;
-      servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
+      if (!isNamed && end.servers === undefined)
+        servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
       if (wasServed) {
-        start = servers.positionOf(address);
+        if (!isNamed) start = servers.positionOf(address);
         failures = 0;
       }
-      const distrust = servers.distrust(failures + 1);
+      // Servers that name each other must not keep the stream going round without a pause.
+      const isHeeded = end.servers !== undefined && (wasServed || !isNamed);
+      named = isHeeded ? end.servers.slice(0, NAMED_MAX) : named.slice(1);
+      if (named.length > 0) continue;
+      failures += 1;
+      const distrust = servers.distrust(failures);
       if (distrust !== null) throw gaveUp(false, distrust);
       if (performance.now() - this.#servedMs > retryWindowMs) {
         throw gaveUp(false, reasonOf(address, end));
       }
-      await sleep(servers.delayMs(failures + 1), null, { signal }).catch(() => {});
+      await sleep(servers.delayMs(failures), null, { signal }).catch(() => {});
     }
   }
 
-  /** Follows one stream from its beginning to its end. */
-  #follow(connection: Connection): Promise<CallEnd> {
+  /** Follows one stream from its beginning to its end. A named server never gets the other calls. */
+  #follow(connection: Connection, isNamed: boolean): Promise<CallEnd> {
     if (this.#closed) return Promise.resolve(unavailable('closed'));
     const openedMs = performance.now();
     const message = encodeWatch(this.#watch);
@@ -122,7 +132,7 @@ export class EventStream {
       const call = connection.call(PATH, {
         onMessage: (message) => {
           this.#take(message, call);
-          this.#options.servers.succeeded(connection.address);
+          if (!isNamed) this.#options.servers.succeeded(connection.address);
         },
         onEnd: finish,
       });

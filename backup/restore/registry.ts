@@ -7,13 +7,13 @@ import type { ServerConfig } from '../../server/node/config/config.ts';
 /**
  * Gives the entries with which the registry of a restored cluster begins: zones and servers are the
  * new ones, and ledgers and grants those of the cut. Rights are in force if the new configuration
- * names administrators, as in any new cluster.
+ * names administrators, and units spread over more servers than copies, as in any new cluster.
  */
 export function registryEntries(
   { registry, time }: Pick<CutAbout, 'registry' | 'time'>,
-  { zones, servers, units, access }: ServerConfig,
+  { zones, servers, units, copies, access }: ServerConfig,
 ): RegistryEntry[] {
-  const topology = { zones, servers, units, ledgers: registry.ledgers };
+  const topology = { zones, servers, units, copies, ledgers: registry.ledgers };
   const hasRights = access.administrators.length > 0;
   const changes = registry.grants.map(({ ledger, ...grant }): RightsChange => {
     return { change: 'grant', ...grant, ledgers: ledger === ALL_LEDGERS ? [] : [ledger] };

@@ -1,5 +1,5 @@
 import { constants } from 'node:http2';
-import { Trailer } from '../../proto/trailers.ts';
+import { parseServers, Trailer } from '../../proto/trailers.ts';
 
 /** Node has such a type too, but the client's types must check without `@types/node`. */
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
@@ -38,6 +38,8 @@ export interface CallEnd {
   readonly nothingDone?: NothingDone;
   /** On a stream this is the number of the message that ended it, counted from 0. */
   readonly message?: number;
+  /** The server lacks what was asked for, and the servers at these addresses have it. */
+  readonly servers?: readonly string[];
 }
 
 export type NothingDone = 'overloaded' | 'disk_full';
@@ -71,6 +73,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     ...(message !== undefined && { message: message >>> 0 }),
     ...((nothingDone === 'overloaded' || nothingDone === 'disk_full') && { nothingDone }),
     ...(REFUSALS.includes(nothingDone) && { unprocessed: true }),
+    ...(Trailer.servers in trailers && { servers: parseServers(trailer(Trailer.servers)) }),
     ...(nothingDone === 'certificate_lapsed' && { hasLapsed: true }),
   };
 }

@@ -37,14 +37,15 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
 }
 
 /**
- * Finds a server that is not cut off, if there is one. The call itself is never repeated at another
+ * Finds a keeper that is not cut off, if there is one. The call itself is never repeated at another
  * server: after an unknown outcome that could take a second key.
  */
 async function serverInTouch(flags: ServersFlags): Promise<string> {
-  const inTouch = (await askAll(flags)).find(
-    (answer) =>
-      'topology' in answer &&
-      answer.topology.units.every(({ leaderServerId }) => leaderServerId !== 0),
-  );
+  const inTouch = (await askAll(flags)).find((answer) => {
+    if (!('topology' in answer)) return false;
+    const { keepers, serverId, units } = answer.topology;
+    const isKeeper = keepers.length === 0 || keepers.includes(serverId);
+    return isKeeper && units.every(({ leaderServerId }) => leaderServerId !== 0);
+  });
   return inTouch?.address ?? addressesOf(flags)[0]!;
 }

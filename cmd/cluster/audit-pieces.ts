@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
 import { userChannels } from '../../live/cluster/user-channel.ts';
-import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
 import { FailedError } from '../terminal/exit.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
@@ -15,7 +15,7 @@ const RESOURCE_EXHAUSTED = 8;
 const UNAVAILABLE = 14;
 const RETRY_MS = 500;
 
-/** Yields the pieces of an export or a backup, from the first server that gives any. */
+/** Yields the pieces of an export or a backup, from the first keeper that gives any. */
 export async function* auditPieces(
   flags: ConnectionFlags,
   interrupt: AbortSignal,
@@ -36,11 +36,14 @@ export async function* auditPieces(
   const begin = async () => {
     for (let tried = 0; ; tried += 1) {
       const address = addresses[tried % addresses.length]!;
-      const pieces = ask(calls, address, signal);
-      const first = await pieces.next().catch((error: Error) => error);
-      if (!(first instanceof Error)) return { first, pieces };
-      const isFinal = !isPassing(first) || performance.now() > untilMs;
-      if (isFinal) throw first;
+      try {
+        return await atKeeper(address, async (at) => {
+          const pieces = ask(calls, at, signal);
+          return { first: await pieces.next(), pieces };
+        });
+      } catch (error) {
+        if (!isPassing(error as Error) || performance.now() > untilMs) throw error;
+      }
       if ((tried + 1) % addresses.length === 0) await sleep(RETRY_MS, null, { signal });
     }
   };

@@ -30,6 +30,14 @@ const TABLE = `
   Cluster/RemoveServers        .      .     .      .      x        .       .             .
   Cluster/DrainZone            .      .     .      .      x        .       .             .
   Cluster/RestoreZone          .      .     .      .      x        .       .             .
+  Cluster/AddZone              .      .     .      .      x        .       .             .
+  Cluster/SetZone              .      .     .      .      x        .       .             .
+  Cluster/RemoveZone           .      .     .      .      x        .       .             .
+  Cluster/MoveUnit             .      .     .      .      x        .       .             .
+  Cluster/PlaceUnit            .      .     .      .      x        .       .             .
+  Cluster/BalanceUnits         .      .     .      .      x        .       .             .
+  Cluster/SetKeepers           .      .     .      .      x        .       .             .
+  Cluster/Survive              .      .     .      .      x        .       .             .
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .
   Cluster/GetTrialBalance      .      .     .      .      x        x       .             .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x

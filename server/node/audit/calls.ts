@@ -9,17 +9,18 @@ import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import type { ServerKeys } from './signing/signatures.ts';
 
 const { method } = Audit;
+const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
 
 /**
  * Gives the addresses of the servers to which a refusal sends its caller, or null for any other
  * error. Nothing of such a call was done.
  */
-export function sentTo(error: unknown): string[] | null {
+function sentTo(error: unknown): string[] | null {
   const [value] = (error as Partial<ServiceError>).metadata?.get(Trailer.servers) ?? [];
   return value === undefined ? null : parseServers(value.toString());
 }
 
-/** Asks a server, and while the answer is UNAVAILABLE each server that a refusal has named. */
+/** Asks a server, and while none can serve the call just now each server that a refusal has named. */
 export async function atKeeper<T>(
   address: string,
   ask: (address: string) => Promise<T>,
@@ -31,9 +32,8 @@ export async function atKeeper<T>(
     try {
       return await ask(next);
     } catch (error) {
-      const named = sentTo(error);
-      if (named === null && (error as ServiceError).code !== status.UNAVAILABLE) throw error;
-      for (const other of named ?? []) tried.add(other);
+      if (!PASSING.includes((error as ServiceError).code)) throw error;
+      for (const other of sentTo(error) ?? []) tried.add(other);
       last = error;
     }
   }

@@ -17,6 +17,7 @@ function start(
   keep = () => Promise.resolve(),
   checkpointMs = 1,
   sizeNow = () => 9,
+  holds = (_server: number, _log: number) => true,
 ) {
   const signed = new Set<number>();
   const answers = {
@@ -27,7 +28,7 @@ function start(
     sign: (items: readonly CosignedHead[]) =>
       items.map(({ head }) => {
         signed.add(head.log);
-        return `${head.log}`;
+        return `cluster/unit-${head.log}\n9\n`;
       }),
   };
   const ask = (name: keyof typeof answers, about: never) => Promise.resolve(answers[name](about));
@@ -49,7 +50,7 @@ function start(
       calls,
       led: () => UNITS,
       others: () => [{ id: 2, zone: 'hz2', address: 'two' }] as never,
-      holds: () => true,
+      holds,
       log: () => {},
     }),
   );
@@ -72,6 +73,14 @@ describe('rounds of checkpoints', () => {
     );
     await expect.poll(() => signed.has(100)).toBe(true);
     expect(signed.has(5)).toBe(false);
+  });
+
+  it('ask a server of its own logs alone, and sign none that no other zone keeps', async () => {
+    const cosign = vi.fn((heads: readonly LogHead[]) => Promise.resolve(heads.map(() => true)));
+    const signed = start(cosign, undefined, undefined, undefined, (_, log) => log > 97);
+    await expect.poll(() => signed.has(100)).toBe(true);
+    expect([...signed]).toEqual([98, 99, 100]);
+    expect(cosign.mock.calls.flat(2).map(({ log }) => log)).toEqual([98, 99, 100]);
   });
 
   it('come each second, also where each takes most of one', async () => {

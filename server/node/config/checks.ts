@@ -1,5 +1,6 @@
 import { LOCAL, nameProblem } from '../../core/access/grant.ts';
 import { comparableName, ledgerProblem } from '../../core/registry/ledger-definition.ts';
+import type { Topology } from '../../core/topology.ts';
 import { hostAndPort } from '../net/host-and-port.ts';
 import type { LinkRule } from '../peers/emulation.ts';
 import type { ConfigFields } from './schema.ts';
@@ -20,7 +21,6 @@ export function problemsOf(config: ConfigFields): string[] {
     ...addressProblems(config),
     ...certNameProblems(config),
     ...accessProblems(config),
-    ...linkProblems(config.links, config).map((problem) => `links.${problem}`),
   ];
 }
 
@@ -42,14 +42,15 @@ export function addressesOf(config: ConfigFields): { field: string; address: str
   return [...own, ...others];
 }
 
-function placeProblems({ server, zone, zones, servers }: ConfigFields): string[] {
+function placeProblems({ server, zone, zones, servers, join }: ConfigFields): string[] {
   const problems: string[] = [];
   const names = new Set(zones.map(({ name }) => name));
   servers.forEach((row, i) => {
     if (!names.has(row.zone)) problems.push(`servers.${i}.zone: ${row.zone} is not in zones`);
   });
   zones.forEach(({ name }, i) => {
-    if (servers.some((row) => row.zone === name)) return;
+    // A server that joins may name zones whose servers only the registry knows.
+    if (join || servers.some((row) => row.zone === name)) return;
     problems.push(`zones.${i}.name: ${name} has no server`);
   });
   const self = servers.find(({ id }) => id === server);
@@ -208,18 +209,25 @@ function addressProblems(config: ConfigFields): string[] {
 }
 
 /**
- * Lists the rules that name no known zone or server. Each line begins with the position of the
- * rule.
+ * Lists the rules that name a zone or server of which neither the configuration nor the registry
+ * knows. The configured rules may name those that are added later. Each line begins with the
+ * position of the rule.
  */
 export function linkProblems(
   rules: readonly LinkRule[],
-  { zones, servers }: Pick<ConfigFields, 'zones' | 'servers'>,
+  config: Pick<ConfigFields, 'zones' | 'servers' | 'links'>,
+  registry: Pick<Topology, 'zones' | 'servers'> | null,
 ): string[] {
+  const known = new Set([
+    '*',
+    ...[...config.zones, ...(registry?.zones ?? [])].map(({ name }) => name),
+    ...[...config.servers, ...(registry?.servers ?? [])].map(({ id }) => id),
+    ...config.links.flatMap(({ from, to }) => [from, to]),
+  ]);
   return rules.flatMap((rule, i) =>
     (['from', 'to'] as const).flatMap((field) => {
       const end = rule[field];
-      if (end === '*' || zones.some(({ name }) => name === end)) return [];
-      if (servers.some(({ id }) => id === end)) return [];
+      if (known.has(end)) return [];
       return [`${i}.${field}: ${end} is neither a zone nor a server`];
     }),
   );

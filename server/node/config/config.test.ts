@@ -255,8 +255,6 @@ describe('refused, naming the field:', () => {
     ],
     [{ ledgers: [{ ledger: 1, currency: '', scale: 0 }] }, 'ledgers.0.currency: must be 1 .. 32'],
     [{ ledgers: [{ ledger: 1, currency: 'Points', scale: 19 }] }, 'ledgers.0.scale: Too big'],
-    [{ links: [{ from: 'hz9', to: '*' }] }, 'links.0.from: hz9 is neither a zone nor a server'],
-    [{ links: [{ from: 1, to: 4 }] }, 'links.0.to: 4 is neither a zone nor a server'],
     [{ links: [{ from: 1, to: 2, delay: 4 }] }, 'links.0.delay: no such field'],
     [{ links: [{ from: 1, to: 2, delayMs: -1 }] }, 'links.0.delayMs: Too small'],
     [
@@ -315,6 +313,13 @@ describe('accepted, with a warning:', () => {
       'drill',
       'links',
       'zones',
+    ]);
+  });
+
+  test('tell of link rules for zones and servers that are yet to be added', () => {
+    expect(warningsOf(check({ links: [{ from: 'hz9', to: 4 }] })).slice(1)).toEqual([
+      expect.stringContaining('links.0.from: hz9 is neither a zone nor a server'),
+      expect.stringContaining('links.0.to: 4 is neither a zone nor a server'),
     ]);
   });
 

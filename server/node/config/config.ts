@@ -3,7 +3,7 @@ import { whyNoLease } from '../../../consensus/config.ts';
 import { isAddress } from '../../core/address.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { readTextFile } from '../text/text-file.ts';
-import { addressesOf, isLoopback, problemsOf } from './checks.ts';
+import { addressesOf, isLoopback, linkProblems, problemsOf } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
 import { type Environment, withoutServiceLinks } from './service-links.ts';
 
@@ -105,6 +105,8 @@ export function warningsOf(config: ServerConfig): string[] {
   }
   if (config.drill) warnings.push('drill: anyone on this machine can cut links');
   if (config.links.length > 0) warnings.push('links: the network between servers is emulated');
+  for (const problem of linkProblems(config.links, { ...config, links: [] }, null))
+    warnings.push(`links.${problem} of this file; the rule counts once one is added`);
   if (config.audit.enabled && config.audit.secretFile === undefined) {
     warnings.push('audit: no secretFile, so there is no audit log');
   }

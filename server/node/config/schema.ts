@@ -261,7 +261,7 @@ export const configSchema = z.strictObject({
       { name: 'sh1', city: 'shanghai', leaderWeight: 0 },
     ])
     .meta({
-      description: 'The data centres of a new cluster. `evenkeel zone` changes them afterwards.',
+      description: 'The data centres of a new cluster. `evenkeel zone` changes them afterwards. With `join` it must also have the zone of this server.',
     }),
   copies: z.literal([3, 5]).default(COPIES_BY_DEFAULT).meta({
     description:
@@ -295,7 +295,7 @@ export const configSchema = z.strictObject({
     }),
   links: linkRulesSchema.default([]).meta({
     description:
-      'Emulated network between servers, for clusters on one machine. Empty: the real one as it is.',
+      'Emulated network between servers, for clusters on one machine. Empty: the real one as it is. Rules may name zones and servers that are added later.',
   }),
   consensus: consensusSchema
     .prefault({})

@@ -14,8 +14,9 @@ const FIGURES: Figures = {
     tls: create(TlsSchema, { expiresAtMs: 1_800_000_000_000n, filesProblem: '"a" is no CA' }),
     servers: [1, 2, 3, 4].map((id) => create(ServerSchema, { id, zone: 'hz1' })),
     units: [
-      { ...UNIT!, openCrossings: 3n, oldestCrossingAgeMs: 12_400n },
-      { ...UNIT!, id: 2, role: Role.FOLLOWER, differsIndex: 0n },
+      { ...UNIT!, hasCopy: true, openCrossings: 3n, oldestCrossingAgeMs: 12_400n },
+      { ...UNIT!, hasCopy: true, id: 2, role: Role.FOLLOWER, differsIndex: 0n },
+      { ...UNIT!, hasCopy: false, id: 3, role: Role.NONE },
     ],
   },
   peers: [

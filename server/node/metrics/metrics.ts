@@ -74,7 +74,19 @@ export const METRICS = {
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',
     help: "Requests of this server's that the unit's leader has not answered.",
-    ...ofUnits(({ unansweredRequests }) => unansweredRequests),
+    // Requests also go to units of which this server has no copy.
+    label: 'unit',
+    samples: ({ topology }) => topology.units.map((unit) => [unit.unansweredRequests, unit.id]),
+  },
+  evenkeel_unit_moving: {
+    type: 'gauge',
+    help: '1 while a copy of the unit moves from one server to another.',
+    ...ofUnits(({ placement }) => Number((placement?.before.length ?? 0) > 0)),
+  },
+  evenkeel_unit_books_bytes: {
+    type: 'gauge',
+    help: "Size of this replica's books on the disk.",
+    ...ofUnits(({ booksBytes }) => booksBytes),
   },
   evenkeel_unit_open_crossings: {
     type: 'gauge',
@@ -226,13 +238,13 @@ function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samp
   return { label: 'log', samples: ({ audit }) => audit.map((one) => [value(one), one.log]) };
 }
 
-/** `value` gives null if this server has no such figure for the unit. */
+/** Only units with a copy here have a sample. `value` gives null if this server has no such figure for the unit. */
 function ofUnits(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
   return {
     label: 'unit',
     samples: ({ topology }) =>
       topology.units.flatMap((unit) => {
-        const found = value(unit);
+        const found = unit.hasCopy ? value(unit) : null;
         return found === null ? [] : [[Number(found), unit.id] as const];
       }),
   };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
-import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { LOG_FORMAT_VERSION } from '../../core/log/log.ts';
 import type { LogLine } from '../../core/log-line.ts';
@@ -80,6 +80,7 @@ export class ServerProcess {
   readonly #access: Access;
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
+  readonly #calls: ServerCalls;
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
@@ -206,6 +207,7 @@ export class ServerProcess {
       throw error;
     }
     const channels = memberChannels(() => this.#members, tls);
+    this.#calls = new ServerCalls(channels);
     this.#audit =
       audit &&
       new Audit(
@@ -226,6 +228,7 @@ export class ServerProcess {
       ledgers: this.#core.ledgers,
       changes: this.#core.changes,
       topology: () => this.#topology(),
+      askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       onDefect: (error) =>
@@ -295,6 +298,7 @@ export class ServerProcess {
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
     this.#metrics?.close();
+    this.#calls.close();
     await this.#access.close();
     await this.#audit?.close();
     await this.#storage.close();
@@ -308,7 +312,7 @@ export class ServerProcess {
     if (!drill || controlPort === undefined) return;
     this.#control = await startControl(controlPort, {
       setLinks: (rules) => {
-        const problems = linkProblems(rules, this.#config);
+        const problems = linkProblems(rules, this.#config, this.#core.registry.topology);
         if (problems.length === 0) this.links.setLinks(rules);
         return problems;
       },

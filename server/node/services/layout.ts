@@ -5,6 +5,7 @@ import { invalid } from '../../core/codec/reader.ts';
 import type { LayoutChange, LayoutPlan } from '../../core/placement/request.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
+import { assertRoom } from './room.ts';
 
 /** These calls change the zones, where units live, and what commits rest on. */
 export function layoutHandlers(deps: ServiceDeps) {
@@ -39,6 +40,9 @@ export function layoutHandlers(deps: ServiceDeps) {
         from: fromServerId,
         to: toServerId,
       } as const;
+      // The registry's own refusals come first, for they say more than a lack of room.
+      await changeLayout(deps, move, true, left);
+      await assertRoom(deps.topology(), deps.askTopology, unitId, toServerId);
       return planMessage(await changeLayout(deps, move, false, left));
     }),
     PlaceUnit: answer(method.placeUnit, async ({ unitId: unit, zones }, _, left) =>

@@ -33,6 +33,7 @@ import {
   WINDOW_BYTES,
 } from './limits.ts';
 import { fileDescriptors } from './reflection.ts';
+import type { AskTopology } from './room.ts';
 import { SubmitStream } from './submit.ts';
 import { type Report, unaryHandlers } from './unary.ts';
 import { type Feeds, WatchStreams } from './watch.ts';
@@ -62,6 +63,7 @@ export interface ServiceDeps {
   readonly ledgers: Ledgers;
   readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
   readonly topology: () => GetTopologyResponse;
+  readonly askTopology: AskTopology;
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;

@@ -104,6 +104,7 @@ export class Harness {
       ledgers: this.ledgers,
       changes: this.changes,
       topology: () => TOPOLOGY,
+      askTopology: () => Promise.reject(new Error('no other server')),
       feeds: this.feeds,
       audit: null,
       onDefect: (error) => this.defects.push(error),
