@@ -25,7 +25,8 @@ groups:
         annotations:
           summary: "A transfer out of unit {{ $labels.unit }} has been on its way for {{ $value | humanizeDuration }}"
       - alert: EvenkeelUnitWithoutLeader
-        expr: sum by (job, cluster, unit) (evenkeel_unit_leader) == 0
+        # Only servers with a copy say whether they lead, but every server counts its requests to every unit.
+        expr: count by (job, cluster, unit) (evenkeel_unit_leader or evenkeel_unit_unanswered_requests) unless on (job, cluster, unit) evenkeel_unit_leader == 1
         for: 10s
         labels: { severity: page }
         annotations:
@@ -65,7 +66,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not hear server {{ $labels.peer }}"
       - alert: EvenkeelReplicaBehind
-        expr: max by (job, cluster, unit) (evenkeel_unit_commit_index) - on (job, cluster, unit) group_right () evenkeel_unit_applied_index > 10000
+        # A new copy has applied nothing until its books have arrived, for which it gets an hour.
+        expr: >-
+          max by (job, cluster, unit) (evenkeel_unit_commit_index) - on (job, cluster, unit) group_right () evenkeel_unit_applied_index > 10000
+          unless (evenkeel_unit_applied_index == 0 unless evenkeel_unit_applied_index offset 1h == 0)
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -487,6 +487,9 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
 /**
  * The audit log: what auditors can check without trusting the bank's servers; docs/audit-format.md says what it holds.
  * Log 0 is that of the epochs, log n that of unit n. FAILED_PRECONDITION (`audit_off`) from a server that keeps none.
+ * Where units live on some of the servers, only the keepers have log 0 and serve Seal, Export, Backup and RotateKeys. The others
+ * answer UNAVAILABLE (`not_keeper`), and (`no_copy`) for the checkpoint of a unit that they lack. The trailer `evenkeel-servers`
+ * then has the addresses of the servers to ask.
  * Fields that a server doesn't know are refused or ignored as in ledger.proto.
  *
  * @generated from service evenkeel.v1.Audit

@@ -2401,6 +2401,8 @@ export const Ledger: GenService<{
    * from what the answering server has applied: only what is committed, in the unit's own order, which
    * is the same on every server, so that a stream may go on at another one. A reader that lags slows
    * its stream down and loses nothing. For the whole ledger open a stream for each unit.
+   * UNAVAILABLE (`no_copy`): this server lacks the unit, or the unit has moved away. The trailer
+   * `evenkeel-servers` has the addresses of the servers that have it.
    *
    * @generated from rpc evenkeel.v1.Ledger.WatchEvents
    */

@@ -42,6 +42,11 @@ function twoClusters(metric: string, well: string, ill: string): Record<string, 
   };
 }
 const IN_TWO = { ...JOB, cluster: 'two', ...UNIT };
+/** These series last for 70 minutes. */
+const NEW_COPY = {
+  [`evenkeel_unit_commit_index{${b},unit="1"}`]: '20000x720 20000',
+  [`evenkeel_unit_applied_index{${a},unit="1"}`]: '0x720 0',
+};
 
 const SCENES: Readonly<Record<string, readonly Scene[]>> = {
   EvenkeelAllServersDown: [
@@ -111,8 +116,14 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [[{ ...IN_TWO, ...PAGE }, 'Nobody leads unit 1: nothing is booked there']],
     },
     {
+      what: 'a unit whose copies are all on servers that are down',
+      series: { [`evenkeel_unit_unanswered_requests{${a},unit="1"}`]: '0' },
+      sounds: [[{ ...JOB, ...UNIT, ...PAGE }, 'Nobody leads unit 1: nothing is booked there']],
+    },
+    {
       what: 'a unit with one leader',
       series: {
+        'evenkeel_unit_unanswered_requests{job="evenkeel",instance="c",unit="1"}': '0',
         [`evenkeel_unit_leader{${a},unit="1"}`]: '1',
         [`evenkeel_unit_leader{${b},unit="1"}`]: '0',
       },
@@ -221,6 +232,13 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
         [`evenkeel_unit_applied_index{${a},unit="1"}`]: '5000',
       },
       sounds: [[{ ...AT_A, ...UNIT, ...TICKET }, 'a is 15000 entries behind in unit 1']],
+    },
+    { what: 'a new copy on its way', at: '30m', series: NEW_COPY, sounds: [] },
+    {
+      what: 'a new copy that never arrives',
+      at: '70m',
+      series: NEW_COPY,
+      sounds: [[{ ...AT_A, ...UNIT, ...TICKET }, 'a is 20000 entries behind in unit 1']],
     },
     {
       what: 'a second cluster that has booked less',
