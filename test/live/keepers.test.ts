@@ -85,7 +85,8 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   const ending = new AbortController();
   const watching = (async () => {
     for await (const event of client.watch({ unit, after: 0n, signal: ending.signal }))
-      if (event.kind !== 'account_created' && event.kind !== 'expired') seen.push(event.transfer.id);
+      if (event.kind !== 'account_created' && event.kind !== 'expired')
+        seen.push(event.transfer.id);
   })();
   await book();
   await until('the first event', WAIT_MS, () => seen.length === 1);

@@ -261,7 +261,8 @@ export const configSchema = z.strictObject({
       { name: 'sh1', city: 'shanghai', leaderWeight: 0 },
     ])
     .meta({
-      description: 'The data centres of a new cluster. `evenkeel zone` changes them afterwards. With `join` it must also have the zone of this server.',
+      description:
+        'The data centres of a new cluster. `evenkeel zone` changes them afterwards. With `join` it must also have the zone of this server.',
     }),
   copies: z.literal([3, 5]).default(COPIES_BY_DEFAULT).meta({
     description:
