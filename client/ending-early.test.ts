@@ -52,7 +52,7 @@ it.each(Object.entries(WRITES))('%s may be booked if it is ended once sent', asy
   await expect(ask(client, 2, { timeoutMs: 100 })).rejects.toMatchObject({
     code: 'outcome_unknown',
   });
-  expect([...server.books.booked.keys()]).toEqual([1n, 2n]);
+  await expect.poll(() => [...server.books.booked.keys()]).toEqual([1n, 2n]);
   expect(listeners(signal)).toBe(0);
 });
 

@@ -22,6 +22,12 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   RemoveServers: { serverIds: [9] },
   DrainZone: { zone: 'hz2' },
   RestoreZone: { zone: 'hz2' },
+  AddZone: { zone: 'sh2', city: 'shanghai' },
+  SetZone: { zone: 'hz2', leaderWeight: 2 },
+  RemoveZone: { zone: 'hz2' },
+  MoveUnit: { unitId: 1, fromServerId: 1, toServerId: 2 },
+  SetKeepers: { serverIds: [1, 2] },
+  Survive: { survives: 'SURVIVES_CITY' },
   Export: { all: true },
 };
 
