@@ -134,7 +134,7 @@ export class Audit {
     await this.thread.ask('hold', logs).catch(() => {});
   }
 
-  /** Gives the newest checkpoint of a log, or null if there is none. Throws `no_copy` and `not_keeper`. */
+  /** Gives the newest checkpoint of a log, if there is one. Throws `no_copy` and `not_keeper`. */
   checkpoint(log: number): Promise<string | null> {
     if (log > this.#place.units || this.#heldLogs().includes(log))
       return this.thread.ask('checkpoint', log);

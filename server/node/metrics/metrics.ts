@@ -238,7 +238,7 @@ function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samp
   return { label: 'log', samples: ({ audit }) => audit.map((one) => [value(one), one.log]) };
 }
 
-/** Only units with a copy here have a sample. `value` gives null if this server has no such figure for the unit. */
+/** Only units with a copy here have a sample, and only if `value` does not give null. */
 function ofUnits(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
   return {
     label: 'unit',

@@ -249,8 +249,8 @@ export class ServerProcess {
   }
 
   /**
-   * Resolves once this server knows a leader of every unit that it votes in. Until then `tell` gets what it waits
-   * for, whenever that changes.
+   * Resolves once this server knows a leader of every unit that it votes in. Until then `tell`
+   * gets what it waits for, whenever that changes.
    */
   async ready(tell: (waitsFor: string) => void = () => {}): Promise<void> {
     let told: string | null = null;
