@@ -16,7 +16,7 @@ const PATH = '/evenkeel.v1.Ledger/WatchEvents';
 const WAITING_MAX = 4;
 /** A stream of this length was served, though the server may have had nothing to send. */
 const SERVED_MS = 1_000;
-/** Of the servers that a refusal names this many are asked. A unit has no more copies. */
+/** At most this many of the servers that a refusal names are asked. A unit has no more copies. */
 const NAMED_MAX = 8;
 
 /**
