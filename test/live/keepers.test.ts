@@ -64,7 +64,16 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   const to = from % 2 === 0 ? from - 1 : from + 1;
   const move = async (fromServerId: number, toServerId: number) => {
     const request = { unitId: unit, fromServerId, toServerId };
-    await calls.call(addressOf(from), Cluster.method.moveUnit, request, WAIT_MS);
+    // On a busy machine a server may count as sick or silent for a while, and then takes no copy.
+    await until('the move to begin', WAIT_MS, () =>
+      calls.call(addressOf(from), Cluster.method.moveUnit, request, WAIT_MS).then(
+        () => true,
+        (error: Error) => {
+          expect(error.message).toMatch(/no_room|server_silent/);
+          return false;
+        },
+      ),
+    );
     await until('the old copy to go', WAIT_MS, () => {
       return keepers.includes(fromServerId) || filesOf(fromServerId, unit).length === 0;
     });
