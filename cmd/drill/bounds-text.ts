@@ -14,6 +14,8 @@ export function boundsText(bounds: Bounds): string[] {
   if (longestGapMs !== undefined)
     texts.push(`no unit that is asked goes without a success for ${longestGapMs} ms`);
   if (p99Ms !== undefined) texts.push(`99 % are answered within ${p99Ms} ms`);
+  if (bounds.longestAnswerMs !== undefined)
+    texts.push(`all are answered within ${bounds.longestAnswerMs} ms`);
   if (failed !== undefined)
     texts.push(failed === 0 ? 'no request fails' : `at most ${failed} fail`);
   if (failBackMs !== undefined) {

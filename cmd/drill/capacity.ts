@@ -34,7 +34,7 @@ export function register(drill: Command): void {
     .command('capacity')
     .description('the highest rate of transfers at which simulated servers keep up')
     .option('--cores <n>', 'servers and clients share one machine of so many cores, and its disk')
-    .option('--topology <servers>', 'in hz1, hz2 and sh1: 1-1-1 or 2-2-1', '1-1-1')
+    .option('--topology <servers>', 'in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1', '1-1-1')
     .option('--units <n>', 'shards of the books', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
     .option('--crossings <share>', 'share of transfers between units, 0 to 1', '0.1')

@@ -24,7 +24,7 @@ export function addPlanFlags(command: Command): Command {
     .option('--rate <n>', 'requests a second, over all zones')
     .option('--duration <time>', 'of the load, such as 60s, 5m or 24h')
     .option('--units <n>', 'shards of the books')
-    .option('--topology <servers>', 'in hz1, hz2 and sh1: 1-1-1 or 2-2-1')
+    .option('--topology <servers>', 'in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
     .option('--weights <shares>', 'of the leaders in hz1, hz2 and sh1: 1:1:0 or 1:1:1');
 }
 
@@ -49,6 +49,7 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
     weights: flags.weights ?? drill.weights,
     units,
     durationMs,
+    ...(drill.survives !== undefined && { survives: drill.survives }),
     ...(drill.cores !== undefined && { cores: drill.cores }),
     load: {
       ...load,

@@ -8,12 +8,13 @@ import {
 } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { Accounts, CODE, LEDGER } from '../load/accounts.ts';
+import { goHome } from '../run/founding.ts';
 import { type Costs, quantile } from '../world/costs.ts';
 import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
 import { hashOf } from '../world/run-hash.ts';
 import type { TopologyName } from '../world/topologies.ts';
-import { TOPOLOGIES } from '../world/topologies.ts';
+import { foundingOf, isSpread } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
 import type { Probe } from './knee.ts';
 
@@ -79,7 +80,7 @@ class RateProbe {
       seed,
       units,
       costs,
-      servers: TOPOLOGIES[topology],
+      ...foundingOf(topology, '1:1:0'),
       ...(cores === null ? {} : { sharedCores: cores }),
       server: { residentTransfersMax: 16_384, segmentBytes: 16 << 20, logCacheBytes: 16 << 20 },
     });
@@ -104,6 +105,7 @@ class RateProbe {
     const { warmUpMs, durationMs, batch } = this.#options;
     const { scheduler } = this.#world;
     this.#world.start();
+    if (isSpread(this.#options.topology)) goHome(this.#world);
     this.#createAccounts();
     const startUs = scheduler.nowUs + warmUpMs * MS_US;
     this.#endUs = startUs + durationMs * MS_US;

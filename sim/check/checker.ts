@@ -13,6 +13,8 @@ export interface CheckedRun {
   readonly balances: TrialBalances;
   /** A calm run has no planned faults. */
   readonly isCalm: boolean;
+  /** Nothing but orders of operators was planned. */
+  readonly hasOnlyOrders?: boolean;
   /** Each unit stands here as often as it lost its leader or got one since the load began. */
   readonly moved: readonly number[];
 }
@@ -75,4 +77,11 @@ export interface MoneyProof {
   readonly creditsPosted: bigint;
   readonly debitsPending: bigint;
   readonly creditsPending: bigint;
+}
+
+/** One wrong is enough to fail, and a broken run may give one an entry, so only so many are kept. */
+const WRONG_MAX = 100;
+
+export function note(list: string[], text: string): void {
+  if (list.length < WRONG_MAX) list.push(text);
 }

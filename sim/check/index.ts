@@ -8,8 +8,19 @@ import { linearizable } from './linearizable.ts';
 import { members } from './members.ts';
 import { money } from './money.ts';
 import { once } from './once.ts';
+import { nowhereElse } from './places.ts';
 import { trialBalances } from './trial-balances.ts';
-import { keptPromises, leadersStay, noGoingBack, oneLeader, sameLog } from './watched.ts';
+import {
+  commitsRest,
+  deletedRemembers,
+  keptPromises,
+  leadersStay,
+  levelFirst,
+  noGoingBack,
+  oneCopyAtATime,
+  oneLeader,
+  sameLog,
+} from './watched.ts';
 
 export type { CheckedBooks, CheckedRun, Checker, CheckResult } from './checker.ts';
 export { acknowledgedProof } from './kept.ts';
@@ -25,7 +36,12 @@ export const CHECKERS: readonly Checker[] = [
   noGoingBack,
   keptPromises,
   sameLog,
+  commitsRest,
+  levelFirst,
+  deletedRemembers,
+  oneCopyAtATime,
   members,
+  nowhereElse,
   copies,
   money,
   trialBalances,

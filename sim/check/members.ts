@@ -1,6 +1,9 @@
 import { decodeMembership, isJoint, membersOf, voterSetsOf } from '../../consensus/membership.ts';
 import { EntryKind, type Membership, type ServerId } from '../../consensus/types.ts';
+import { isSameSet } from '../../server/core/placement/lists.ts';
+import { isAtRest } from '../../server/core/placement/revision.ts';
 import { zoneSafeVoters } from '../../server/core/replication/voters.ts';
+import { holdersOf, placementOf, votersOfList } from '../../server/core/topology.ts';
 import type { World } from '../world/world.ts';
 import { type Checker, resultOf } from './checker.ts';
 import { unitNumbers } from './unit-copies.ts';
@@ -8,7 +11,7 @@ import { unitNumbers } from './unit-copies.ts';
 /**
  * Each change of a unit's members follows an entry of the registry that is no older than that of
  * the change before. One that chooses voters leaves no zone half of the votes that could do with
- * less.
+ * less, and a placed unit that could lose any zone stays so unless it loses a server.
  */
 export const members: Checker = {
   name: 'members as the registry names them',
@@ -18,7 +21,7 @@ export const members: Checker = {
     for (const unit of unitNumbers(world)) {
       made += 1;
       let before = 0;
-      let votersBefore = '';
+      let votersBefore: readonly ServerId[] = [];
       for (const { index, kind, payload } of watch.logs.get(unit)?.all() ?? []) {
         if (kind !== EntryKind.membership) continue;
         const membership = decodeMembership(payload);
@@ -29,9 +32,12 @@ export const members: Checker = {
         before = follows;
         // Older releases name no entry, and let all servers vote. What they chose may stand for a
         // while, since new learners come in before any vote changes hands.
-        const isChosen = follows > 0 && voters.join() !== votersBefore;
-        votersBefore = voters.join();
-        if (isChosen && canDoWithLess(world, voters))
+        const isChosen = follows > 0 && voters.join() !== votersBefore.join();
+        const isWorse =
+          placementOf(world.topology, unit) !== undefined &&
+          isStepBack(world, votersBefore, voters);
+        votersBefore = voters;
+        if (isChosen && (isWorse || canDoWithLess(world, voters)))
           wrong.push(`${text}: of the voters ${voters.join(', ')} half are in one zone`);
       }
     }
@@ -39,16 +45,52 @@ export const members: Checker = {
   },
 };
 
-/** All groups have the members that the registry names, no others, and any one zone may be lost. */
+/**
+ * All groups have the members and the commit rule that the registry names, only those servers have
+ * a replica, and any one zone may be lost.
+ */
 export function membersAreThere(world: World): boolean {
-  const wanted = world.topology.servers.map(({ id }) => id).join();
-  const running = world.members.flatMap(({ server }) => (server === null ? [] : [server]));
-  return running.every(({ registry, units }) =>
-    [registry, ...units].every(({ group }) => {
-      const { membership } = group.raft;
-      return membersOf(membership).join() === wanted && isSettled(world, membership);
-    }),
-  );
+  return misplaced(world) === null;
+}
+
+/** Names the first group that is not as membersAreThere wants it, or gives null. */
+export function misplaced(world: World): string | null {
+  const { topology } = world;
+  const inTwoCities = topology.layout?.survives === 'city';
+  for (const unit of [0, ...unitNumbers(world)]) {
+    const placement = placementOf(topology, unit);
+    if (placement !== undefined && !isAtRest(placement))
+      return `still to move: ${JSON.stringify(placement)}`;
+    const holders = holdersOf(topology, unit);
+    for (const { id, server, books } of world.members) {
+      if (server === null) continue;
+      const where = `unit ${unit} of servers ${holders.join(', ')}, on server ${id}`;
+      const membership = (unit === 0 ? server.registry : server.unit(unit))?.group.raft.membership;
+      if (!holders.includes(id)) {
+        if (membership !== undefined || books.has(unit)) return `${where}: it is still there`;
+        continue;
+      }
+      if (membership === undefined) return `${where}: it is missing`;
+      const isRight =
+        isSameSet(membersOf(membership), holders) &&
+        (placement === undefined ||
+          isSameSet(membership.voters, votersOfList(placement.servers))) &&
+        (membership.inTwoCities === true) === inTwoCities &&
+        isSettled(world, membership);
+      if (!isRight) return `${where}: ${JSON.stringify(membership)}`;
+    }
+  }
+  return null;
+}
+
+function isStepBack(
+  world: World,
+  before: readonly ServerId[],
+  voters: readonly ServerId[],
+): boolean {
+  const { removed = [] } = world.topology;
+  const wasSafe = before.length > 0 && !hasHalfInOneZone(world, before);
+  return wasSafe && hasHalfInOneZone(world, voters) && !before.some((id) => removed.includes(id));
 }
 
 function isSettled(world: World, membership: Membership): boolean {

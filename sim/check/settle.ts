@@ -1,7 +1,8 @@
 import { preferredLeader } from '../../server/core/topology.ts';
+import { cityOf } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import type { CheckedRun, Finding } from './checker.ts';
-import { membersAreThere } from './members.ts';
+import { membersAreThere, misplaced } from './members.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 export const LIVENESS = 'alive after heal';
@@ -39,6 +40,8 @@ interface Step {
   readonly what: string;
   readonly seconds: number;
   readonly done: () => boolean;
+  /** Says what is amiss if the step is not done in time. */
+  readonly amiss?: () => string | null;
 }
 
 /**
@@ -58,34 +61,57 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
     {
       what: 'all members in their places',
       seconds: SETTLED_SECONDS,
-      done: () => membersAreThere(world),
+      done: () => allRun(world) && membersAreThere(world),
+      amiss: () => misplaced(world),
     },
     { what: 'all leaders home', seconds: homeSeconds, done: () => leadersAreHome(world) },
     { what: 'all expired that was pending', seconds: endedSeconds, done: () => allEnded(world) },
     { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => settled(world) },
+    {
+      // A change whose operator has given up may come true late.
+      what: 'all at rest together',
+      seconds: SETTLED_SECONDS,
+      done: () => allRun(world) && membersAreThere(world) && settled(world),
+      amiss: () => misplaced(world),
+    },
   ];
+  world.followRegistry();
   return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
 }
 
 /**
- * A server that leads ends while nothing else is under way, so that no other sync helps those who
- * take over.
+ * The zone of a server that leads is lost while nothing else is under way, so that no other sync
+ * helps those who take over. A zone is spared if it is a unit's second city and commits need that.
  */
 export function loseIdleLeader(world: World): readonly Finding[] {
-  const { id } = world.hosts.find(({ server }) =>
-    server?.units.some((unit) => unit.group.serving),
-  )!;
-  world.kill(id);
-  const what = `all units led without server ${id}`;
+  const zone = world.hosts.find(
+    (host) =>
+      host.server?.units.some((unit) => unit.group.serving) && !isSecondCity(world, host.zone),
+  )?.zone;
+  if (zone === undefined) return [];
+  for (const host of world.hosts) if (host.zone === zone && host.isRunning) world.kill(host.id);
+  const what = `all units led without zone ${zone}`;
   return take(world, { what, seconds: LED_SECONDS, done: () => allLed(world) });
 }
 
-function take({ scheduler }: World, { what, seconds, done }: Step): Finding[] {
+function isSecondCity(world: World, zone: string): boolean {
+  return unitNumbers(world).some((unit) => {
+    const { voters, inTwoCities } = copiesOf(world, unit)[0]!.unit.group.raft.membership;
+    const left = voters.map((id) => world.host(id).zone).filter((other) => other !== zone);
+    return inTwoCities === true && new Set(left.map(cityOf)).size < 2;
+  });
+}
+
+function take(world: World, { what, seconds, done, amiss }: Step): Finding[] {
+  const { scheduler } = world;
   const endUs = scheduler.nowUs + seconds * SECOND_US;
   while (!done() && scheduler.nowUs < endUs) {
     scheduler.run(Math.min(endUs, scheduler.nowUs + LOOK_US));
+    world.followRegistry();
   }
-  return done() ? [] : [{ check: LIVENESS, text: `not within ${seconds} s: ${what}` }];
+  if (done()) return [];
+  const text = [`not within ${seconds} s: ${what}`, amiss?.()].filter(Boolean).join(': ');
+  return [{ check: LIVENESS, text }];
 }
 
 /** Requests that nobody waits for must not stay in memory. */
@@ -139,7 +165,7 @@ function allRun({ members, topology }: World): boolean {
 
 /** Units go by the newest rules that all servers know. */
 function allRaised(world: World): boolean {
-  const known = Math.min(...world.hosts.map(({ release }) => release.ruleVersion));
+  const known = Math.min(...world.members.map(({ release }) => release.ruleVersion));
   return unitNumbers(world).every((unit) =>
     copiesOf(world, unit).some((copy) => copy.unit.machine.ruleVersion >= known),
   );

@@ -3,14 +3,14 @@ import type { Results } from '../../ledger/machine/machine.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import type { Host } from '../world/host.ts';
 import type { Watcher, World } from '../world/world.ts';
+import { Acks } from './acks.ts';
+import { note } from './checker.ts';
+import { Footing } from './footing.ts';
 import type { Judgement } from './judge.ts';
+import { Moves } from './moves.ts';
 import { Promises } from './promises.ts';
 import { CommittedLog } from './reference/committed-log.ts';
-
-/**
- * One wrong is enough to fail, and a broken run may give one an entry, so only so many are kept.
- */
-const WRONG_MAX = 100;
+import { Returns } from './returns.ts';
 
 /**
  * Sees from outside who leads and what each replica applies, from the start of a world on. What
@@ -23,6 +23,10 @@ export class Watch implements Watcher {
   readonly wrongTerms: string[] = [];
   readonly wrongEntries: string[] = [];
   readonly promised = new Promises();
+  readonly #acks = new Acks();
+  readonly footing = new Footing(this.#acks);
+  readonly returns = new Returns(this.#acks);
+  readonly moves = new Moves();
   /** The logs are judged once, when that is asked for first. */
   judgements: readonly Judgement[] | null = null;
   leadersSeen = 0;
@@ -31,6 +35,8 @@ export class Watch implements Watcher {
   /** Whoever wants to know of candidates is told of every message that asks for a vote. */
   campaigns: (unit: number, term: number, server: ServerId) => void = () => {};
   readonly #leaders = new Map<number, Map<number, ServerId>>();
+  /** The world is known once an entry was applied in it. */
+  #world: World | null = null;
   readonly #replicas = new Map<string, Seen>();
 
   /** The list has all wrongs so far. */
@@ -45,7 +51,12 @@ export class Watch implements Watcher {
       if (message.type !== 'raft') continue;
       const { unit, message: raft } = message;
       if (raft.type === 'append') this.leads(unit, raft.term, from);
+      if (raft.type === 'append' && this.#world !== null)
+        this.footing.appended(this.#world, unit, raft);
+      if (raft.type === 'appendReply' && !raft.rejected)
+        this.#acks.add(from, unit, raft.term, raft.index);
       this.promised.sent(from, unit, raft);
+      this.returns.sent(from, unit, raft);
       if (raft.type === 'preVote' || raft.type === 'vote') this.campaigns(unit, raft.term, from);
     }
   }
@@ -75,9 +86,25 @@ export class Watch implements Watcher {
     const raft = host.server?.unit(unit)?.group.raft;
     // While a server starts it applies what it has read back, and is not there yet.
     if (raft !== undefined) {
-      this.promises(server, unit, { process: host.server, term: raft.term, commit: raft.commit });
+      // A unit that returns has a new replica in the same process, which begins with nothing.
+      this.promises(server, unit, { process: raft, term: raft.term, commit: raft.commit });
+    }
+    this.#world = world;
+    if (this.logs.get(unit)?.at(entry.index) === undefined) {
+      const hasLed = (id: ServerId) => this.#hasLed(id, unit, entry.term);
+      this.footing.committed(world, server, unit, entry, hasLed);
     }
     this.entry(server, unit, entry, results, world.scheduler.nowUs);
+  }
+
+  #hasLed(server: ServerId, unit: number, fromTerm: number): boolean {
+    for (const [term, leader] of this.#leaders.get(unit) ?? [])
+      if (leader === server && term >= fromTerm) return true;
+    return false;
+  }
+
+  deleted(host: Host, unit: number): void {
+    this.returns.deleted(host, unit, this.logs.get(unit));
   }
 
   /** The server's process has started anew, and has read its disk back. */
@@ -132,8 +159,4 @@ interface Seen {
   readonly process: unknown;
   readonly term: number;
   readonly commit: number;
-}
-
-function note(list: string[], text: string): void {
-  if (list.length < WRONG_MAX) list.push(text);
 }

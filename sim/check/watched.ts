@@ -52,3 +52,38 @@ export const keptPromises: Checker = {
     return resultOf(this.name, promised.made, promised.wrong);
   },
 };
+
+/** Whatever is committed lies on the disks of two zones, or of two cities if that is the rule. */
+export const commitsRest: Checker = {
+  name: 'commits rest on two zones or cities',
+  check({ watch: { footing } }) {
+    return resultOf(this.name, footing.commitsSeen, footing.wrongCommits);
+  },
+};
+
+/** No commit waits for a new voter, or for a second city, that has yet to catch up. */
+export const levelFirst: Checker = {
+  name: 'level before it counts',
+  appliesTo: ({ watch }) => watch.footing.changesSeen > 0,
+  check({ watch: { footing } }) {
+    return resultOf(this.name, footing.changesSeen, footing.wrongChanges);
+  },
+};
+
+export const deletedRemembers: Checker = {
+  name: 'deleted copies remembered',
+  appliesTo: ({ watch }) => watch.returns.made > 0,
+  check({ watch: { returns } }) {
+    return resultOf(this.name, returns.made, returns.wrong);
+  },
+};
+
+/** Copies move only once all servers can read of it, and one at a time into and out of a server. */
+export const oneCopyAtATime: Checker = {
+  name: 'one copy at a time',
+  appliesTo: ({ watch }) => watch.moves.made > 0,
+  check({ watch: { moves }, hasOnlyOrders }) {
+    const wrong = [...moves.wrong, ...(hasOnlyOrders ? moves.leavingTogether : [])];
+    return resultOf(this.name, moves.made, wrong);
+  },
+};

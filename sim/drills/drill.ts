@@ -8,6 +8,8 @@ export interface Drill {
   readonly hypothesis: string;
   readonly topology: TopologyName;
   readonly weights: WeightsName;
+  /** Commits need two cities, as in a plan. */
+  readonly survives?: 'city';
   readonly units: number;
   readonly durationMs: number;
   /** Servers share so many cores, as in a plan. */
@@ -32,6 +34,8 @@ export interface Bounds {
   /** Every unit that was hit must have a success so soon after the fault. */
   readonly rtoMs?: number;
   readonly p99Ms?: number;
+  /** No request may take longer than this. */
+  readonly longestAnswerMs?: number;
   /** This many requests may end in an error. */
   readonly failed?: number;
   /** All leaders must be home so soon after the last fault has healed. */

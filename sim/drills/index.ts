@@ -1,5 +1,6 @@
 import { bitRot } from './bit-rot.ts';
 import { bothCityZonesLost } from './both-city-zones-lost.ts';
+import { cityLoss, citySilent } from './city-loss.ts';
 import { cityPartition } from './city-partition.ts';
 import { clockJump } from './clock-jump.ts';
 import { dayOnTwoZones } from './day-on-two-zones.ts';
@@ -11,6 +12,7 @@ import { fullDisk } from './full-disk.ts';
 import { gatewayLoss } from './gateway-loss.ts';
 import { hotAccount } from './hot-account.ts';
 import { leaderPause, startInSilence } from './leader-pause.ts';
+import { moveEveryUnit, moveUnit } from './move-every-unit.ts';
 import { oneWayCut } from './one-way-cut.ts';
 import { overload } from './overload.ts';
 import { partialCut } from './partial-cut.ts';
@@ -46,6 +48,10 @@ export const DRILLS: readonly Drill[] = [
   clockJump,
   doubleFault,
   bothCityZonesLost,
+  cityLoss,
+  citySilent,
+  moveUnit,
+  moveEveryUnit,
   hotAccount,
   overload,
   starved,

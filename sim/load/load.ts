@@ -2,6 +2,7 @@ import type { ServerId } from '../../consensus/types.ts';
 import { Rhythm } from '../../patience/rhythm.ts';
 import type { Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
+import { ZONES } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import { Accounts } from './accounts.ts';
 import { type Arrivals, SteadyArrivals } from './arrivals.ts';
@@ -115,11 +116,7 @@ class Load implements RunningLoad {
         retryWindowMs: load.patienceMs ?? RETRY_WINDOW_MS,
         balances: load.balances ?? 0,
         batchMs: load.batchMs ?? 1,
-        addresses: nearestFirst(
-          world.topology,
-          zone,
-          Math.floor(client / world.topology.zones.length),
-        ),
+        addresses: nearestFirst(world.topology, zone, Math.floor(client / ZONES.length)),
         delayUs: (server) => delayUs(world, zone, server),
         nowMs: () => this.#nowMs(),
         settle: (row, outcome, afterUs) => this.#settle(row, outcome, afterUs),

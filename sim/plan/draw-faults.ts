@@ -1,13 +1,12 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { Random } from '../world/random.ts';
-import { TOPOLOGIES, ZONES } from '../world/topologies.ts';
+import { TOPOLOGIES, zonesOf } from '../world/topologies.ts';
 import type { BooksInFlight, Direction, Fault, FaultKind, Target } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 import { FORGETFUL_DOWN_MS } from './survivable.ts';
 
 type Frame = Pick<Plan, 'topology' | 'units' | 'durationMs'>;
 
-const ZONE_NAMES = ZONES.map(({ name }) => name);
 const TEN_SECONDS_MS = 10_000;
 /** All that was said from the begin of a lie until the power goes is at stake. */
 const LIE_MS = 1_200;
@@ -30,6 +29,8 @@ class Drawer {
   readonly #random: Random;
   readonly #frame: Frame;
   readonly #servers: readonly ServerId[];
+  readonly #zones: readonly string[];
+  readonly #cities: readonly string[];
   /** Only this server may lose what it had promised. */
   readonly #victim: ServerId;
 
@@ -37,6 +38,9 @@ class Drawer {
     this.#random = random;
     this.#frame = frame;
     this.#servers = TOPOLOGIES[frame.topology].map(({ id }) => id);
+    const zones = zonesOf(frame.topology);
+    this.#zones = zones.map(({ name }) => name);
+    this.#cities = [...new Set(zones.map(({ city }) => city))];
     this.#victim = this.#oneOf(this.#servers);
   }
 
@@ -100,9 +104,9 @@ class Drawer {
 
   /** The zone's lines go just before its power, so that nobody is told. */
   #zoneGoesDark(): TimedFault[] {
-    const zone = this.#oneOf(ZONE_NAMES);
+    const zone = this.#oneOf(this.#zones);
     const { atMs, forMs } = this.#timed({ kind: 'crash', at: { zone } });
-    const others = ZONE_NAMES.filter((other) => other !== zone);
+    const others = this.#zones.filter((other) => other !== zone);
     return [
       ...others.map((other): TimedFault => {
         const what: Fault = { kind: 'cut', from: { zone }, to: { zone: other } };
@@ -160,7 +164,7 @@ class Drawer {
   #leaderHunt(): TimedFault[] {
     const { durationMs, units } = this.#frame;
     const leader = { leaderOf: this.#random.below(units + 1) };
-    const cuts = ['hz', 'sh'].map((city): Fault => ({ kind: 'cut', from: leader, to: { city } }));
+    const cuts = this.#cities.map((city): Fault => ({ kind: 'cut', from: leader, to: { city } }));
     const lost: Fault[] = this.#random.chance(0.7) ? cuts : [{ kind: 'crash', at: leader }];
     const stepMs = 40 + this.#random.below(160);
     const lostMs = 400 + this.#random.below(600);
@@ -199,12 +203,12 @@ class Drawer {
     const weather: Fault[] = [];
     if (random.chance(0.3)) {
       const times = 10 + random.below(150);
-      for (const zone of ZONE_NAMES) weather.push({ kind: 'slow disk', at: { zone }, times });
+      for (const zone of this.#zones) weather.push({ kind: 'slow disk', at: { zone }, times });
     }
     if (random.chance(0.3)) {
       const share = this.#share();
-      ZONE_NAMES.forEach((zone, i) => {
-        const way = { from: { zone }, to: { zone: ZONE_NAMES[(i + 1) % ZONE_NAMES.length]! } };
+      this.#zones.forEach((zone, i) => {
+        const way = { from: { zone }, to: { zone: this.#zones[(i + 1) % this.#zones.length]! } };
         weather.push({ kind: 'duplicate', ...way, share }, { kind: 'reorder', ...way, share });
       });
     }
@@ -267,7 +271,7 @@ class Drawer {
         return { kind, at: this.#target(), ppm: random.below(2 * most + 1) - most };
       }
       case 'drain':
-        return { kind, zone: this.#oneOf(ZONE_NAMES) };
+        return { kind, zone: this.#oneOf(this.#zones) };
     }
   }
 
@@ -285,7 +289,7 @@ class Drawer {
   #target(): Target {
     if (this.#random.chance(0.6)) return this.#server();
     return this.#oneOf<Target>([
-      { zone: this.#oneOf(ZONE_NAMES) },
+      { zone: this.#oneOf(this.#zones) },
       { city: 'hz' },
       { rank: this.#random.below(2) },
       { leaderOf: this.#random.below(this.#frame.units + 1) },
@@ -298,7 +302,7 @@ class Drawer {
 
   #way(): Direction {
     const oneWay = this.#random.chance(0.4) ? { oneWay: true } : {};
-    const [from, to] = this.#two(this.#random.chance(0.3) ? ZONE_NAMES : null);
+    const [from, to] = this.#two(this.#random.chance(0.3) ? this.#zones : null);
     if (this.#random.chance(0.1)) return { from: { city: 'hz' }, to: { city: 'sh' }, ...oneWay };
     return { from, to, ...oneWay };
   }

@@ -1,6 +1,7 @@
 import { Random } from '../world/random.ts';
-import { TOPOLOGIES } from '../world/topologies.ts';
+import { FIVE_ROOMS, TOPOLOGIES } from '../world/topologies.ts';
 import { drawFaults } from './draw-faults.ts';
+import { drawOrders } from './draw-orders.ts';
 import type { LoadPlan, Plan } from './plan.ts';
 import { unsurvivable } from './survivable.ts';
 
@@ -8,6 +9,8 @@ import { unsurvivable } from './survivable.ts';
 export const SWARM = 'swarm';
 /** This share of plans has servers with too little of a processor. */
 const BUSY_SHARE = 0.08;
+/** In this share of plans units live on some of the servers, or an operator changes the layout. */
+const ROOMS_SHARE = 0.5;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -32,10 +35,33 @@ export function drawPlan(seed: number): Plan {
     load: drawLoad(random, seed, units),
     faults: drawFaults(new Random(seed, 'faults'), { topology, units, durationMs }),
   };
-  const problem = unsurvivable(plan);
-  if (problem !== null) throw new Error(`the plan of seed ${seed} asks too much: ${problem}`);
   const busy = new Random(seed, 'busy');
-  return busy.chance(BUSY_SHARE) ? drawBusy(busy, plan) : plan;
+  if (busy.chance(BUSY_SHARE)) return drawBusy(busy, plan);
+  const rooms = new Random(seed, 'rooms');
+  const drawn = rooms.chance(ROOMS_SHARE) ? drawRooms(rooms, plan) : plan;
+  const problem = unsurvivable(drawn);
+  if (problem !== null) throw new Error(`the plan of seed ${seed} asks too much: ${problem}`);
+  return drawn;
+}
+
+/** Orders come on top of any other faults, as far as the cluster must survive both. */
+function drawRooms(random: Random, base: Plan): Plan {
+  const topology = oneOf(random, ['1-1-1', '2-2-1', '3-3-3', FIVE_ROOMS, FIVE_ROOMS] as const);
+  const durationMs = Math.max(base.durationMs, 3_000);
+  // Each replica costs time, and nine servers begin with all units.
+  const units = topology === '3-3-3' ? Math.min(base.units, 4) : base.units;
+  const frame = { topology, units, durationMs };
+  const faults = drawFaults(new Random(base.seed, 'faults'), frame);
+  const hasFive = topology === FIVE_ROOMS && random.chance(0.25);
+  let plan: Plan = { ...base, ...frame, ...(hasFive && { copies: 5 }), faults };
+  const addIfSurvivable = (more: Partial<Plan>) => {
+    if (unsurvivable({ ...plan, ...more }) === null) plan = { ...plan, ...more };
+  };
+  const isUpgraded = faults.some(({ what }) => what.kind === 'upgrade');
+  if (random.chance(0.15) && !isUpgraded) addIfSurvivable({ survives: 'city' });
+  for (const orders of drawOrders(random, plan))
+    addIfSurvivable({ faults: [...plan.faults, ...orders] });
+  return { ...plan, faults: plan.faults.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
 
 export const SHARE = z.number().min(0).max(1);
 const TIMES = z.number().min(1).max(1_000_000);
@@ -67,7 +68,35 @@ const CLOCKS = [
   fault('clock drift', { ...AT, ppm: z.number().min(-900_000).max(9_000_000) }),
 ] as const;
 
-const OPERATORS = [fault('drain', { zone: z.string() })] as const;
+const ZONE = { zone: z.string() };
+const UNIT = z.int().min(1);
+const SERVER = { server: z.int().min(1) };
+const WEIGHT = { leaderWeight: z.int().min(0).max(LEADER_WEIGHT_MAX) };
+export const COPIES = z.literal([3, 5]);
+
+const OPERATORS = [fault('drain', ZONE)] as const;
+
+/** An operator asks for an order until it is taken or its time is over. What was taken stays. */
+const ORDERS = [
+  fault('add zone', { ...ZONE, ...WEIGHT }),
+  fault('remove zone', ZONE),
+  fault('weight', { ...ZONE, ...WEIGHT }),
+  fault('add server', ZONE),
+  // The server that came last to the zone goes.
+  fault('remove server', ZONE),
+  // The copy at this place of the list goes to any server that may take it; place 0 leads. Without
+  // a unit each one moves.
+  fault('move', {
+    unit: UNIT.optional(),
+    place: z.int().min(0).max(4),
+    andBack: z.literal(true).optional(),
+  }),
+  fault('balance', { copies: COPIES.optional() }),
+  fault('limit', { unit: UNIT, zones: z.array(z.string()) }),
+  // The server takes the place of one of the two that keep all units.
+  fault('keeper', SERVER),
+  fault('survive', { survives: z.enum(['zone', 'city']) }),
+] as const;
 
 /**
  * Everything that can go wrong in a run. docs/drills.md explains each kind, docs/simulator.md tells
@@ -79,6 +108,7 @@ export const FAULT = z.discriminatedUnion('kind', [
   ...DISKS,
   ...CLOCKS,
   ...OPERATORS,
+  ...ORDERS,
 ]);
 
 export type Fault = Readonly<z.infer<typeof FAULT>>;
@@ -91,6 +121,13 @@ export type BooksInFlight = NonNullable<Extract<Fault, { kind: 'crash' }>['books
 export const FAULT_KINDS: readonly string[] = FAULT.options.map(
   ({ shape }) => shape.kind.values.values().next().value!,
 );
+
+/** An order changes the zones, the servers, where units live, or what commits rest on. */
+export type Order = Readonly<z.infer<(typeof ORDERS)[number]>>;
+
+export function isOrder(what: Fault): what is Order {
+  return ORDERS.some(({ shape }) => shape.kind.safeParse(what.kind).success);
+}
 
 function fault<Kind extends string, Fields extends z.core.$ZodLooseShape>(
   kind: Kind,

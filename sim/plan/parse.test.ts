@@ -91,9 +91,16 @@ describe('a plan', () => {
     [{ ...PLAN, topology: '1-1-0' }, /topology: 1-1-0 has no quorum without zone hz1/],
     [{ ...PLAN, topology: '1-3-1' }, /1-3-1 has no quorum without zone hz2/],
     [{ ...PLAN, topology: '0-0-0' }, /0-0-0 has no quorum/],
-    [{ ...PLAN, topology: '2-2-2' }, /2-2-2 is not supported; there are 1-1-1 and 2-2-1/],
-    [{ ...PLAN, topology: 'ring' }, /no topology "ring"; there are 1-1-1 and 2-2-1/],
+    [
+      { ...PLAN, topology: '2-2-2' },
+      /2-2-2 is not supported; there are 1-1-1, 2-2-1, 3-3-3, 1-1-1-1-1/,
+    ],
+    [{ ...PLAN, topology: 'ring' }, /no topology "ring"; there are 1-1-1, 2-2-1, 3-3-3, 1-1-1-1-1/],
     [{ ...PLAN, weights: '9:9:9' }, /weights: Invalid option/],
+    [{ ...PLAN, copies: 3 }, /copies: in 2-2-1 all units are on all servers/],
+    [withFault({ kind: 'add server', zone: 'moon' }), /no zone "moon"/],
+    [withFault({ kind: 'move', unit: 99, place: 0 }), /no unit 99/],
+    [withFault({ kind: 'crash', at: { zone: 'sz1' } }), /no zone "sz1"/],
     [{ ...PLAN, units: 0 }, /units: Too small/],
     [
       { ...PLAN, load: { ...PLAN.load, reads: 0.9 } },

@@ -1,8 +1,9 @@
 import { z } from 'zod';
+import { isSpread, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
-import { FAULT, FAULT_KINDS, SHARE } from './faults.ts';
+import { COPIES, FAULT, FAULT_KINDS, isOrder, SHARE } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
-import { directionProblem, targetProblem, zoneProblem } from './targets.ts';
+import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
 import { topologyProblem } from './topology-name.ts';
 
 /** The registry has the same limit. */
@@ -54,6 +55,8 @@ const plan = z.strictObject({
     if (problem !== null) context.addIssue({ code: 'custom', message: problem });
   }),
   weights: z.enum(['1:1:0', '1:1:1']),
+  copies: COPIES.optional(),
+  survives: z.literal('city').optional(),
   units: z.int().min(1).max(UNITS_MAX),
   durationMs: z.number().min(1).max(DURATION_MS_MAX),
   cores: z.number().min(CORES_MIN).max(CORES_MAX).optional(),
@@ -100,6 +103,10 @@ export function planProblems(checked: Plan): string[] {
     problems.push(
       `load: twoPhase, chains, reads, special and newAccounts are ${shares} together, more than all`,
     );
+  if (checked.copies !== undefined && !isSpread(checked.topology))
+    problems.push(`copies: in ${checked.topology} all units are on all servers`);
+  if (checked.survives !== undefined && checked.faults.some(({ what }) => what.kind === 'upgrade'))
+    problems.push('survives: servers that are to be upgraded begin as a release without that rule');
   checked.faults.forEach((timed, i) => {
     const problem = timeProblem(timed, checked.durationMs) ?? placeProblem(timed, checked);
     if (problem !== null) problems.push(`faults[${i}] (${timed.what.kind}): ${problem}`);
@@ -118,7 +125,8 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
 function placeProblem({ what }: TimedFault, { topology, units }: Plan): string | null {
   if ('at' in what) return targetProblem(what.at, topology, units);
   if ('from' in what) return directionProblem(what, topology, units);
-  return zoneProblem(what.zone);
+  if (isOrder(what)) return orderProblem(what, topology, units);
+  return zoneProblem(what.zone, zonesOf(topology));
 }
 
 function messageOf(issue: z.core.$ZodIssue): string {

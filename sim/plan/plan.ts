@@ -13,6 +13,10 @@ export interface Plan {
   readonly topology: TopologyName;
   /** Leaders are shared out by zone, hz1:hz2:sh1. */
   readonly weights: WeightsName;
+  /** Units that are spread over the servers have so many copies, or three if nothing is said. */
+  readonly copies?: 3 | 5;
+  /** Commits need two cities before the load begins. */
+  readonly survives?: 'city';
   /** There are 1 to 256 units. */
   readonly units: number;
   readonly durationMs: number;

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
-import type { FaultKind } from './faults.ts';
+import { FIVE_ROOMS } from '../world/topologies.ts';
+import { type FaultKind, isOrder } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 
 /**
@@ -31,8 +32,16 @@ export const FORGETFUL_DOWN_MS = 3_000;
  * - One that forgets without knowing, as a lying disk makes it when the power goes, could vote with another that never
  *   had an entry. So while it is down all others run undisturbed and elect and catch up without it; what it
  *   forgot then rests on a majority of theirs.
+ * - While commits need two cities, a unit stops for good if it loses its only copy in the second one. So no server
+ *   may lose anything then, unless every unit lies in three cities and stays there.
+ *
+ * A unit on some of the servers takes as much as one on all: it has three copies or more, and a removed server runs
+ * until no group needs it.
  */
-export function unsurvivable({ faults }: Pick<Plan, 'faults'>): string | null {
+export function unsurvivable(
+  plan: Pick<Plan, 'faults'> & Partial<Pick<Plan, 'topology' | 'survives'>>,
+): string | null {
+  const { faults } = plan;
   const victims = new Set<ServerId>();
   for (const { what } of faults) {
     if (!DAMAGE.includes(what.kind) || !('at' in what)) continue;
@@ -40,6 +49,12 @@ export function unsurvivable({ faults }: Pick<Plan, 'faults'>): string | null {
     victims.add(what.at.server);
   }
   if (victims.size > 1) return `servers ${[...victims].join(' and ')} lose what they had promised`;
+  const needsTwoCities =
+    plan.survives === 'city' ||
+    faults.some(({ what }) => what.kind === 'survive' && what.survives === 'city');
+  const staysInThree = plan.topology === FIVE_ROOMS && !faults.some(({ what }) => isOrder(what));
+  if (victims.size > 0 && needsTwoCities && !staysInThree)
+    return `server ${[...victims][0]} loses what it had promised, and may be all of a second city`;
   const lying = faults.find(({ what }) => what.kind === 'lying disk');
   return lying === undefined ? null : besideLying(faults, lying, [...victims][0]!);
 }

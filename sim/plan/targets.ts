@@ -1,7 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { TopologyName } from '../world/topologies.ts';
-import { TOPOLOGIES, ZONES } from '../world/topologies.ts';
-import type { Direction, Target } from './faults.ts';
+import { ALL_ZONES, cityOf, TOPOLOGIES, zonesOf } from '../world/topologies.ts';
+import type { Direction, Order, Target } from './faults.ts';
 
 export interface Link {
   readonly from: ServerId;
@@ -73,9 +73,9 @@ export function targetProblem(
     const isThere = servers.some(({ id }) => id === target.server);
     return isThere ? null : `no server ${target.server}; ${topology} has 1 to ${servers.length}`;
   }
-  if ('zone' in target) return zoneProblem(target.zone);
+  if ('zone' in target) return zoneProblem(target.zone, zonesOf(topology));
   if ('city' in target) {
-    const cities = [...new Set(ZONES.map(({ city }) => city))];
+    const cities = [...new Set(zonesOf(topology).map(({ city }) => city))];
     return cities.includes(target.city)
       ? null
       : `no city ${JSON.stringify(target.city)}; there are ${cities.join(', ')}`;
@@ -100,8 +100,17 @@ export function directionProblem(
   return receivers.some((id) => !senders.includes(id)) ? null : 'from and to are the same servers';
 }
 
-export function zoneProblem(zone: string): string | null {
-  const names = ZONES.map(({ name }) => name);
+/** An order may name zones that come later. Whether it can be carried out is the cluster's matter. */
+export function orderProblem(order: Order, topology: TopologyName, units: number): string | null {
+  if ('unit' in order && (order.unit ?? 0) > units)
+    return `no unit ${order.unit}; there are ${units}`;
+  if ('server' in order) return targetProblem({ server: order.server }, topology, units);
+  const zones = 'zone' in order ? [order.zone] : 'zones' in order ? order.zones : [];
+  return zones.map((zone) => zoneProblem(zone, ALL_ZONES)).find((one) => one !== null) ?? null;
+}
+
+export function zoneProblem(zone: string, zones: typeof ALL_ZONES): string | null {
+  const names = zones.map(({ name }) => name);
   return names.includes(zone)
     ? null
     : `no zone ${JSON.stringify(zone)}; there are ${names.join(', ')}`;
@@ -128,8 +137,4 @@ function leads(server: Standing['hosts'][number]['server'], unit: number): boole
 
 function idsWhere(world: Standing, isIn: (zone: string) => boolean): ServerId[] {
   return world.hosts.filter(({ zone }) => isIn(zone)).map(({ id }) => id);
-}
-
-function cityOf(zone: string): string | undefined {
-  return ZONES.find(({ name }) => name === zone)?.city;
 }

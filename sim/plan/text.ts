@@ -1,13 +1,39 @@
 import type { ServerId } from '../../consensus/types.ts';
-import type { Direction, Fault, Target } from './faults.ts';
+import { type Direction, type Fault, isOrder, type Order, type Target } from './faults.ts';
 
 /** The words name the servers that the fault met. */
 export function faultText(what: Fault, servers: readonly ServerId[]): string {
   if (what.kind === 'drain') return `drain of zone ${what.zone}`;
+  if (isOrder(what)) return orderText(what);
   const text = `${what.kind}${sizeText(what)}`;
   const met = servers.length === 0 ? 'no server' : `server ${servers.join(', ')}`;
   if ('at' in what) return `${text} at ${targetText(what.at)} (${met})`;
   return `${text} ${directionText(what)} (${met})`;
+}
+
+function orderText(order: Order): string {
+  switch (order.kind) {
+    case 'add zone':
+    case 'remove zone':
+      return `${order.kind} ${order.zone}`;
+    case 'add server':
+    case 'remove server':
+      return `${order.kind} in zone ${order.zone}`;
+    case 'weight':
+      return `leader weight ${order.leaderWeight} for zone ${order.zone}`;
+    case 'move': {
+      const units = order.unit === undefined ? 'every unit' : `unit ${order.unit}`;
+      return `move of copy ${order.place + 1} of ${units}${order.andBack ? ', and back' : ''}`;
+    }
+    case 'balance':
+      return order.copies === undefined ? 'balance' : `balance with ${order.copies} copies`;
+    case 'limit':
+      return `limit of unit ${order.unit} to ${order.zones.join(', ') || 'any zones'}`;
+    case 'keeper':
+      return `server ${order.server} as a keeper`;
+    case 'survive':
+      return `survive ${order.survives}`;
+  }
 }
 
 /** Fields mean the same in all faults that have them. */

@@ -6,7 +6,7 @@ import { TOPOLOGIES, ZONES } from '../world/topologies.ts';
  */
 export function topologyProblem(name: string): string | null {
   if (Object.hasOwn(TOPOLOGIES, name)) return null;
-  const known = `there are ${Object.keys(TOPOLOGIES).join(' and ')}`;
+  const known = `there are ${Object.keys(TOPOLOGIES).join(', ')}`;
   if (!/^\d{1,2}-\d{1,2}-\d{1,2}$/.test(name))
     return `no topology ${JSON.stringify(name)}; ${known}`;
   const counts = name.split('-').map(Number);

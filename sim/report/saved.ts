@@ -140,6 +140,7 @@ const BOUNDS = z.strictObject({
   longestGapMs: z.number(),
   rtoMs: z.number(),
   p99Ms: z.number(),
+  longestAnswerMs: z.number(),
   olderRefused: z.int().min(0),
   failed: z.number(),
   failBackMs: z.number(),

@@ -39,6 +39,9 @@ export function checksOf(
 ): Check[] {
   return [
     ...boundChecks(metrics, marks, bounds),
+    ...(bounds.longestAnswerMs === undefined
+      ? []
+      : [longestAnswer(record, bounds.longestAnswerMs)]),
     ...(bounds.olderRefused === undefined ? [] : [refusedStarts(record, bounds.olderRefused)]),
     ...(bounds.stops === undefined ? [] : stopChecks(record)),
     ...loadChecks(record, bounds),
@@ -159,6 +162,21 @@ function surgeChecks(surge: SurgeMetrics, bounds: Bounds): Check[] {
 function failBack({ T7, T8 }: Marks): [number | null, string] {
   if (T8.atMs === null) return T8.missing || T7.atMs === null ? [null, T8.why] : [0, ''];
   return T7.atMs === null ? [null, T7.why] : [Math.max(0, Math.round(T8.atMs - T7.atMs)), ''];
+}
+
+/** A request that was never answered has waited until the run ended. */
+function longestAnswer({ requests: log, endedMs }: RunRecord, boundMs: number): Check {
+  let longestMs = 0;
+  for (let row = 0; row < log.count; row++) {
+    const answeredMs = log.outcome[row] === Outcome.open ? endedMs : log.answeredMs[row]!;
+    longestMs = Math.max(longestMs, answeredMs - log.dueMs[row]!);
+  }
+  return {
+    check: 'longest answer',
+    bound: `at most ${msText(boundMs)}`,
+    measured: msText(Math.ceil(longestMs)),
+    pass: longestMs <= boundMs,
+  };
 }
 
 function refusedStarts({ coverage }: RunRecord, bound: number): Check {

@@ -1,4 +1,6 @@
+import { isAtRest } from '../../server/core/placement/revision.ts';
 import { preferredLeader } from '../../server/core/topology.ts';
+import { copiesOf, unitNumbers } from '../check/unit-copies.ts';
 import type { RunningLoad } from '../load/load.ts';
 import { type Host, WALL_START_NS } from '../world/host.ts';
 import type { World } from '../world/world.ts';
@@ -38,14 +40,16 @@ function isIdle(world: World, load: RunningLoad): boolean {
   const running = world.members.filter(({ server }) => server !== null);
   const allRun = running.length === world.members.length;
   return (
-    running.every((host) => isQuiet(host) && stand(host) === stand(running[0]!)) &&
-    Array.from({ length: world.topology.units }, (_, i) => i).every((i) =>
-      running.some(
-        ({ id, server }) =>
-          server!.units[i]!.group.serving &&
-          (!allRun || preferredLeader(world.topology, i + 1) === id),
-      ),
-    )
+    running.every(isQuiet) &&
+    (world.topology.layout?.placements.every(isAtRest) ?? true) &&
+    unitNumbers(world).every((unit) => {
+      const copies = copiesOf(world, unit);
+      const mayLead = (id: number) => !allRun || preferredLeader(world.topology, unit) === id;
+      return (
+        copies.every((copy) => copy.unit.machine.index === copies[0]!.unit.machine.index) &&
+        copies.some((copy) => copy.unit.group.serving && mayLead(copy.server))
+      );
+    })
   );
 }
 
@@ -64,11 +68,6 @@ function isQuiet({ isIdle, isPaused, server }: Host): boolean {
         machine.openCrossings().length === 0,
     )
   );
-}
-
-/** Servers stand alike when all their units have applied the same entry. */
-function stand({ server }: Host): string {
-  return server!.units.map(({ machine }) => machine.index).join();
 }
 
 /** The first pending transfer expires at this simulated time. */

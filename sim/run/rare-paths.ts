@@ -16,6 +16,7 @@ export const RARE_PATHS = [
   'copy of books broken off',
   'log rotten, fetched from peers',
   'newer rules in force',
+  'copy deleted',
   OLDER_REFUSED,
   ENDED_OVER_UNITS,
 ] as const;
@@ -32,6 +33,7 @@ const SAID: readonly [RarePath, RegExp][] = [
   ['copy of books broken off', /^unit \d+: the copy (breaks off|is given up)/],
   ['log rotten, fetched from peers', /votes for nobody before it has fetched what is lost$/],
   ['newer rules in force', /^unit \d+: all replicas know newer rules$/],
+  ['copy deleted', /^unit \d+: its copy is deleted here$/],
   [OLDER_REFUSED, /^release_too_old/],
 ];
 

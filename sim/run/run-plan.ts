@@ -1,3 +1,4 @@
+import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
 import {
   acknowledgedProof,
@@ -8,17 +9,19 @@ import {
   settle,
   Watch,
 } from '../check/index.ts';
-import { leadersAreHome, loseIdleLeader } from '../check/settle.ts';
+import { loseIdleLeader } from '../check/settle.ts';
 import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
 import { TrialBalances } from '../load/trial-balances.ts';
 import { PlanFaults } from '../plan/apply/apply.ts';
 import { SWARM } from '../plan/draw.ts';
+import { isOrder } from '../plan/faults.ts';
 import type { Plan } from '../plan/plan.ts';
 import { COSTS } from '../world/costs.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
-import { TOPOLOGIES, WEIGHTS } from '../world/topologies.ts';
+import { foundingOf } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
+import { goHome } from './founding.ts';
 import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
@@ -39,9 +42,6 @@ const SLICE_MS = 1_000;
 const IDLE_SLICE_MS = 100;
 const IDLE_SLICES = 50;
 const CUT_OFF_POLL_MS = 100;
-const START_MS_MAX = 60_000;
-/** Conditions are looked at only so often, since they cost more than most events. */
-const LOOK_MS = 10;
 
 /** The plan alone decides all that happens and is seen. */
 export function runPlan(plan: Plan): RunRecord {
@@ -63,6 +63,7 @@ export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
     yield run.progress('settling');
     if (run.settle()) {
       yield* run.check();
+      run.askEveryServer();
       run.loseIdleLeader();
     }
   }
@@ -94,8 +95,7 @@ class Run {
     const world: World = new World({
       seed: plan.seed,
       units: plan.units,
-      servers: TOPOLOGIES[plan.topology],
-      leaderWeights: WEIGHTS[plan.weights],
+      ...foundingOf(plan.topology, plan.weights, plan.copies),
       server: serverSettings(plan),
       booksForget: plan.drill === SWARM,
       costs: COSTS,
@@ -108,7 +108,7 @@ class Run {
     this.#watch.campaigns = (unit, term, server) => recorder.campaigns(unit, term, server);
     this.#faults = new PlanFaults(world, plan.seed, plan.faults);
     world.start();
-    goHome(world);
+    goHome(world, plan.survives);
     this.#load = startLoad(world, plan);
     const everyMs = plan.drill === SWARM ? BALANCE_MS.swarm : BALANCE_MS.drill;
     this.#balances = new TrialBalances(world, everyMs);
@@ -166,13 +166,22 @@ class Run {
     }
   }
 
+  askEveryServer(): void {
+    this.#simulate(() => {
+      const { findings, made } = askEveryServer(this.#world, this.#load.accounts);
+      this.#findings.push(...findings);
+      this.#checksMade[ANSWERS] = (this.#checksMade[ANSWERS] ?? 0) + made;
+    });
+  }
+
   /**
-   * The server is lost last, for nobody brings it back, and only where nothing was found that may
+   * The zone is lost last, for nobody brings it back, and only where nothing was found that may
    * keep others from leading.
    */
   loseIdleLeader(): void {
     if (this.#plan.drill !== SWARM || this.#findings.length > 0) return;
     this.#simulate(() => void this.#findings.push(...loseIdleLeader(this.#world)));
+    if (this.#findings.length === 0) this.askEveryServer();
   }
 
   record(): RunRecord {
@@ -208,6 +217,7 @@ class Run {
       watch: this.#watch,
       balances: this.#balances,
       isCalm: this.#plan.faults.length === 0,
+      hasOnlyOrders: this.#plan.faults.every(({ what }) => isOrder(what)),
       moved: this.#recorder.leaders.filter(({ atMs }) => atMs > 0).map(({ unit }) => unit),
     };
   }
@@ -216,8 +226,10 @@ class Run {
     return (this.#world.scheduler.nowUs - this.#load.startUs) / 1_000;
   }
 
-  /** Servers are asked as often as server/node asks itself. */
+  /** Servers are asked as often as server/node asks itself, and the registry is looked at then too. */
   #pollCutOff(): void {
+    this.#world.followRegistry();
+    this.#watch.moves.decided(this.#world, this.#world.topology);
     for (const host of this.#world.hosts) host.sendClientsAwayIfCutOff();
     this.#world.scheduler.after(CUT_OFF_POLL_MS * 1_000, 'cut off?', () => this.#pollCutOff());
   }
@@ -237,15 +249,5 @@ class Run {
       });
       return false;
     }
-  }
-}
-
-function goHome(world: World): void {
-  const { scheduler } = world;
-  while (!leadersAreHome(world)) {
-    if (scheduler.nowUs >= START_MS_MAX * 1_000) {
-      throw new Error(`not all leaders were home ${START_MS_MAX / 1_000} s after the start`);
-    }
-    scheduler.run(scheduler.nowUs + LOOK_MS * 1_000);
   }
 }

@@ -4,7 +4,7 @@ import type { Books } from '../../server/core/books/books.ts';
 import type { Gateway } from '../../server/core/gateway/api.ts';
 import { Doors } from '../../server/core/gateway/doors.ts';
 import { LATE_LOOK_MS } from '../../server/core/limits.ts';
-import { LogError } from '../../server/core/log/log.ts';
+import { LOG_FORMAT_VERSION, Log, LogError } from '../../server/core/log/log.ts';
 import { messageProblem } from '../../server/core/peers/message-problem.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../server/core/peers/messages.ts';
 import type { Release } from '../../server/core/release.ts';
@@ -51,6 +51,8 @@ export interface HostOptions {
     entry: Entry,
     results: Results | null,
   ) => void;
+  /** The server has removed the books of a unit that has left it. */
+  readonly deleted?: (unit: number) => void;
   /** The server asks for the end of its process. The call is an event of its own. */
   fatal(server: ServerId, error: Error): void;
 }
@@ -142,6 +144,8 @@ export class Host {
   swallowsConnections = false;
   /** The next process will be of this release. */
   release: Release;
+  /** Some process on this machine knew the rules of this version. */
+  newestRulesRun = 0;
   readonly #clock: HostClock;
   readonly counts: HostCounts = {
     held: 0,
@@ -214,6 +218,7 @@ export class Host {
     const random = new Random(this.#options.seed, `server ${this.id} process ${this.#process}`);
     const { applied } = this.#options;
     const settings = { ...this.#options.server, release: this.release };
+    this.newestRulesRun = Math.max(this.newestRulesRun, this.release.ruleVersion);
     this.#server = new Server(settings, {
       disk: this.disk,
       clock: {
@@ -231,6 +236,7 @@ export class Host {
       removeBooks: (unit, done) =>
         this.#later(BOOKS_US * this.booksSlowness, mix(this.#whats.books, unit), () => {
           this.#books.delete(unit);
+          this.#options.deleted?.(unit);
           done(null);
         }),
       send: (to, message) => this.#say(to, message),
@@ -310,6 +316,22 @@ export class Host {
   copyLog(): () => void {
     const copy = this.disk.fork(() => {});
     return () => this.disk.putBack(copy);
+  }
+
+  /** Reads the log back from a copy of the disk, as a process would that started now. */
+  readLog(): Log {
+    const { clusterId, segmentBytes, logCacheBytes } = this.#options.server;
+    const identity = {
+      clusterId,
+      server: this.id,
+      zone: this.zone,
+      formatVersion: LOG_FORMAT_VERSION,
+    };
+    return Log.open(
+      this.disk.fork(() => {}),
+      identity,
+      { segmentBytes, cacheBytes: logCacheBytes },
+    );
   }
 
   neverFails(): void {

@@ -1,10 +1,11 @@
-import type { ServerPlace, Zone } from '../../server/core/topology.ts';
+import { COPIES_BY_DEFAULT, type ServerPlace, type Zone } from '../../server/core/topology.ts';
 
 /**
  * The name has the servers in hz1, hz2 and sh1. In 2-2-1 the servers 1 and 2 are in hz1, 3 and 4 in
- * hz2, and 5 in sh1.
+ * hz2, and 5 in sh1. Five rooms have sh2 and sz1 too.
  */
-export type TopologyName = '1-1-1' | '2-2-1';
+export type TopologyName = '1-1-1' | '2-2-1' | '3-3-3' | typeof FIVE_ROOMS;
+export const FIVE_ROOMS = '1-1-1-1-1';
 export type WeightsName = '1:1:0' | '1:1:1';
 
 export type LeaderWeights = readonly [hz1: number, hz2: number, sh1: number];
@@ -22,6 +23,10 @@ export const TOPOLOGIES: Readonly<Record<TopologyName, readonly ServerPlace[]>> 
     { id: 4, zone: 'hz2' },
     { id: 5, zone: 'sh1' },
   ],
+  '3-3-3': ['hz1', 'hz2', 'sh1'].flatMap((zone, i) =>
+    [1, 2, 3].map((n) => ({ id: 3 * i + n, zone })),
+  ),
+  [FIVE_ROOMS]: ['hz1', 'hz2', 'sh1', 'sh2', 'sz1'].map((zone, i) => ({ id: i + 1, zone })),
 };
 
 export const WEIGHTS: Readonly<Record<WeightsName, LeaderWeights>> = {
@@ -35,3 +40,41 @@ export const ZONES: readonly Pick<Zone, 'name' | 'city'>[] = [
   { name: 'hz2', city: 'hz' },
   { name: 'sh1', city: 'sh' },
 ];
+
+/** A cluster may have these zones, from the start or later. Clients stand in the first three. */
+export const ALL_ZONES: typeof ZONES = [
+  ...ZONES,
+  { name: 'sh2', city: 'sh' },
+  { name: 'sz1', city: 'sz' },
+  { name: 'sz2', city: 'sz' },
+];
+
+export function cityOf(zone: string): string | undefined {
+  return ALL_ZONES.find(({ name }) => name === zone)?.city;
+}
+
+/** The cluster is founded with these zones. */
+export function zonesOf(topology: TopologyName): typeof ZONES {
+  return ALL_ZONES.filter(({ name }) => TOPOLOGIES[topology].some(({ zone }) => zone === name));
+}
+
+/** In 1-1-1 and 2-2-1 all units are on all servers, until an operator places them. */
+export function isSpread(topology: TopologyName): boolean {
+  return topology === '3-3-3' || topology === FIVE_ROOMS;
+}
+
+/** A world of this topology is made with these options. Zones beyond the third lead nothing. */
+export function foundingOf(
+  topology: TopologyName,
+  weights: WeightsName,
+  copies = COPIES_BY_DEFAULT,
+) {
+  return {
+    servers: TOPOLOGIES[topology],
+    zones: zonesOf(topology).map((zone, i) => ({
+      ...zone,
+      leaderWeight: WEIGHTS[weights][i] ?? 0,
+    })),
+    ...(isSpread(topology) && { copies }),
+  };
+}

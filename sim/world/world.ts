@@ -69,6 +69,8 @@ export interface Watcher {
   ): void;
   /** The server's process has started anew, and has read its disk back. */
   started(host: Host): void;
+  /** The server has deleted its copy of the unit. */
+  deleted(host: Host, unit: number): void;
 }
 
 export interface ZoneLink extends LinkModel {
@@ -94,6 +96,8 @@ export class World {
   readonly #options: WorldOptions;
   #hosts: readonly Host[];
   #topology: Topology;
+  /** The topology has followed the registry's log up to this entry. */
+  #followedIndex = 0;
   /** Places stay known when their server is gone. */
   #places: readonly ServerPlace[] = [];
   /** What is on its way to a machine that is gone finds nobody. */
@@ -178,6 +182,7 @@ export class World {
         this.scheduler.note(`${server} ${level} ${text}`);
         log?.(this.scheduler.nowUs, server, level, text);
       },
+      deleted: (unit) => watch?.deleted(this.host(id), unit),
       fatal: (server, error) => {
         if (!this.#mayFail.has(server) && !this.#isTooOld(server, error)) throw error;
         this.scheduler.note(`${server} ended: ${error.message}`);
@@ -292,7 +297,9 @@ export class World {
     };
     const servers = [...this.#topology.servers, place];
     this.#places = [...this.#places, place];
-    const host = this.#host(place, { ...this.#topology, servers }, []);
+    // No configuration tells where units live.
+    const { layout: _, ...configured } = this.#topology;
+    const host = this.#host(place, { ...configured, servers }, []);
     // Units may have gone over to the rules of this release by now.
     host.release = RELEASE;
     this.#hosts = [...this.#hosts, host];
@@ -310,7 +317,29 @@ export class World {
 
   /** The registry has taken a change of the cluster. */
   changed(change: ClusterChange): void {
+    const { servers } = this.#topology;
+    const has = (server: ServerId) => servers.some(({ id }) => id === server);
+    if (change.change === 'addServer' && has(change.server.id)) return;
+    if (change.change === 'removeServers' && !change.ids.some(has)) return;
     this.#topology = changedTopology(this.#topology, change);
+  }
+
+  /**
+   * Takes the topology from the server that has applied most of the registry's log, for the registry
+   * moves copies by itself. Zones that were removed stay, since machines may still stand there.
+   */
+  followRegistry(): void {
+    for (const { server } of this.#hosts) {
+      const registry = server?.registry;
+      if (registry === undefined || registry.index <= this.#followedIndex) continue;
+      const { topology } = registry;
+      if (topology === null) continue;
+      this.#followedIndex = registry.index;
+      const gone = this.#topology.zones.filter(({ name }) =>
+        topology.zones.every((zone) => zone.name !== name),
+      );
+      this.#topology = { ...topology, zones: [...topology.zones, ...gone] };
+    }
   }
 
   /** The registry has taken another zone, in which machines may stand from now on. */

@@ -43,6 +43,58 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       replace: 'loopStalled &&',
     },
   ],
+  'units that move': [
+    {
+      name: 'hint-stays',
+      fault: 'A gateway keeps the hint to a server that is gone, or that knows of no leader.',
+      in: 'LeaderLookup.forget',
+      find: 'this.#named = 0',
+    },
+    {
+      name: 'former-copy-asked',
+      fault: 'A gateway asks its own copy who leads, though the unit has let that copy go.',
+      in: 'Directions.#takesPart',
+      find: '&& votes(group.raft.membership, this.#self) && this.#isWanted(unit)',
+      replace: '',
+    },
+    {
+      name: 'older-entry-followed',
+      fault:
+        'A leader that lags behind the registry takes back what a better informed one has done.',
+      in: 'consensus/follow',
+      find: 'if (follows < current.follows)',
+    },
+    {
+      name: 'leaves-before-level',
+      fault: 'The old server gives its vote to the new one before that has caught up.',
+      in: 'nextPlacedMembers',
+      find: '&& without(view.voters, voters).every(view.isCaughtUp)',
+      replace: '',
+    },
+    {
+      name: 'both-vote',
+      fault:
+        'The new server gets a vote of its own first, and the old one of its zone leaves later.',
+      in: 'nextPlacedMembers',
+      find: '? view.voters : voters',
+      replace:
+        '? [...new Set([...view.voters, ...(without(view.voters, voters).length > 0 ? voters : [])])] : voters',
+    },
+    {
+      name: 'deleted-forgets',
+      fault: 'A server that deletes its copy forgets how far the log went.',
+      in: 'Log.empty',
+      find: 'unit.empty()',
+      replace: "unit.empty(); if (unit.copy === 'deleted') unit.held = unit.end",
+    },
+    {
+      name: 'city-before-level',
+      fault: 'Commits need two cities at once, though the second one is far behind.',
+      in: 'MembershipReconciler.#nextRule',
+      find: 'voters, isCaughtUp, this.#known.siteOf',
+      replace: 'voters, () => true, this.#known.siteOf',
+    },
+  ],
   'log repair and truncation': [
     {
       name: 'conflicts-stay',

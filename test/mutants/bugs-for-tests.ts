@@ -397,6 +397,14 @@ export const TEST_BUGS = allOf<TestBug>({
       testFile: 'books.test.ts',
     },
     {
+      name: 'half-built-of-another-state',
+      fault:
+        'A copy goes on from half-built books that are ahead of the state that the leader gives.',
+      in: 'CopyReceiver.#opened',
+      find: 'if (state.index < copy.rowsIndex)',
+      test: 'goes on from its parts when another leads whose books lag',
+    },
+    {
       name: 'copy-of-several-times',
       fault: 'A snapshot is read from several points in time.',
       in: 'CopyReader.constructor',

@@ -3,6 +3,7 @@ import type { Views } from '../../../live/checks/views.ts';
 import type { LinkCount, LocalCluster } from '../../../live/cluster/local-cluster.ts';
 import type { ActiveFault } from '../../../sim/plan/apply/active.ts';
 import type { Fault } from '../../../sim/plan/faults.ts';
+import { isOrder } from '../../../sim/plan/faults.ts';
 import type { FaultSeen, TimedFault } from '../../../sim/plan/plan.ts';
 import { linksOf, serversOf, unitsLedBy } from '../../../sim/plan/targets.ts';
 import { faultText } from '../../../sim/plan/text.ts';
@@ -214,6 +215,7 @@ function serversAt(
   of: (target: Parameters<typeof serversOf>[1]) => number[],
 ): number[] {
   if ('at' in what) return of(what.at);
+  if (isOrder(what)) return [];
   if (what.kind === 'drain') return of({ zone: what.zone });
   return [...new Set([...of(what.from), ...of(what.to)])].sort((a, b) => a - b);
 }

@@ -1,5 +1,6 @@
-import type { Fault, FaultKind } from '../../../sim/plan/faults.ts';
+import { type Fault, type FaultKind, isOrder, type Order } from '../../../sim/plan/faults.ts';
 import type { Plan } from '../../../sim/plan/plan.ts';
+import { isSpread } from '../../../sim/world/topologies.ts';
 
 /** A live run takes as long as its plan says, so that an hour must do. */
 const DURATION_MS_MAX = 3_600_000;
@@ -10,7 +11,7 @@ const CLOCK = 'all processes on this machine have one clock';
 const RELEASE = 'all servers are started from this one release';
 
 /** Tells why a fault can't happen to real processes. Null means that it can. */
-const NOT_LIVE: Readonly<Record<FaultKind, string | null>> = {
+const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null>> = {
   crash: null,
   stop: null,
   pause: null,
@@ -44,8 +45,11 @@ const NOT_LIVE: Readonly<Record<FaultKind, string | null>> = {
 const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports'] as const;
 
 /** Names all that a plan asks for and real processes can't do; nothing of it is ever skipped. */
-export function notLive({ durationMs, cores, load, faults }: Plan): string[] {
+export function notLive(plan: Plan): string[] {
+  const { durationMs, cores, load, faults, topology } = plan;
   const problems: string[] = [];
+  if (isSpread(topology)) problems.push(`the topology ${topology} is simulated only`);
+  if (plan.survives !== undefined) problems.push('commits in two cities are simulated only');
   if (durationMs > DURATION_MS_MAX)
     problems.push(`it would take ${Math.round(durationMs / 60_000)} minutes; at most 60`);
   if (load.shape !== 'steady') problems.push(`load of the shape '${load.shape}' is simulated only`);
@@ -64,5 +68,6 @@ export function notLive({ durationMs, cores, load, faults }: Plan): string[] {
 function whyNot(what: Fault): string | null {
   if (what.kind === 'crash' && what.books !== undefined)
     return 'when a commit of real books ends cannot be chosen';
+  if (isOrder(what)) return "'evenkeel bench rooms' changes the layout of real servers";
   return NOT_LIVE[what.kind];
 }

@@ -4,7 +4,7 @@ import type { Host } from '../../world/host.ts';
 import { Random } from '../../world/random.ts';
 import { OLDER_RELEASE } from '../../world/releases.ts';
 import type { World } from '../../world/world.ts';
-import type { Fault } from '../faults.ts';
+import { type Fault, isOrder } from '../faults.ts';
 import type { FaultSeen, TimedFault } from '../plan.ts';
 import { type Link, linksOf, serversOf, unitsLedBy } from '../targets.ts';
 import { faultText } from '../text.ts';
@@ -12,6 +12,7 @@ import { type ActiveFault, activeAt, sum } from './active.ts';
 import { misdirect, rot } from './damage.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
+import { Orders } from './orders.ts';
 import { Processes } from './processes.ts';
 import { Zones } from './zones.ts';
 
@@ -19,7 +20,7 @@ interface Begun extends ActiveFault {
   readonly atMs: number;
   readonly unitsHit: readonly number[];
   endedMs: number | null;
-  /** The fault has ended so many processes. */
+  /** The fault has ended so many processes. An order counts 1 here once it was taken. */
   ended: number;
   /** This much of what the fault does had been done before it began. */
   countBefore: number;
@@ -40,6 +41,7 @@ export class PlanFaults {
   readonly #faults: readonly TimedFault[];
   readonly #processes: Processes;
   readonly #zones: Zones;
+  readonly #orders: Orders;
   readonly #begun: Begun[] = [];
   #active: Begun[] = [];
   #startUs = 0;
@@ -51,6 +53,7 @@ export class PlanFaults {
     this.#faults = faults;
     this.#processes = new Processes(world);
     this.#zones = new Zones(world);
+    this.#orders = new Orders(world);
   }
 
   /** Times count from now. Faults that begin at one time do so in the order of the plan. */
@@ -134,6 +137,7 @@ export class PlanFaults {
   }
 
   #serversOf(what: Fault): ServerId[] {
+    if (isOrder(what)) return [];
     if ('at' in what) return serversOf(this.#world, what.at);
     if (what.kind === 'drain') return serversOf(this.#world, { zone: what.zone });
     const both = [...serversOf(this.#world, what.from), ...serversOf(this.#world, what.to)];
@@ -151,6 +155,13 @@ export class PlanFaults {
   /** Some faults are done once, or by processes, and derived from nothing. */
   #act(fault: Begun): void {
     const { what, servers } = fault;
+    if (isOrder(what)) {
+      const taken = () => {
+        fault.ended = 1;
+      };
+      this.#orders.give(what, { isWanted: () => this.#active.includes(fault), taken });
+      return;
+    }
     const random = new Random(this.#seed, `fault ${JSON.stringify(what)} at ${fault.atMs}`);
     switch (what.kind) {
       case 'crash':

@@ -53,8 +53,11 @@ export class Replacements {
   }
 
   #next(): ClusterChange | null {
-    if (this.#coming !== null) return { change: 'addServer', server: this.#coming };
     const [id] = this.#waiting;
+    // Limits and commit rules may not allow for one server less, so there the new one comes first.
+    const isPlaced = this.#world.topology.layout !== undefined;
+    if (isPlaced && id !== undefined && this.#coming === null) this.#bring(id);
+    if (this.#coming !== null) return { change: 'addServer', server: this.#coming };
     return id === undefined ? null : { change: 'removeServers', ids: [id] };
   }
 
@@ -65,9 +68,14 @@ export class Replacements {
     }
     const [id, ...others] = this.#waiting;
     this.#waiting = others;
-    this.#coming = this.#world.addHost(this.#world.host(id!).zone);
-    this.#successors.set(id!, this.#coming.id);
     this.#world.retire(id!);
+    this.#bring(id!);
+  }
+
+  #bring(lost: ServerId): void {
+    if (this.#successors.has(lost)) return;
+    this.#coming = this.#world.addHost(this.#world.host(lost).zone);
+    this.#successors.set(lost, this.#coming.id);
     this.#world.startLater(this.#coming.id);
   }
 }

@@ -1,0 +1,83 @@
+import { decodeMembership, isJoint } from '../../consensus/membership.ts';
+import { type Append, type Entry, EntryKind, type ServerId } from '../../consensus/types.ts';
+import { CAUGHT_UP_ENTRIES } from '../../server/core/limits.ts';
+import type { Host } from '../world/host.ts';
+import { cityOf } from '../world/topologies.ts';
+import type { World } from '../world/world.ts';
+import type { Acks } from './acks.ts';
+import { note } from './checker.ts';
+
+/**
+ * Judges what commits rest on, and whom a leader begins to count on. It goes by the acks that have
+ * left each server, never by what the leader believes; Promises holds those acks against the disks.
+ */
+export class Footing {
+  readonly wrongCommits: string[] = [];
+  readonly wrongChanges: string[] = [];
+  commitsSeen = 0;
+  changesSeen = 0;
+  readonly #acks: Acks;
+  /** The last committed membership of these units asks for two cities. */
+  readonly #inTwoCities = new Set<number>();
+  readonly #changes = new Set<string>();
+
+  constructor(acks: Acks) {
+    this.#acks = acks;
+  }
+
+  /** Call this when the first replica applies the entry. `hasLed` tells of its term and later ones. */
+  committed(
+    world: World,
+    applier: ServerId,
+    unit: number,
+    entry: Entry,
+    hasLed: (server: ServerId) => boolean,
+  ): void {
+    const { index, term } = entry;
+    const holds = ({ id }: { id: ServerId }) =>
+      id === applier ||
+      this.#acks.of(id, unit).some((ack) => ack.term >= term && ack.index >= index) ||
+      (hasLed(id) && durableAtLeader(world.host(id), unit) >= index);
+    const holders = world.places.filter(holds);
+    const zones = [...new Set(holders.map(({ zone }) => zone))];
+    const isInOneCity = zones.every((zone) => cityOf(zone) === cityOf(zones[0]!));
+    this.commitsSeen += 1;
+    if (zones.length < 2 || (isInOneCity && this.#inTwoCities.has(unit)))
+      note(
+        this.wrongCommits,
+        `unit ${unit}, entry ${index}: committed in ${zones.join(', ')} alone`,
+      );
+    if (entry.kind !== EntryKind.membership) return;
+    if (decodeMembership(entry.payload).inTwoCities) this.#inTwoCities.add(unit);
+    else this.#inTwoCities.delete(unit);
+  }
+
+  /** A leader sends entries. Each change of members is judged when it first leaves its author. */
+  appended(world: World, unit: number, { from, term, entries }: Append): void {
+    for (const { kind, index, term: ofEntry, payload } of entries) {
+      if (kind !== EntryKind.membership || ofEntry !== term) continue;
+      const where = `unit ${unit}, entry ${index} of term ${term}`;
+      if (this.#changes.has(where)) continue;
+      this.#changes.add(where);
+      this.changesSeen += 1;
+      const membership = decodeMembership(payload);
+      const { voters, outgoing, inTwoCities } = membership;
+      const leastIndex = index - 1 - CAUGHT_UP_ENTRIES;
+      const isLevel = (id: ServerId) =>
+        id === from ||
+        this.#acks.of(id, unit).some((ack) => ack.term === term && ack.index >= leastIndex);
+      const coming = isJoint(membership) ? voters.filter((id) => !outgoing.includes(id)) : [];
+      for (const id of coming.filter((one) => !isLevel(one)))
+        note(this.wrongChanges, `${where}: server ${id} gets a vote before it is level`);
+      const cities = new Set(voters.filter(isLevel).map((id) => cityOf(world.host(id).zone)));
+      if (inTwoCities && !this.#inTwoCities.has(unit) && cities.size < 2)
+        note(this.wrongChanges, `${where}: commits need two cities before a second one is level`);
+    }
+  }
+}
+
+/** A leader sends no ack, so it is asked. One that has ended or leads no more is taken to hold all. */
+function durableAtLeader({ id, server }: Host, unit: number): number {
+  const raft = (unit === 0 ? server?.registry : server?.unit(unit))?.group.raft;
+  return raft?.status().peers.find((peer) => peer.id === id)?.match ?? Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,40 @@
+import type { ServerId } from '../../consensus/types.ts';
+import { RuleVersion } from '../../ledger/layout.ts';
+import type { Layout, Topology } from '../../server/core/topology.ts';
+import type { World } from '../world/world.ts';
+import { note } from './checker.ts';
+
+/** Judges each layout that the registry decides on. */
+export class Moves {
+  readonly wrong: string[] = [];
+  /** Several copies leave one server at once. That is right only if the server is silent. */
+  readonly leavingTogether: string[] = [];
+  made = 0;
+  #last: Layout | undefined;
+
+  decided(world: World, { layout, servers: members }: Topology): void {
+    if (layout === undefined || layout === this.#last) return;
+    this.#last = layout;
+    this.made += 1;
+    for (const { id } of members) {
+      const { newestRulesRun } = world.host(id);
+      if (newestRulesRun > 0 && newestRulesRun < RuleVersion.layout)
+        note(this.wrong, `the registry has a layout, which the release of server ${id} can't read`);
+    }
+    const coming: ServerId[] = [];
+    const going: ServerId[] = [];
+    for (const { servers, before = servers } of layout.placements) {
+      const into = servers.filter((id) => !before.includes(id));
+      coming.push(...into);
+      if (into.length > 0) going.push(...before.filter((id) => !servers.includes(id)));
+    }
+    const isMember = (server: ServerId) => members.some(({ id }) => id === server);
+    for (const id of repeated(coming)) note(this.wrong, `two copies go into server ${id} at once`);
+    for (const id of repeated(going).filter(isMember))
+      note(this.leavingTogether, `two copies go out of server ${id} at once`);
+  }
+}
+
+function repeated(ids: readonly ServerId[]): ServerId[] {
+  return ids.filter((id, i) => ids.indexOf(id) < i);
+}

@@ -1,0 +1,39 @@
+import { holdersOf } from '../../server/core/topology.ts';
+import { type Checker, resultOf } from './checker.ts';
+import { unitNumbers } from './unit-copies.ts';
+
+/**
+ * A server that the registry does not name for a unit has no replica of it, no books, whole or half
+ * built, and no entry in the log that a restart would read from its disk.
+ */
+export const nowhereElse: Checker = {
+  name: 'units nowhere else',
+  appliesTo({ world }) {
+    const { topology } = world;
+    return unitNumbers(world).some(
+      (unit) => holdersOf(topology, unit).length < topology.servers.length,
+    );
+  },
+  check({ world }) {
+    const wrong: string[] = [];
+    let made = 0;
+    for (const host of world.members) {
+      const { id, server, books } = host;
+      const others = unitNumbers(world).filter(
+        (unit) => !holdersOf(world.topology, unit).includes(id),
+      );
+      if (others.length === 0) continue;
+      const log = host.readLog();
+      for (const unit of others) {
+        made += 1;
+        const stored = log.unit(unit);
+        const where = `unit ${unit}, server ${id}`;
+        if (server?.unit(unit) !== undefined) wrong.push(`${where}: it has a replica`);
+        if (books.has(unit)) wrong.push(`${where}: it has books`);
+        if (stored.lastIndex() >= stored.firstIndex())
+          wrong.push(`${where}: its log has entries up to ${stored.lastIndex()}`);
+      }
+    }
+    return resultOf(this.name, made, wrong);
+  },
+};

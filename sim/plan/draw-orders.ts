@@ -1,0 +1,152 @@
+import type { Random } from '../world/random.ts';
+import { ALL_ZONES, isSpread, TOPOLOGIES, zonesOf } from '../world/topologies.ts';
+import type { Fault, Order } from './faults.ts';
+import type { Plan, TimedFault } from './plan.ts';
+
+type Frame = Pick<Plan, 'topology' | 'units' | 'durationMs' | 'copies' | 'survives'>;
+
+const PATTERNS = [
+  'move',
+  'move',
+  'move beside a cut',
+  'move beside a lost leader',
+  'grow',
+  'new room',
+  'shrink',
+  'balance',
+  'limit',
+  'weight',
+  'keeper',
+  'survive',
+  'survive beside a slow city',
+] as const;
+
+/** Draws what operators do in a run. Each list belongs together, with the faults that aim at it. */
+export function drawOrders(random: Random, frame: Frame): TimedFault[][] {
+  const drawer = new OrderDrawer(random, frame);
+  const count = 1 + random.below(5);
+  return [drawer.opening(), ...Array.from({ length: count }, () => drawer.any())];
+}
+
+class OrderDrawer {
+  readonly #random: Random;
+  readonly #frame: Frame;
+  readonly #zones: readonly string[];
+
+  constructor(random: Random, frame: Frame) {
+    this.#random = random;
+    this.#frame = frame;
+    this.#zones = zonesOf(frame.topology).map(({ name }) => name);
+  }
+
+  /** Units that are on all servers can't move, so most such runs first give them lists and room. */
+  opening(): TimedFault[] {
+    const { topology, copies } = this.#frame;
+    if ((isSpread(topology) && copies !== 5) || this.#random.chance(0.2)) return [];
+    const room: Order = { kind: 'add server', zone: this.#oneOf(this.#zones) };
+    return this.#inTurn(0, [{ kind: 'balance' }, ...(topology === '2-2-1' ? [] : [room])]);
+  }
+
+  any(): TimedFault[] {
+    const random = this.#random;
+    const { durationMs, units, topology, survives } = this.#frame;
+    const atMs = random.below(durationMs * 0.7);
+    const zone = this.#oneOf(this.#zones);
+    const unit = 1 + random.below(units);
+    switch (this.#oneOf(PATTERNS)) {
+      case 'move':
+        return this.#inTurn(atMs, [this.#move(random.chance(0.3) ? undefined : unit)]);
+      case 'move beside a cut': {
+        // A server that does not hear the registry's leader goes by older entries.
+        const cut: Fault = { kind: 'cut', from: { leaderOf: 0 }, to: { zone } };
+        return [this.#lasting(atMs, cut), ...this.#inTurn(atMs + 1, [this.#move(undefined)])];
+      }
+      case 'move beside a lost leader': {
+        const crash: Fault = { kind: 'crash', at: { leaderOf: unit } };
+        const lostMs = atMs + random.below(600);
+        return [...this.#inTurn(atMs, [this.#move(unit)]), this.#lasting(lostMs, crash)];
+      }
+      case 'grow':
+        return this.#inTurn(atMs, [{ kind: 'add server', zone }, { kind: 'balance' }]);
+      case 'new room':
+        return this.#newRoom(atMs / 2);
+      case 'shrink':
+        return this.#inTurn(atMs, [{ kind: 'remove server', zone }]);
+      case 'balance':
+        return this.#inTurn(atMs, [{ kind: 'balance', copies: this.#oneOf([3, 5] as const) }]);
+      case 'limit': {
+        const zones = this.#zones.filter((_, i) => i < 2 || random.chance(0.6));
+        const lifted: Order[] = random.chance(0.3) ? [{ kind: 'limit', unit, zones: [] }] : [];
+        return this.#inTurn(atMs, [{ kind: 'limit', unit, zones }, ...lifted]);
+      }
+      case 'weight':
+        return this.#inTurn(atMs, [{ kind: 'weight', zone, leaderWeight: this.#weight() }]);
+      case 'keeper':
+        return this.#inTurn(atMs, [
+          { kind: 'keeper', server: this.#oneOf(TOPOLOGIES[topology]).id },
+        ]);
+      case 'survive': {
+        const rules =
+          survives === 'city' ? (['zone', 'city'] as const) : (['city', 'zone'] as const);
+        const some = rules.slice(0, 1 + random.below(2));
+        return this.#inTurn(
+          atMs,
+          some.map((rule) => ({ kind: 'survive', survives: rule })),
+        );
+      }
+      case 'survive beside a slow city': {
+        // The other city answers, so the order is taken, but its logs fall behind.
+        const slow = this.#lasting(atMs / 2, { kind: 'stalled disk', at: { city: 'sh' } });
+        const askedMs = slow.atMs + slow.forMs * 0.6;
+        return [slow, ...this.#inTurn(askedMs, [{ kind: 'survive', survives: 'city' }])];
+      }
+    }
+  }
+
+  #move(unit: number | undefined): Order {
+    return {
+      kind: 'move',
+      ...(unit !== undefined && { unit }),
+      place: this.#oneOf([0, 0, 1, 2, 4]),
+      ...(this.#random.chance(0.5) && { andBack: true }),
+    };
+  }
+
+  /** A room comes and takes its share, and half the time it goes again. */
+  #newRoom(atMs: number): TimedFault[] {
+    const zone = this.#oneOf(ALL_ZONES.filter(({ name }) => !this.#zones.includes(name))).name;
+    const going: Order[] = [
+      { kind: 'remove server', zone },
+      { kind: 'remove zone', zone },
+    ];
+    return this.#inTurn(atMs, [
+      { kind: 'add zone', zone, leaderWeight: this.#weight() },
+      { kind: 'add server', zone },
+      { kind: 'balance' },
+      ...(this.#random.chance(0.5) ? going : []),
+    ]);
+  }
+
+  /** The orders are given one soon after the other, and each is asked for until the load ends. */
+  #inTurn(fromMs: number, orders: readonly Order[]): TimedFault[] {
+    const stepMs = Math.min(
+      100 + this.#random.below(700),
+      (this.#frame.durationMs - fromMs) / orders.length,
+    );
+    return orders.map((what, i) => ({ atMs: Math.floor(fromMs + i * stepMs), forMs: null, what }));
+  }
+
+  #lasting(fromMs: number, what: Fault): TimedFault & { readonly forMs: number } {
+    const atMs = Math.floor(fromMs);
+    const forMs = Math.min(this.#frame.durationMs - atMs, 300 + this.#random.below(3_000));
+    return { atMs, forMs, what };
+  }
+
+  #weight(): number {
+    return this.#oneOf([0, 1, 2, 100]);
+  }
+
+  #oneOf<Value>(values: readonly Value[]): Value {
+    return values[this.#random.below(values.length)]!;
+  }
+}

@@ -1,0 +1,40 @@
+import { RuleVersion } from '../../ledger/layout.ts';
+import { MEMBERS_STEP_MS } from '../../server/core/limits.ts';
+import { membersAreThere } from '../check/members.ts';
+import { leadersAreHome } from '../check/settle.ts';
+import { Orders } from '../plan/apply/orders.ts';
+import type { World } from '../world/world.ts';
+
+const START_MS_MAX = 60_000;
+/** Conditions are looked at only so often, since they cost more than most events. */
+const LOOK_MS = 10;
+
+/** Runs a world that was started until each unit is where it belongs, and is led from there. */
+export function goHome(world: World, survives?: 'city'): void {
+  const { copies = Number.POSITIVE_INFINITY, servers } = world.topology;
+  const canSpread = world.hosts.every(({ release }) => release.ruleVersion >= RuleVersion.layout);
+  if (canSpread && copies < servers.length)
+    until(world, 'all units spread', () => world.topology.layout !== undefined);
+  if (survives !== undefined) {
+    new Orders(world).give(
+      { kind: 'survive', survives },
+      { isWanted: () => true, taken: () => {} },
+    );
+    until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
+    // The registry begins the moves that the rule asks for at its next step.
+    world.scheduler.run(world.scheduler.nowUs + 2 * MEMBERS_STEP_MS * 1_000);
+    world.followRegistry();
+  }
+  const isPlaced = () => world.topology.layout === undefined || membersAreThere(world);
+  until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
+}
+
+function until(world: World, what: string, isSo: () => boolean): void {
+  const { scheduler } = world;
+  while (!isSo()) {
+    if (scheduler.nowUs >= START_MS_MAX * 1_000)
+      throw new Error(`not within ${START_MS_MAX / 1_000} s of the start: ${what}`);
+    scheduler.run(scheduler.nowUs + LOOK_MS * 1_000);
+    world.followRegistry();
+  }
+}
