@@ -18,7 +18,7 @@ export function askEveryServer(
 ): { findings: Finding[]; made: number } {
   const { scheduler } = world;
   const open = new Map<string, string>();
-  for (const host of world.members.filter(({ server }) => server !== null)) {
+  for (const host of world.members.filter(({ server, isPaused }) => server !== null && !isPaused)) {
     for (const unit of unitNumbers(world)) {
       const account = accounts.ofUnit[unit]![0];
       if (account === undefined) continue;

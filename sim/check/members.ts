@@ -5,7 +5,7 @@ import { isAtRest } from '../../server/core/placement/revision.ts';
 import { zoneSafeVoters } from '../../server/core/replication/voters.ts';
 import { holdersOf, placementOf, votersOfList } from '../../server/core/topology.ts';
 import type { World } from '../world/world.ts';
-import { type Checker, resultOf } from './checker.ts';
+import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { unitNumbers } from './unit-copies.ts';
 
 /**
@@ -13,7 +13,7 @@ import { unitNumbers } from './unit-copies.ts';
  * the change before. One that chooses voters leaves no zone half of the votes that could do with
  * less, and a placed unit that could lose any zone stays so unless it loses a server.
  */
-export const members: Checker = {
+export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
   name: 'members as the registry names them',
   check({ world, watch }) {
     const wrong: string[] = [];

@@ -1,4 +1,3 @@
-import { FIVE_ROOMS } from '../world/topologies.ts';
 import type { Drill } from './drill.ts';
 import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 
@@ -32,13 +31,14 @@ export const moveEveryUnit: Drill = {
 export const moveUnit: Drill = {
   name: 'move-unit',
   hypothesis:
-    'The leading copy of a unit moves to another server and back, and every request is answered within 0.3 s.',
-  topology: FIVE_ROOMS,
-  weights: '1:1:1',
+    'The leading copy of a unit moves to another server of its zone and back, and every request is answered within 0.3 s.',
+  topology: '2-2-1',
+  weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS / 3,
   load: { ...USUAL_LOAD, perSecond: 3_000 },
   faults: (durationMs) => [
+    between(durationMs, 0.1, 1, { kind: 'balance' }),
     between(durationMs, 0.5, 1, { kind: 'move', unit: 1, place: 0, andBack: true }),
   ],
   bounds: { longestAnswerMs: 300, failed: 0 },

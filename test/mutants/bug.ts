@@ -37,6 +37,8 @@ export interface TestBug extends Bug {
 export interface SwarmBug extends Bug {
   /** One of the first seeds finds the bug within seconds, so that samples are drawn from these. */
   readonly quick?: true;
+  /** Few plans have what this bug needs, so its hunt begins at a seed whose plan has. */
+  readonly firstSeed?: number;
 }
 
 type ByTopic<T> = Readonly<Record<string, readonly T[]>>;

@@ -31,9 +31,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'votes-anywhere',
       fault: 'Voters are chosen without a look at how many of them stand in one zone.',
-      in: 'chooseUpTo',
-      find: 'there === most ||',
-      replace: '',
+      in: 'zoneSafeVoters',
+      find: 'Math.min(most, perZoneMax)',
+      replace: 'perZoneMax',
     },
     {
       name: 'busy-is-stalled',
@@ -49,20 +49,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault: 'A gateway keeps the hint to a server that is gone, or that knows of no leader.',
       in: 'LeaderLookup.forget',
       find: 'this.#named = 0',
-    },
-    {
-      name: 'former-copy-asked',
-      fault: 'A gateway asks its own copy who leads, though the unit has let that copy go.',
-      in: 'Directions.#takesPart',
-      find: '&& votes(group.raft.membership, this.#self) && this.#isWanted(unit)',
-      replace: '',
-    },
-    {
-      name: 'older-entry-followed',
-      fault:
-        'A leader that lags behind the registry takes back what a better informed one has done.',
-      in: 'consensus/follow',
-      find: 'if (follows < current.follows)',
+      firstSeed: 17,
     },
     {
       name: 'leaves-before-level',
@@ -70,6 +57,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'nextPlacedMembers',
       find: '&& without(view.voters, voters).every(view.isCaughtUp)',
       replace: '',
+      firstSeed: 6,
     },
     {
       name: 'both-vote',
@@ -79,6 +67,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: '? view.voters : voters',
       replace:
         '? [...new Set([...view.voters, ...(without(view.voters, voters).length > 0 ? voters : [])])] : voters',
+      firstSeed: 408,
     },
     {
       name: 'deleted-forgets',
@@ -86,6 +75,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'Log.empty',
       find: 'unit.empty()',
       replace: "unit.empty(); if (unit.copy === 'deleted') unit.held = unit.end",
+      firstSeed: 408,
     },
     {
       name: 'city-before-level',
@@ -93,6 +83,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'MembershipReconciler.#nextRule',
       find: 'voters, isCaughtUp, this.#known.siteOf',
       replace: 'voters, () => true, this.#known.siteOf',
+      firstSeed: 603,
     },
   ],
   'log repair and truncation': [

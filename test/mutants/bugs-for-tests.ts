@@ -303,6 +303,24 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'a candidate that is sent a snapshot by the leader of its term follows it and takes it',
     },
   ],
+  'units that move': [
+    {
+      name: 'former-copy-asked',
+      fault: 'A gateway asks its own copy who leads, though the unit has let that copy go.',
+      in: 'Directions.#takesPart',
+      find: '&& votes(group.raft.membership, this.#self) && this.#isWanted(unit)',
+      replace: '',
+      test: 'a server whose copy was let go finds the next leader when the last one that it knew falls silent',
+    },
+    {
+      name: 'older-entry-followed',
+      fault:
+        'A leader that lags behind the registry takes back what a better informed one has done.',
+      in: 'consensus/follow',
+      find: 'if (follows < current.follows)',
+      test: 'a leader that has not heard of a move does not take it back',
+    },
+  ],
   'disks and servers that stand still': [
     {
       name: 'disk-stall-unseen',

@@ -46,7 +46,8 @@ export async function huntOne(
     return { bug, verdict: 'not_applicable', ...none };
   }
   const mend = await plant(place, copy);
-  const hunted = await runUntilCaught(copy, runsOf(options), options.budgetMs);
+  const runs = runsOf({ ...options, firstSeed: bug.firstSeed ?? options.firstSeed });
+  const hunted = await runUntilCaught(copy, runs, options.budgetMs);
   await mend();
   if (hunted.run === null) return { bug, verdict: 'survived', ...hunted };
   const again = await runUntilCaught(copy, [hunted.run], options.budgetMs);

@@ -114,10 +114,10 @@ export class Orders {
         const others = topology.servers.filter(({ id }) => !list.includes(id));
         if (list.length === 0 || others.length === 0) return null;
         const from = list[place % list.length]!;
-        // A server of the same zone is never refused for where it stands.
+        // Every other unit tries the copy's own zone first, where old and new must not both vote.
         const near = others.filter(({ zone }) => zone === this.#world.host(from).zone);
-        const choice = [...near, ...near, ...others];
-        move = { ...move, from, to: choice[(unit + refusals) % choice.length]!.id };
+        const choice = unit % 2 === 1 ? [...near, ...others] : others;
+        move = { ...move, from, to: choice[refusals % choice.length]!.id };
         return move;
       };
       const goBack = () =>

@@ -1,0 +1,83 @@
+import { expect, it, vi } from 'vitest';
+import { isJoint, votersOf } from '../../consensus/membership.ts';
+import type { ServerId } from '../../consensus/types.ts';
+import { askEveryServer } from '../check/answers.ts';
+import { members } from '../check/members.ts';
+import { Watch } from '../check/watch.ts';
+import { Accounts } from '../load/accounts.ts';
+import { setLinks } from '../plan/apply/links.ts';
+import { RoomsWorld } from '../testing/rooms-world.ts';
+import { TOPOLOGIES } from '../world/topologies.ts';
+
+const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
+// The machine does other things too.
+vi.setConfig({ testTimeout: 60_000 });
+
+const REGISTRY_LEADER = 1;
+const REMOTE = 5;
+const OTHER_REMOTE = 6;
+
+/** One unit has a copy in each zone, and each zone has a second server. */
+function placedUnit() {
+  const watch = new Watch();
+  const servers = [...TOPOLOGIES['2-2-1'], { id: OTHER_REMOTE, zone: 'sh1' }];
+  const rooms = new RoomsWorld({ seed, units: 1, servers, copies: 3, watch }, 0);
+  const { world } = rooms;
+  rooms.until('spread', () => rooms.serversOf(1).length === 3);
+  const move = (from: ServerId, to: ServerId) =>
+    expect(rooms.change({ change: 'moveUnit', unit: 1, from, to })).toBe('done');
+  rooms.settle();
+  rooms.until('the registry is led from home', () => {
+    return world.host(REGISTRY_LEADER).server!.registry.group.serving;
+  });
+  const cut = (server: ServerId, others: readonly ServerId[]) => {
+    const links = others.flatMap((other) => [
+      { from: server, to: other },
+      { from: other, to: server },
+    ]);
+    const what = { kind: 'cut', from: { server }, to: { server } } as const;
+    setLinks(world, [{ what, servers: [], links }]);
+  };
+  const raftOf = (server: ServerId) => world.host(server).server!.unit(1)!.group.raft;
+  const hasVote = (server: ServerId, asSeenBy: ServerId) => {
+    const { membership, isMembershipCommitted } = raftOf(asSeenBy);
+    return membership.voters.includes(server) && !isJoint(membership) && isMembershipCommitted;
+  };
+  return { rooms, world, watch, move, cut, raftOf, hasVote };
+}
+
+it('a leader that has not heard of a move does not take it back', () => {
+  const { rooms, world, watch, move, cut, raftOf, hasVote } = placedUnit();
+  if (rooms.leaderOf(1) === REGISTRY_LEADER) {
+    move(REGISTRY_LEADER, 2);
+    rooms.settle();
+  }
+  const leader = rooms.leaderOf(1);
+  const behind = rooms.serversOf(1).find((id) => id >= REMOTE)!;
+  const from = rooms.serversOf(1).find((id) => id !== leader && id !== behind)!;
+  const to = from % 2 === 1 ? from + 1 : from - 1;
+  cut(behind, [REGISTRY_LEADER]);
+  move(from, to);
+  rooms.until('the move is made', () => hasVote(to, behind));
+  raftOf(leader).transferLeadership(behind);
+  rooms.until('the server that is behind leads', () => rooms.leaderOf(1) === behind, 2);
+  expect(world.host(behind).server!.registry.topology!.layout!.placements[0]!.servers).toContain(
+    from,
+  );
+  rooms.pause(1);
+  world.followRegistry();
+  expect(members.check({ world, watch }).findings).toEqual([]);
+});
+
+it('a server whose copy was let go finds the next leader when the last one that it knew falls silent', () => {
+  const { rooms, world, move, raftOf } = placedUnit();
+  const from = rooms.serversOf(1).find((id) => id >= REMOTE)!;
+  const leader = rooms.leaderOf(1);
+  move(from, from === REMOTE ? OTHER_REMOTE : REMOTE);
+  const { scheduler } = world;
+  const isLetGo = () => !votersOf(raftOf(from).membership).includes(from);
+  scheduler.run(scheduler.nowUs + 5_000_000, isLetGo);
+  expect(isLetGo()).toBe(true);
+  world.host(leader).pause();
+  expect(askEveryServer(world, new Accounts(10, 1))).toEqual({ findings: [], made: 5 });
+});
