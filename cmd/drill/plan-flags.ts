@@ -16,6 +16,7 @@ export interface PlanFlags {
   readonly units?: string;
   readonly topology?: string;
   readonly weights?: string;
+  readonly survive?: string;
 }
 
 export function addPlanFlags(command: Command): Command {
@@ -25,7 +26,8 @@ export function addPlanFlags(command: Command): Command {
     .option('--duration <time>', 'of the load, such as 60s, 5m or 24h')
     .option('--units <n>', 'shards of the books')
     .option('--topology <servers>', 'in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
-    .option('--weights <shares>', 'of the leaders in hz1, hz2 and sh1: 1:1:0 or 1:1:1');
+    .option('--weights <shares>', 'of the leaders in hz1, hz2 and sh1: 1:1:0 or 1:1:1')
+    .option('--survive <what>', 'what each commit outlives: zone or city');
 }
 
 export function drillOf(name: string): Drill {
@@ -42,6 +44,9 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
   const units =
     flags.units === undefined ? drill.units : parseWhole('--units', flags.units, 256, 1);
   const { load } = drill;
+  const survives = flags.survive ?? drill.survives ?? 'zone';
+  if (survives !== 'zone' && survives !== 'city')
+    throw new MisuseError(`--survive takes zone or city, got '${survives}'`);
   return checked({
     drill: drill.name,
     seed: parseWhole('--seed', flags.seed, 0xffff_ffff),
@@ -49,7 +54,7 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
     weights: flags.weights ?? drill.weights,
     units,
     durationMs,
-    ...(drill.survives !== undefined && { survives: drill.survives }),
+    ...(survives === 'city' && { survives }),
     ...(drill.cores !== undefined && { cores: drill.cores }),
     load: {
       ...load,
@@ -64,10 +69,12 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
 
 /** Gives the command that runs a drill's plan again. */
 export function commandOf(plan: Plan, command: 'run' | 'live' = 'run'): string {
-  const { drill, seed, load, durationMs, units, topology, weights } = plan;
+  const { drill, seed, load, durationMs, units, topology, weights, survives } = plan;
+  const usual = DRILLS.find(({ name }) => name === drill)?.survives;
   return [
     `${COMMAND} drill ${command} ${drill} --seed ${seed} --rate ${load.perSecond}`,
     `--duration ${durationMs}ms --units ${units} --topology ${topology} --weights ${weights}`,
+    ...(survives === usual ? [] : [`--survive ${survives ?? 'zone'}`]),
   ].join(' ');
 }
 

@@ -78,6 +78,16 @@ describe('what a cluster need not survive', () => {
     expect(unsurvivable({ faults })).not.toBe(null);
   });
 
+  it('a wipe while commits need two cities, unless all units stay in three', () => {
+    const faults = [timed({ kind: 'wipe', at: one })];
+    const rooms = { topology: '1-1-1-1-1', survives: 'city' } as const;
+    expect(unsurvivable({ ...rooms, faults })).toBe(null);
+    expect(unsurvivable({ ...rooms, faults: [...faults, timed({ kind: 'balance' })] })).not.toBe(
+      null,
+    );
+    expect(unsurvivable({ ...rooms, topology: '1-1-1', faults })).not.toBe(null);
+  });
+
   it('but all servers down, and one that rots', () => {
     const faults = [
       timed({ kind: 'bit rot', at: one, places: 3 }),

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { isJoint, votersOf } from '../../consensus/membership.ts';
 import type { ServerId } from '../../consensus/types.ts';
+import { Directions } from '../../server/core/server/directions.ts';
 import { askEveryServer } from '../check/answers.ts';
 import { members } from '../check/members.ts';
 import { Watch } from '../check/watch.ts';
@@ -13,9 +14,13 @@ const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 // The machine does other things too.
 vi.setConfig({ testTimeout: 60_000 });
 
-const REGISTRY_LEADER = 1;
 const REMOTE = 5;
 const OTHER_REMOTE = 6;
+
+/** Gives the other server of the same zone. */
+function neighbourOf(server: ServerId): ServerId {
+  return server % 2 === 1 ? server + 1 : server - 1;
+}
 
 /** One unit has a copy in each zone, and each zone has a second server. */
 function placedUnit() {
@@ -27,9 +32,6 @@ function placedUnit() {
   const move = (from: ServerId, to: ServerId) =>
     expect(rooms.change({ change: 'moveUnit', unit: 1, from, to })).toBe('done');
   rooms.settle();
-  rooms.until('the registry is led from home', () => {
-    return world.host(REGISTRY_LEADER).server!.registry.group.serving;
-  });
   const cut = (server: ServerId, others: readonly ServerId[]) => {
     const links = others.flatMap((other) => [
       { from: server, to: other },
@@ -48,15 +50,20 @@ function placedUnit() {
 
 it('a leader that has not heard of a move does not take it back', () => {
   const { rooms, world, watch, move, cut, raftOf, hasVote } = placedUnit();
-  if (rooms.leaderOf(1) === REGISTRY_LEADER) {
-    move(REGISTRY_LEADER, 2);
-    rooms.settle();
-  }
   const leader = rooms.leaderOf(1);
   const behind = rooms.serversOf(1).find((id) => id >= REMOTE)!;
   const from = rooms.serversOf(1).find((id) => id !== leader && id !== behind)!;
-  const to = from % 2 === 1 ? from + 1 : from - 1;
-  cut(behind, [REGISTRY_LEADER]);
+  const to = neighbourOf(from);
+  const registryOf = (id: ServerId) => world.host(id).server!.registry.group;
+  const elsewhere = registryOf(leader).raft.membership.voters.find(
+    (id) => id === from || id === to,
+  )!;
+  rooms.until('neither of the two leads the registry', () => {
+    const leading = [leader, behind].map(registryOf).find(({ serving }) => serving);
+    leading?.raft.transferLeadership(elsewhere);
+    return leading === undefined && world.hosts.some(({ id }) => registryOf(id).serving);
+  });
+  cut(behind, [elsewhere, neighbourOf(leader)]);
   move(from, to);
   rooms.until('the move is made', () => hasVote(to, behind));
   raftOf(leader).transferLeadership(behind);
@@ -71,13 +78,22 @@ it('a leader that has not heard of a move does not take it back', () => {
 
 it('a server whose copy was let go finds the next leader when the last one that it knew falls silent', () => {
   const { rooms, world, move, raftOf } = placedUnit();
-  const from = rooms.serversOf(1).find((id) => id >= REMOTE)!;
   const leader = rooms.leaderOf(1);
-  move(from, from === REMOTE ? OTHER_REMOTE : REMOTE);
+  // A keeper would follow on without a vote.
+  const { keepers } = rooms.topology.layout!;
+  const from = rooms.serversOf(1).find((id) => id !== leader && !keepers.includes(id))!;
+  move(from, neighbourOf(from));
   const { scheduler } = world;
   const isLetGo = () => !votersOf(raftOf(from).membership).includes(from);
   scheduler.run(scheduler.nowUs + 5_000_000, isLetGo);
   expect(isLetGo()).toBe(true);
   world.host(leader).pause();
+  // After half a second a gateway asks any peer, which hides from outside whom it asked first.
+  const { registry } = world.host(from).server!;
+  const replicas = { group: () => world.host(from).server!.unit(1)!.group };
+  const directions = new Directions(from, registry as never, replicas as never, () => true);
+  rooms.until('its copy hears no leader', () => !raftOf(from).hearsLeader, 1);
+  expect(directions.leaderOf(1)).toBe(0);
+  expect(directions.listed(1)).toEqual(expect.arrayContaining([...rooms.serversOf(1)]));
   expect(askEveryServer(world, new Accounts(10, 1))).toEqual({ findings: [], made: 5 });
 });

@@ -50,6 +50,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'LeaderLookup.forget',
       find: 'this.#named = 0',
       firstSeed: 17,
+      quick: true,
     },
     {
       name: 'leaves-before-level',
@@ -58,6 +59,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: '&& without(view.voters, voters).every(view.isCaughtUp)',
       replace: '',
       firstSeed: 6,
+      quick: true,
     },
     {
       name: 'both-vote',
@@ -68,6 +70,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       replace:
         '? [...new Set([...view.voters, ...(without(view.voters, voters).length > 0 ? voters : [])])] : voters',
       firstSeed: 408,
+      quick: true,
     },
     {
       name: 'deleted-forgets',
@@ -76,6 +79,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'unit.empty()',
       replace: "unit.empty(); if (unit.copy === 'deleted') unit.held = unit.end",
       firstSeed: 408,
+      quick: true,
     },
     {
       name: 'city-before-level',
@@ -84,6 +88,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'voters, isCaughtUp, this.#known.siteOf',
       replace: 'voters, () => true, this.#known.siteOf',
       firstSeed: 603,
+      quick: true,
     },
   ],
   'log repair and truncation': [

@@ -165,7 +165,8 @@ export class Orders {
         changes?.make(change, once);
       else changes?.changeLayout({ id, change, isTrial: false }, once);
     } catch (error) {
-      if (!(error instanceof EvenkeelError) || error.code !== 'release_too_old') throw error;
+      // A server that can't tell whether all others know the change refuses it at once.
+      if (!(error instanceof EvenkeelError) || error.code === 'invalid_request') throw error;
       once(error);
     }
   }
