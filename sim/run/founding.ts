@@ -16,7 +16,7 @@ export function goHome(world: World, survives?: 'city'): void {
   if (canSpread && copies < servers.length)
     until(world, 'all units spread', () => world.topology.layout !== undefined);
   if (survives !== undefined) {
-    new Orders(world).give(
+    new Orders(world, 'founding').give(
       { kind: 'survive', survives },
       { isWanted: () => true, taken: () => {} },
     );

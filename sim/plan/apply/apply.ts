@@ -53,7 +53,7 @@ export class PlanFaults {
     this.#faults = faults;
     this.#processes = new Processes(world);
     this.#zones = new Zones(world);
-    this.#orders = new Orders(world);
+    this.#orders = new Orders(world, 'order');
   }
 
   /** Times count from now. Faults that begin at one time do so in the order of the plan. */

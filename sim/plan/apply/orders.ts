@@ -29,6 +29,7 @@ export interface Giver {
  */
 export class Orders {
   readonly #world: World;
+  readonly #name: string;
   /** These machines wait until the registry names them. */
   readonly #coming = new Set<ServerId>();
   readonly #going = new Set<ServerId>();
@@ -36,7 +37,9 @@ export class Orders {
   #tries = 0;
   #isLooking = false;
 
-  constructor(world: World) {
+  /** The registry takes each id once, so all who give orders in a world need names of their own. */
+  constructor(world: World, name: string) {
+    this.#name = name;
     this.#world = world;
   }
 
@@ -140,7 +143,7 @@ export class Orders {
       return;
     }
     this.#requests += 1;
-    const request = open ?? { id: `order ${this.#requests}`, change };
+    const request = open ?? { id: `${this.#name} ${this.#requests}`, change };
     this.#ask(request.id, change, (code) => {
       if (code === null) this.#world.scheduler.after(0, 'order taken', () => giver.taken());
       else if (IN_DOUBT.includes(code)) again(refusals, request);
