@@ -34,6 +34,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'zoneSafeVoters',
       find: 'Math.min(most, perZoneMax)',
       replace: 'perZoneMax',
+      firstSeed: 121,
     },
     {
       name: 'busy-is-stalled',
