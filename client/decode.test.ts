@@ -139,6 +139,8 @@ describe('responses that protobufjs encodes', () => {
       oldestCrossingAgeMs: 2 ** 42,
       standstill: 'disk full',
       timeAheadMs: 2 ** 41,
+      booksBytes: 2 ** 40,
+      placement: { servers: [2, 1, 4], zones: ['hz1'], before: [2, 1, 3], goal: [] },
     };
     const topology = {
       clusterId: 'c',
@@ -146,8 +148,8 @@ describe('responses that protobufjs encodes', () => {
       serverId: 1,
       zone: 'hz1',
       zones: [
-        { name: 'hz1', leaderWeight: 3, drained: true },
-        { name: 'sh1', leaderWeight: 0, drained: false },
+        { name: 'hz1', city: 'hangzhou', leaderWeight: 3, drained: true },
+        { name: 'sh1', city: 'shanghai', leaderWeight: 0, drained: false },
       ],
       servers: [{ id: 1, zone: 'hz1', address: 'a:1', peerAddress: 'b:2' }],
       ledgers: [{ number: 978, currency: 'EUR', scale: 2 }],
@@ -160,13 +162,20 @@ describe('responses that protobufjs encodes', () => {
         { unitId: 0, lastIndex: 0, heldIndex: 0, goalIndex: 0, leaderServerId: 0 },
       ],
       ruleVersion: 3,
+      copies: 3,
+      keepers: [1, 3],
+      roomBytes: 2 ** 39,
       auditTroubles: [{ log: 300, unsignedMs: 2 ** 41, error: 'disk full' }],
     };
     const bytes = encode('GetTopologyResponse', {
       ...topology,
       units: [{ ...unit, role: 'ROLE_LEADER' }],
     });
-    expect(decodeTopology(bytes)).toEqual({ ...topology, units: [{ ...unit, role: 'leader' }] });
+    // An answer without a rule for commits is of the first release, which has every unit.
+    const units = [{ ...unit, role: 'leader', hasCopy: true, survives: 'zone' }];
+    expect(decodeTopology(bytes)).toEqual({ ...topology, survives: 'zone', units });
+    const newer = encode('GetTopologyResponse', { survives: 'SURVIVES_CITY', units: [{ id: 1 }] });
+    expect(decodeTopology(newer)).toMatchObject({ survives: 'city', units: [{ hasCopy: false }] });
     const oneByOne = Uint8Array.of(0x42, 7, 0x60, 3, 0x60, 4, 0x62, 1, 5);
     expect(decodeTopology(oneByOne).units[0]).toMatchObject({ voters: [3, 4, 5] });
   });

@@ -44,7 +44,7 @@ export interface RoomsReport {
   readonly failed: number;
   readonly pauseMs: number;
   readonly phases: readonly PhaseReport[];
-  /** The same figures for each half second. */
+  /** Each half second has figures of its own. */
   readonly timeline: readonly Figures[];
   readonly stays: readonly Stay[];
   /** The checks have found this wrong. */

@@ -142,14 +142,16 @@ class Journey {
     });
   }
 
-  /** Asks again while the cluster says that it is not through with the change before. */
+  /** Asks again while an earlier change is not through, or a busy server counts as unwell. */
   async #change<T>(ask: () => Promise<T>): Promise<T> {
     const untilMs = performance.now() + SETTLE_MS_MAX;
     for (;;) {
       try {
         return await ask();
       } catch (error) {
-        const passes = /\b(change_in_flight|server_silent):/.test((error as Error).message);
+        const passes = /\b(change_in_flight|server_silent|no_room|quorum_at_risk):/.test(
+          (error as Error).message,
+        );
         if (!passes || performance.now() > untilMs) throw error;
         await this.#rest(LOOK_MS);
       }

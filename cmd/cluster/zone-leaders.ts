@@ -42,5 +42,6 @@ function homeOf({ zones, servers, units, survives, keepers }: Topology, unit: nu
     placement === undefined ? [] : [{ unit: id, servers: placement.servers }],
   );
   const layout = { survives, keepers, placements };
-  return preferredLeader({ zones, servers, units: units.length, layout }, unit);
+  const members = servers.map(({ id, zone }) => ({ id, zone }));
+  return preferredLeader({ zones, servers: members, units: units.length, layout }, unit);
 }

@@ -86,3 +86,21 @@ it.each([
   await expect(act).rejects.toThrow(why);
   expect(readdirSync(root)).toEqual([]);
 });
+
+it('adds the files of a server that joins in a new zone, and refuses what could not join', async () => {
+  await init('bank', '--server a/a1=10.0.0.1 --server a/a2=10.0.0.2 --server b/b1=10.0.0.3');
+  await expect(init('bank', '--join c1=10.0.0.4')).rejects.toThrow('name its city');
+  await expect(init('bank', '--join c/c1=10.0.0.4 --id 3')).rejects.toThrow('never used again');
+  await expect(init('bank', '--join c/c1=10.0.0.3')).rejects.toThrow(MisuseError);
+  await expect(init('none', '--join c/c1=10.0.0.4')).rejects.toThrow('is no folder');
+  await init('bank', '--join c/c1=10.0.0.4');
+  const { clusterId, zones } = config('bank/a1-1');
+  expect(config('bank/c1-4')).toMatchObject({
+    clusterId,
+    server: 4,
+    join: true,
+    zones: [...zones, { name: 'c1', city: 'c', leaderWeight: 0 }],
+  });
+  expect(readdirSync(join(root, 'bank/c1-4'))).toEqual(readdirSync(join(root, 'bank/a1-1')));
+  expect(statSync(join(root, 'bank/c1-4/audit-secret.txt')).mode & 0o777).toBe(0o600);
+});

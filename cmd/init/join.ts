@@ -73,7 +73,7 @@ function newestIn(root: string): { folder: string; config: ConfigInput } {
 function readConfig(file: string): ConfigInput {
   try {
     const config = JSON.parse(readFileSync(file, 'utf8')) as ConfigInput;
-    const { zones } = checkConfig(config, file).config;
+    const { zones } = checkConfig(config, file);
     return { ...config, zones: [...zones] };
   } catch (cause) {
     throw new MisuseError(`--join: ${file} can't be read: ${(cause as Error).message}`, { cause });

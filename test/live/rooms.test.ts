@@ -18,6 +18,8 @@ import { tempFolder } from './support/defer.ts';
 const BUDGET_MS = 400_000;
 const STEP_MS = 90_000;
 const UNITS = 4;
+/** On a busy machine a server may count as silent or unwell for a moment. */
+const PASSING = /server_silent|city_silent|no_room|change_in_flight|quorum_at_risk/;
 
 async function start() {
   const cluster = await LocalCluster.create({
@@ -36,10 +38,10 @@ async function start() {
   const where = ['--servers', cluster.addresses.join(',')];
   const evenkeel = (line: string) => run(onTestFinished, [...line.split(' '), ...where]);
   const done = async (line: string) => {
+    const untilMs = performance.now() + STEP_MS;
     for (;;) {
       const { code, stdout, stderr } = await evenkeel(line);
-      // On a busy machine a server may count as silent for a moment.
-      if (/server_silent|change_in_flight/.test(stderr)) continue;
+      if (PASSING.test(stderr) && performance.now() < untilMs) continue;
       expect(code, `${line}: ${stdout}${stderr}`).toBe(0);
       return stdout;
     }
@@ -89,7 +91,12 @@ test(
     ]);
 
     // The new server dies as soon as the move is decided.
-    await client.moveUnit(unit, { from, to });
+    await until('the decision', STEP_MS, () =>
+      client.moveUnit(unit, { from, to }).then(
+        () => true,
+        (error: Error) => (PASSING.test(error.message) ? false : Promise.reject(error)),
+      ),
+    );
     cluster.kill(to, 'SIGKILL');
     await until('the move', STEP_MS, async () => (await placeOf(unit)).level.includes(to));
     await until('the old copy to be deleted', STEP_MS, () => !hasBooks(from));
