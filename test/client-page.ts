@@ -30,6 +30,15 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'removeServers',
     'drainZone',
     'restoreZone',
+    'addZone',
+    'setZone',
+    'removeZone',
+    'moveUnit',
+    'placeUnit',
+    'balanceUnits',
+    'setKeepers',
+    'survive',
+    'partyIn',
   ],
 };
 

@@ -22,4 +22,8 @@ export function phaseRows({ phases }: RoomsReport): string[][] {
   ]);
 }
 
+export function totalsText({ acknowledged, failed, pauseMs }: RoomsReport): string {
+  return `${count(acknowledged)} transfers booked, ${count(failed)} failed; the longest pause of a unit was ${timeText(pauseMs)}`;
+}
+
 export const ALL_HOLDS = 'no request failed, nothing is lost or doubled, and all books agree';

@@ -4,9 +4,8 @@ import type { Command } from 'commander';
 import { pageOf } from '../../bench/rooms/page.ts';
 import type { RoomsReport } from '../../bench/rooms/report.ts';
 import { benchRooms } from '../../bench/rooms/run.ts';
-import { ALL_HOLDS, PHASE_COLUMNS, phaseRows } from '../../bench/rooms/text.ts';
+import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, totalsText } from '../../bench/rooms/text.ts';
 import { COMMAND } from '../../package/command.ts';
-import { count, timeText } from '../../page/figure-text.ts';
 import { coloured } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
@@ -61,10 +60,10 @@ function checkFolderOf(file: string): void {
 }
 
 function describe(report: RoomsReport): string {
-  const { ok, wrong, acknowledged, failed, pauseMs } = report;
+  const { ok, wrong } = report;
   return [
     table([PHASE_COLUMNS, ...phaseRows(report)]),
-    `${count(acknowledged)} transfers booked, ${count(failed)} failed; the longest pause of a unit was ${timeText(pauseMs)}`,
+    totalsText(report),
     ...(ok ? [`pass: ${ALL_HOLDS}`] : wrong.map((text) => coloured('red', `FAIL: ${text}`))),
   ].join('\n');
 }

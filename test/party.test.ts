@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { drawParty } from '../client/party.ts';
 import { slotOf } from '../ledger/slot.ts';
-import { drawParty } from './party.ts';
 
 const UNITS = Array.from({ length: 16 }, (_, i) => ({
   id: i + 1,
