@@ -3,6 +3,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import type { LayoutChange } from '../../../server/core/placement/request.ts';
 import type { ClusterChange } from '../../../server/core/registry/cluster-change.ts';
+import { zoneSafeVoters } from '../../../server/core/replication/voters.ts';
 import { placementOf, type ServerPlace } from '../../../server/core/topology.ts';
 import { cityOf } from '../../world/topologies.ts';
 import type { World } from '../../world/world.ts';
@@ -95,6 +96,12 @@ export class Orders {
     return () => {
       id ??= this.#world.topology.servers.findLast((server) => server.zone === zone)?.id;
       if (id === undefined) return null;
+      // The registry lets a silent server go even if it is the last of a third zone, for it may be
+      // dead. This operator knows that it is not, and keeps enough zones.
+      const left = this.#world.topology.servers.filter(
+        (server) => server.id !== id && !this.#going.has(server.id),
+      );
+      if (zoneSafeVoters(left) === null) return null;
       this.#going.add(id);
       this.#beginToLook();
       return { change: 'removeServers', ids: [id] };
