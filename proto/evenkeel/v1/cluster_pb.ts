@@ -1862,6 +1862,11 @@ export const Cluster: GenService<{
     output: typeof RestoreZoneResponseSchema;
   },
   /**
+   * The calls from here to Survive change the layout: which zones there are, where units live, and what a commit rests on.
+   * Each is answered once it is decided; copies and leaders follow by themselves, and GetTopology shows how far they are.
+   * A refusal changes nothing. All may fail with FAILED_PRECONDITION: `release_too_old` until all servers run a release
+   * that knows these calls, `server_silent` if one that may be older doesn't answer.
+   *
    * Adds a zone, in which servers may then be added. ALREADY_EXISTS (`zone_exists`); FAILED_PRECONDITION: `too_many_zones`.
    *
    * @generated from rpc evenkeel.v1.Cluster.AddZone
@@ -1907,7 +1912,7 @@ export const Cluster: GenService<{
   },
   /**
    * Limits a unit to zones, and moves the copies that lie elsewhere. NOT_FOUND (`unit_unknown`); FAILED_PRECONDITION:
-   * `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`, `move_under_way`, `server_silent`, `no_room`.
+   * `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`, `move_under_way`, `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.PlaceUnit
    */
@@ -1918,7 +1923,7 @@ export const Cluster: GenService<{
   },
   /**
    * Plans how copies and leaders are spread evenly, and carries that out if asked. FAILED_PRECONDITION: `too_few_zones`,
-   * `too_few_cities`, `server_silent`, `no_room`.
+   * `too_few_cities`, `server_silent`. A copy waits while its new server is not well, as with a full disk.
    *
    * @generated from rpc evenkeel.v1.Cluster.BalanceUnits
    */
@@ -1929,7 +1934,7 @@ export const Cluster: GenService<{
   },
   /**
    * Chooses the two servers that hold every unit. One of them must be a keeper already. NOT_FOUND (`member_unknown`);
-   * FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent`, `no_room`.
+   * FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.SetKeepers
    */
