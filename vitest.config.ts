@@ -7,12 +7,32 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
   new URL('node_modules/.cache/node-compile', import.meta.url),
 );
 
+/** These tests start real servers, packages or containers, and have commands of their own. */
+const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
+
+/** `npm run slow` runs these, which kill processes, start other programs or try many cases. */
+const SLOW = [
+  'scripts/bootstrap.test.ts',
+  'server/node/books/*/crash.test.ts',
+  'server/node/books/storage/books.test.ts',
+  'server/node/metrics/rules.test.ts',
+  'sim/regressions/*.test.ts',
+  'sim/run/swarm.test.ts',
+  'sim/scenarios/log-cuts.test.ts',
+  'sim/scenarios/members.test.ts',
+  'test/mutants/test-runs.test.ts',
+];
+
 export default defineConfig({
   test: {
     setupFiles: ['test/seed.ts'],
-    include: ['**/*.test.ts'],
-    // Live tests start real processes and inject real faults: they have a command of their own.
-    exclude: ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'],
+    projects: [
+      {
+        extends: true,
+        test: { name: 'quick', include: ['**/*.test.ts'], exclude: [...ELSEWHERE, ...SLOW] },
+      },
+      { extends: true, test: { name: 'slow', include: SLOW } },
+    ],
     // Processes, not threads: native addons and process-wide handlers stay apart.
     pool: 'forks',
     maxWorkers: 2,
