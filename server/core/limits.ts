@@ -141,6 +141,13 @@ export const FEED_ACCOUNTS_MAX = 65_536;
 export const RESEND_ANSWER_TIMES = 5;
 export const RESEND_MS_MIN = 1_000;
 export const RESEND_MS_MAX = 20_000;
+/**
+ * In a cluster of more than three servers, a gateway with this many unanswered requests gathers those
+ * for one leader for this share of the time that answers take, and for this long at most.
+ */
+export const GATHER_UNANSWERED_MIN = 256;
+export const GATHER_ANSWER_SHARE = 1 / 8;
+export const GATHER_MS_MAX = 10;
 /** Answers are assumed to take this long before the first has come. */
 export const ANSWER_MS_AT_FIRST = 500;
 /**

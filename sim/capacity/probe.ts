@@ -14,7 +14,7 @@ import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
 import { hashOf } from '../world/run-hash.ts';
 import type { TopologyName } from '../world/topologies.ts';
-import { foundingOf, isSpread } from '../world/topologies.ts';
+import { foundingOf } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
 import type { Probe } from './knee.ts';
 
@@ -105,7 +105,7 @@ class RateProbe {
     const { warmUpMs, durationMs, batch } = this.#options;
     const { scheduler } = this.#world;
     this.#world.start();
-    if (isSpread(this.#options.topology)) goHome(this.#world);
+    goHome(this.#world);
     this.#createAccounts();
     const startUs = scheduler.nowUs + warmUpMs * MS_US;
     this.#endUs = startUs + durationMs * MS_US;

@@ -26,6 +26,7 @@ function setUp() {
     leaderOf: () => state.leader,
     listed: () => [],
     hint: () => 0,
+    hasManyPeers: () => false,
     anyPeerInTouch: () => ANY_IN_TOUCH,
     send: (to, message) => state.sent.push({ to, message: message as RequestMessage }),
     receive: (to, message) => state.sent.push({ to, message }),

@@ -12,6 +12,7 @@ import {
 import { renewed } from '../renewed.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import { joinWords } from '../words.ts';
+import { Gathering } from './gathering.ts';
 import { LeaderLookup } from './leader-lookup.ts';
 import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } from './messages.ts';
 
@@ -38,6 +39,8 @@ export interface RouterOptions {
   /** This server's refusals name this one as the unit's leader; 0 if they name none. */
   hint(unit: number): ServerId;
   send(to: ServerId, message: RequestMessage | ReplyMessage): void;
+  /** True if leaders hear from so many gateways that these should gather their requests. */
+  hasManyPeers(): boolean;
   /** A peer that may know a leader which this server doesn't; 0 if there is none. */
   anyPeerInTouch(): ServerId;
   /** Hands this very server a request. Its reply comes back through `reply`. */
@@ -100,6 +103,7 @@ export class Router {
    */
   #sent = new Map<number, PendingRequest>();
   #nextRef = 1;
+  readonly #gathering = new Gathering();
   /** Requests that were cancelled since the last flush. */
   #cancelled: PendingRequest[] = [];
   #hasNew = false;
@@ -193,6 +197,7 @@ export class Router {
     this.#hasNew = false;
     this.#sendCancellations();
     this.#scan();
+    this.#gathering.beginTurn();
     for (const queue of this.#queues) {
       if (queue.waiting.length > 0) this.#flushQueue(queue);
     }
@@ -382,6 +387,8 @@ export class Router {
       this.#askWhoLeads(queue, now);
       return;
     }
+    const mayGather = to !== this.#options.self && this.#options.hasManyPeers();
+    if (mayGather && this.#gathering.mustWait(to, now, this.#sent.size, queue.answerMs)) return;
     const proposals: PendingRequest[] = [];
     const later: PendingRequest[] = [];
     for (const pending of queue.waiting) {

@@ -133,6 +133,7 @@ export class Server implements PeerHandlers {
       listed: (unit) => this.#directions.listed(unit),
       hint: (unit) => this.#directions.hint(unit),
       send: (to, message) => this.#peers.send(to, message),
+      hasManyPeers: () => cluster.peers.length > 2,
       anyPeerInTouch: () => this.#peers.anyPeerInTouch(),
       receive: (from, message) => this.request(from, message),
     });

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { GATHER_MS_MAX, GATHER_UNANSWERED_MIN as MANY } from '../limits.ts';
+import { Gathering } from './gathering.ts';
+
+it('lets only a busy gateway wait, for a share of what answers take, and then sends all', () => {
+  const gathering = new Gathering();
+  const waits = (nowMs: number, unanswered: number, answerMs: number) => {
+    gathering.beginTurn();
+    return [1, 2].map(() => gathering.mustWait(2, nowMs, unanswered, answerMs));
+  };
+  expect(waits(0, MANY, 40)).toEqual([false, false]);
+  expect(waits(4, MANY, 40)).toEqual([true, true]);
+  expect(waits(4, MANY - 1, 40)).toEqual([false, false]);
+  expect(waits(5, MANY, 40)).toEqual([false, false]);
+  expect(waits(5 + GATHER_MS_MAX, MANY, 5_000)).toEqual([false, false]);
+});
