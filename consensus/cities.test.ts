@@ -5,9 +5,13 @@ import { Cluster } from './testing/cluster.ts';
 
 const VOTERS = [1, 2, 3];
 
-/** Server 1 leads, and server 3 stands in the other city. */
+/** Server 1 leads, and servers 3 and 4 stand in the other city. Server 4 is no member yet. */
 function twoCities() {
-  const cluster = new Cluster({ config: { cityOf: (id) => (id === 3 ? 1 : 0) } });
+  const cluster = new Cluster({
+    size: 4,
+    voters: VOTERS,
+    config: { cityOf: (id) => Number(id >= 3) },
+  });
   cluster.elect(1);
   const { raft } = cluster.node(1);
   const setRule = (inTwoCities: boolean) => {
@@ -48,6 +52,18 @@ describe('commits in two cities', () => {
     expect(commits()).toBe(true);
   });
 
+  it('go on with a learner in the other city, which even a new leader may add, but no voter', () => {
+    const { cluster, setRule, commits, cutCity } = twoCities();
+    setRule(true);
+    cutCity(true);
+    cluster.node(1).raft.resign();
+    cluster.elect(1);
+    expect(commits()).toBe(false);
+    expect(cluster.change([1, 2, 3, 4])).toEqual({ refused: 'change_in_flight' });
+    cluster.change(VOTERS, [4]);
+    expect(commits()).toBe(true);
+  });
+
   it('outlast other changes of members', () => {
     const { cluster, setRule } = twoCities();
     setRule(true);
@@ -55,11 +71,10 @@ describe('commits in two cities', () => {
     expect(cluster.status(3).membership).toMatchObject({ voters: [1, 3], inTwoCities: true });
   });
 
-  it('never rest on voters of one city, and on one of unknown city only with all others', () => {
+  it('never rest on members of one city, and on one of unknown city only with all others', () => {
     const reached = (id: number) => [9, 8, 5][id - 1]!;
-    expect(reachedInTwoCities([VOTERS], reached, () => 0)).toBe(0);
-    expect(reachedInTwoCities([VOTERS], reached, (id) => (id === 2 ? UNKNOWN_ZONE : 0))).toBe(5);
-    expect(reachedInTwoCities([VOTERS, [1, 2]], reached, (id) => (id === 3 ? 1 : 0))).toBe(0);
+    expect(reachedInTwoCities(VOTERS, reached, () => 0)).toBe(0);
+    expect(reachedInTwoCities(VOTERS, reached, (id) => (id === 2 ? UNKNOWN_ZONE : 0))).toBe(5);
   });
 
   it('are written in a format of their own', () => {

@@ -43,20 +43,17 @@ export function quorumReachedInZones(
 }
 
 /**
- * Returns what voters of two cities have reached in each set. Unlike a set in one zone, a set in one
- * city reaches nothing: whoever asked for two cities must never be served by one.
+ * Returns what members of two cities have reached, with a vote or without: a learner's disk outlives
+ * a city as well as a voter's. Unlike voters in one zone, members in one city reach nothing, for
+ * whoever asked for two cities must never be served by one.
  */
 export function reachedInTwoCities(
-  sets: VoterSets,
+  members: readonly ServerId[],
   reached: (id: ServerId) => number,
   cityOf: (id: ServerId) => number,
 ): number {
-  let lowest = Number.MAX_SAFE_INTEGER;
-  for (const voters of sets) {
-    const second = secondZoneReached(voters, reached, cityOf);
-    if (voters.length > 0) lowest = Math.min(lowest, second === NO_BOUND ? 0 : second);
-  }
-  return lowest;
+  const second = secondZoneReached(members, reached, cityOf);
+  return second === NO_BOUND ? 0 : second;
 }
 
 const NO_BOUND = Number.MAX_SAFE_INTEGER;

@@ -35,12 +35,30 @@ export function changeMembership(
   if (!isVoter(core, core.self)) return { refused: 'removed' };
   if (core.transferee !== 0) return { refused: 'transferring' };
   const { log } = core;
-  if (!ownTermCommitted(core) || log.membershipIndex > log.commit || isJoint(log.membership))
+  const isSettled = ownTermCommitted(core) && log.membershipIndex <= log.commit;
+  if (isJoint(log.membership) || !(isSettled || bringsSecondCity(log.membership, target)))
     return { refused: 'change_in_flight' };
   const change = changeTo(log.membership, target);
   if ('invalid' in change) return { refused: 'membership_invalid', reason: change.invalid };
   const index = appendMembership(core, change.membership);
   return { index, term: core.term };
+}
+
+/**
+ * A group that has lost its members in the second city commits nothing until a learner there is level.
+ * Such a learner may be added at any time, since no majority changes by it.
+ */
+function bringsSecondCity(
+  { voters, learners, inTwoCities }: Membership,
+  target: MembershipTarget,
+): boolean {
+  return (
+    inTwoCities === true &&
+    target.inTwoCities !== false &&
+    target.voters.length === voters.length &&
+    target.voters.every((id) => voters.includes(id)) &&
+    target.learners.some((id) => !learners.includes(id))
+  );
 }
 
 function appendMembership(core: Core, membership: Membership): number {

@@ -4,6 +4,7 @@
  */
 import { type Core, progressOf, trace } from './core.ts';
 import { InvariantError, invariant } from './invariant.ts';
+import { membersOf } from './membership.ts';
 import type { Progress } from './progress.ts';
 import { quorumReachedInZones, reachedInTwoCities } from './quorum.ts';
 import { openReadRound } from './reads.ts';
@@ -220,7 +221,10 @@ export function advanceCommit(core: Core): void {
   let reached = quorumReachedInZones(voterSets, match, config.zoneOf);
   // The entry that gives up the second city must itself reach that city.
   if (log.membership.inTwoCities || log.committedMembership.inTwoCities)
-    reached = Math.min(reached, reachedInTwoCities(voterSets, match, config.cityOf));
+    reached = Math.min(
+      reached,
+      reachedInTwoCities(membersOf(log.membership), match, config.cityOf),
+    );
   if (reached < core.termStart || !commitTo(core, reached)) return;
   broadcastAppend(core);
   settleMembership(core);

@@ -7,7 +7,7 @@ import { isMember } from './membership.ts';
 import type { Progress } from './progress.ts';
 import { switchMembership } from './reconfigure.ts';
 import { ackAppend, commitTo } from './replication.ts';
-import type { ServerId, Snapshot } from './types.ts';
+import type { Membership, ServerId, Snapshot } from './types.ts';
 
 /**
  * A silent peer gets no snapshot, for it could not take it. Each peer gets one at a time, and no
@@ -17,7 +17,7 @@ export function sendSnapshot(core: Core, progress: Progress): void {
   if (!progress.recentlyActive) return;
   const mark = core.log.snapshot();
   // The receiver would ignore a snapshot that doesn't know it as a member. A later one will.
-  if (mark === null || !isMember(mark.membership, progress.id)) return;
+  if (mark === null || !mayTake(mark.membership, progress.id)) return;
   const { self, term } = core;
   if (progress.state !== 'snapshot')
     trace(core, { kind: 'needsSnapshot', self, term, peer: progress.id });
@@ -31,6 +31,14 @@ export function sendSnapshot(core: Core, progress: Progress): void {
     logTerm: mark.term,
     membership: mark.membership,
   });
+}
+
+/**
+ * Where commits need two cities, the entry that adds a learner may wait for that very learner, so no
+ * snapshot could ever know it.
+ */
+function mayTake(membership: Membership, server: ServerId): boolean {
+  return isMember(membership, server) || membership.inTwoCities === true;
 }
 
 /** The peer lives, so that the message may be lost or its state gone by now. */
@@ -54,7 +62,7 @@ export function snapshotEnded(core: Core, peer: ServerId, ok: boolean): void {
 export function wantsSnapshot(core: Core, { term, index, logTerm, membership }: Snapshot): boolean {
   const { log } = core;
   if (term < core.term || index <= log.commit) return false;
-  return isMember(membership, core.self) && !log.matches(index, logTerm);
+  return mayTake(membership, core.self) && !log.matches(index, logTerm);
 }
 
 /** The sender leads this term, as `Raft.step` has made sure. */
@@ -66,7 +74,7 @@ export function handleSnapshot(core: Core, message: Snapshot): void {
     ackAppend(core, message.from, log.commit);
     return;
   }
-  if (!isMember(membership, core.self)) return;
+  if (!mayTake(membership, core.self)) return;
   if (log.matches(index, logTerm)) {
     // The log holds all of the snapshot, so that there is nothing to replace.
     commitTo(core, index);

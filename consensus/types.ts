@@ -44,7 +44,7 @@ export interface Membership {
    * before it.
    */
   readonly follows: number;
-  /** If this is set, a commit needs voters of two cities, and not only of two zones. */
+  /** If this is set, a commit needs members of two cities, and not only of two zones. */
   readonly inTwoCities?: true;
 }
 

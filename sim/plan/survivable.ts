@@ -32,7 +32,7 @@ export const FORGETFUL_DOWN_MS = 3_000;
  * - One that forgets without knowing, as a lying disk makes it when the power goes, could vote with another that never
  *   had an entry. So while it is down all others run undisturbed and elect and catch up without it; what it
  *   forgot then rests on a majority of theirs.
- * - While commits need two cities, a unit stops for good if it loses its only copy in the second one. So no server
+ * - While commits need two cities, a unit stops for good if the second one loses its only server. So no server
  *   may lose anything then, unless every unit lies in three cities and stays there.
  *
  * A unit on some of the servers takes as much as one on all: it has three copies or more, and a removed server runs

@@ -114,6 +114,37 @@ it('goes on without its first city once commits survive one, and keeps that rule
   expect(rooms.finish()).toEqual([]);
 });
 
+it('replaces the only copy in the second city when that is lost for good', () => {
+  const zones = FIVE_ROOMS.zones.slice(1);
+  const servers = FIVE_ROOMS.servers.slice(0, 4);
+  const rooms = new RoomsWorld({
+    seed,
+    units: 2,
+    zones,
+    servers,
+    copies: 3,
+    server: { logKeepBytes: 1 },
+  });
+  rooms.until('spread', () => rooms.serversOf(2).length === 3);
+  expect(rooms.change({ change: 'survive', survives: 'city' })).toBe('done');
+  rooms.settle();
+  rooms.pause(3);
+  const unit = [1, 2].find((one) => rooms.serversOf(one).includes(3))!;
+  const leader = rooms.leaderOf(unit);
+  for (const id of [3, leader]) rooms.world.kill(id);
+  rooms.world.restart(leader);
+  rooms.pause(3);
+  expect(rooms.leaderOf(unit)).toBe(0);
+  rooms.until(
+    'removed',
+    () => rooms.changeCluster({ change: 'removeServers', ids: [3] }) === 'done',
+  );
+  rooms.until('replaced', () => rooms.serversOf(unit).includes(4));
+  rooms.settle();
+  expect(rooms.lines).toContainEqual({ server: 4, text: `unit ${unit}: books installed` });
+  expect(rooms.finish()).toEqual([]);
+});
+
 it('hands leaders over when weights change, with placements and without', () => {
   const rooms = new RoomsWorld({ seed, units: 4 }, 0);
   const leaders = () => [1, 2, 3, 4].map((unit) => rooms.leaderOf(unit)).sort(ascending);

@@ -57,21 +57,14 @@ function stoppedUnit(
   ids: readonly ServerId[],
 ): LayoutRefusal | null {
   const isLeft = (id: ServerId) => topology.servers.some((server) => server.id === id);
-  const { survives } = topology.layout!;
-  // Only majorities count here: a removed server that is the last of its city serves until the end.
+  // Only majorities count here, since a learner can stand in for the second city.
   const stopped = voterSetsOfPlacement(placement).find(
     (voters) =>
       voters.some((id) => ids.includes(id)) &&
       !canCommit(voters, (id) => isLeft(id) && isHeard(id), siteOf, 'zone'),
   );
-  const text = `unit ${placement.unit} is on servers ${(stopped ?? placement.servers).join(', ')}`;
-  if (stopped === undefined) {
-    if (canCommit(placement.servers, isHeard, siteOf, survives)) return null;
-    return refusal(
-      'quorum_at_risk',
-      `${text}, of which too few answer to change anything; bring them back first`,
-    );
-  }
+  if (stopped === undefined) return null;
+  const text = `unit ${placement.unit} is on servers ${stopped.join(', ')}`;
   if (stopped.some((id) => !isLeft(id) && !ids.includes(id)))
     return refusal(
       'change_in_flight',

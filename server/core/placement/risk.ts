@@ -51,7 +51,7 @@ export function canCommit(
   const reached = (id: ServerId) => Number(isAnswering(id));
   return (
     quorumReachedInZones([voters], reached, numberOf('zone')) > 0 &&
-    (survives === 'zone' || reachedInTwoCities([voters], reached, numberOf('city')) > 0)
+    (survives === 'zone' || reachedInTwoCities(voters, reached, numberOf('city')) > 0)
   );
 }
 

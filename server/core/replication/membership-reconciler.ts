@@ -77,7 +77,9 @@ export class MembershipReconciler {
     this.#unknownVoterSinceMs = isStrange ? (this.#unknownVoterSinceMs ?? nowMs) : null;
     this.#isRegistryBehind = isStrange && nowMs - this.#unknownVoterSinceMs! >= LEADER_UNAWARE_MS;
     for (const group of groups) {
-      if (group.serving) this.#stepGroup(nowMs, registered, group);
+      // A leader may need a learner in a second city before it can commit anything.
+      const isStranded = group.raft.role === 'leader' && group.raft.membership.inTwoCities === true;
+      if (group.serving || isStranded) this.#stepGroup(nowMs, registered, group);
       else this.#watchLeader(nowMs, registered, group);
     }
   }
