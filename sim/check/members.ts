@@ -1,5 +1,6 @@
-import { decodeMembership, isJoint, membersOf, voterSetsOf } from '../../consensus/membership.ts';
+import { decodeMembership, isJoint, membersOf } from '../../consensus/membership.ts';
 import { EntryKind, type Membership, type ServerId } from '../../consensus/types.ts';
+import { RuleVersion } from '../../ledger/layout.ts';
 import { isSameSet } from '../../server/core/placement/lists.ts';
 import { isAtRest } from '../../server/core/placement/revision.ts';
 import { zoneSafeVoters } from '../../server/core/replication/voters.ts';
@@ -93,10 +94,11 @@ function isStepBack(
   return wasSafe && hasHalfInOneZone(world, voters) && !before.some((id) => removed.includes(id));
 }
 
+/** Beside an older release all servers vote, however many of them stand in one zone. */
 function isSettled(world: World, membership: Membership): boolean {
-  return (
-    !isJoint(membership) && voterSetsOf(membership).every((set) => !hasHalfInOneZone(world, set))
-  );
+  if (isJoint(membership)) return false;
+  const hasOlder = world.members.some(({ release }) => release.ruleVersion < RuleVersion.members);
+  return hasOlder || !hasHalfInOneZone(world, membership.voters);
 }
 
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {
