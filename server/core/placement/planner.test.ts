@@ -148,3 +148,17 @@ it('lets a near server lead in place of a drained first one, wherever it stands 
   const zones = placed.zones.map((zone) => ({ ...zone, drained: zone.name === 'hz1' }));
   expect([placed, { ...placed, zones }].map((one) => preferredLeader(one, 1))).toEqual([1, 2]);
 });
+
+it('does not let a move to a silent server hold up the other units of its leader', () => {
+  const topology = revised(topologyOf(NINE, 2), {
+    placements: [
+      { unit: 1, servers: [1, 5, 3], before: [1, 2, 3] },
+      { unit: 2, servers: [1, 2, 3], goal: [1, 2, 6] },
+    ],
+  });
+  const aims = new Map(topology.layout!.placements.map((one) => [one.unit, aimOf(one)]));
+  expect(nextSteps(situationOf(topology), aims)).toEqual([]);
+  expect(nextSteps(situationOf(topology, [5]), aims)).toEqual([
+    { unit: 2, servers: [1, 2, 6], before: [1, 2, 3] },
+  ]);
+});

@@ -75,10 +75,13 @@ function nextList(
   return list.length !== 4 && list.includes(aim[0]!) ? withFirst(list, aim[0]!) : list;
 }
 
-/** A copy leaves the server that gives it up, and its rows leave the one that leads. */
+/**
+ * A copy leaves the server that gives it up, and its rows leave the one that leads. No rows flow to a
+ * silent server, which may never return, so such a move does not hold up the leader's other units.
+ */
 function trafficOf({ servers, before = servers }: Placement, isHeard: Situation['isHeard']) {
   const into = without(servers, before);
-  const source = before.filter(isHeard).slice(0, 1);
+  const source = into.some(isHeard) ? before.filter(isHeard).slice(0, 1) : [];
   return {
     into,
     outOf: into.length === 0 ? [] : [...source, ...without(before, servers).filter(isHeard)],
