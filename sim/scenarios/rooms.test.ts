@@ -159,6 +159,18 @@ it('hands leaders over when weights change, with placements and without', () => 
   expect(leaders()).toEqual([2, 2, 2, 2]);
 });
 
+it('gives a removed keeper a successor while all units are on all servers', () => {
+  const rooms = new RoomsWorld({ seed, units: 1 }, 0);
+  expect(rooms.change({ change: 'setKeepers', keepers: [1, 2] })).toBe('done');
+  rooms.addServer('hz2');
+  rooms.until(
+    'removed',
+    () => rooms.changeCluster({ change: 'removeServers', ids: [2] }) === 'done',
+  );
+  rooms.until('a successor', () => !rooms.topology.layout!.keepers.includes(2));
+  expect(rooms.topology.layout!.keepers).toEqual([1, 3]);
+});
+
 it('writes nothing about the layout beside an older release', () => {
   const rooms = new RoomsWorld({ seed, units: 1, server: { release: OLDER_RELEASE } }, 0);
   expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('release_too_old');

@@ -34,7 +34,9 @@ export class Mover {
   isDue(nowMs: number): boolean {
     if (nowMs < this.#dueMs) return false;
     this.#dueMs = nowMs + MEMBERS_STEP_MS;
-    return this.#state.isSpreadDue || (this.#state.topology?.layout?.placements.length ?? 0) > 0;
+    // Keepers may be named before any unit is placed, and a removed one needs its successor then too.
+    const { keepers = [], placements = [] } = this.#state.topology?.layout ?? {};
+    return this.#state.isSpreadDue || keepers.length > 0 || placements.length > 0;
   }
 
   /** Gives the next entry for the registry's log, or null if there is nothing to do now. */
