@@ -1,5 +1,5 @@
 import { ZONES_MAX } from '../limits.ts';
-import type { Survives, Topology, Zone } from '../topology.ts';
+import { type Survives, type Topology, votersOfList, type Zone } from '../topology.ts';
 import { type Decision, refusal, type Situation, unknownZone } from './decision.ts';
 import { Planner } from './planner.ts';
 import type { LayoutChange, LayoutRefusal } from './request.ts';
@@ -71,7 +71,8 @@ export function survive(situation: Situation, survives: Survives): Decision {
   if (survives === (situation.topology.layout?.survives ?? 'zone')) return {};
   return (
     silentCity(situation, survives) ??
-    (survives === 'city' ? secondCityRefusal(situation) : null) ?? { survives }
+    (survives === 'city' ? secondCityRefusal(situation) : null) ??
+    stoppedUnit(situation) ?? { survives }
   );
 }
 
@@ -88,6 +89,23 @@ function silentCity(
   return refusal(
     'city_silent',
     `no server in ${silent} answers, and ${why}; bring that city back first`,
+  );
+}
+
+/**
+ * A unit takes up the stricter rule, and gives it up, by an entry that must reach two cities. Another
+ * server of the city does not help a unit whose only copy there is silent.
+ */
+function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | null {
+  const stopped = topology.layout?.placements.find(({ servers }) => {
+    const voters = votersOfList(servers);
+    return countOf('city', voters, siteOf) > 1 && !canCommit(voters, isHeard, siteOf, 'city');
+  });
+  if (stopped === undefined) return null;
+  const silent = stopped.servers.filter((id) => !isHeard(id));
+  return refusal(
+    'quorum_at_risk',
+    `unit ${stopped.unit} can't change its rule without a majority in two cities, and server ${silent.join(', ')} does not answer; bring it back first`,
   );
 }
 

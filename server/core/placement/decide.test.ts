@@ -70,6 +70,13 @@ describe('a change of the layout', () => {
     ['keeper_shut_out', PLACED, place(1, 'hz2', 'sh1', 'sh2')],
     ['city_silent', BY_CITY, { change: 'survive', survives: 'zone' }, [5]],
     ['city_silent', PLACED, { change: 'survive', survives: 'city' }, [3, 4]],
+    ['quorum_at_risk', PLACED, { change: 'survive', survives: 'city' }, [3]],
+    [
+      'quorum_at_risk',
+      revised(PLACED, { survives: 'city' }),
+      { change: 'survive', survives: 'zone' },
+      [3],
+    ],
     ['done', BY_CITY, { change: 'survive', survives: 'zone' }, [4]],
     ['done', MOVING, move(1, 6, 2), [6]],
     ['done', PLACED, keepers(1, 4)],
@@ -113,6 +120,7 @@ it.each<[string | undefined, Topology, number[], number[]]>([
   ['quorum_at_risk', PLACED, [2], [3]],
   ['quorum_at_risk', PLACED, [2, 3], []],
   ['quorum_at_risk', MOVING, [2], [1]],
+  ['quorum_at_risk', revised(PLACED, { keepers: [5, 6] }), [5, 6], []],
   ['too_few_zones', PLACED, [4], []],
   [
     'too_few_cities',

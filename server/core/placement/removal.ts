@@ -29,6 +29,16 @@ export function removalRefusal(
       'too_few_cities',
       "commits need two cities, and one would be left; add a server in another city, or go back with 'evenkeel survive zone' first",
     );
+  const { keepers, placements } = layout;
+  if (
+    placements.length > 0 &&
+    keepers.length === KEEPERS &&
+    keepers.every((id) => ids.includes(id))
+  )
+    return refusal(
+      'quorum_at_risk',
+      `servers ${keepers.join(' and ')} alone hold all units and the log of epochs; remove one, and the other when that is through`,
+    );
   const limited = layout.placements.filter(({ zones }) => zones !== undefined);
   const refusals = [
     ...layout.placements.map((placement) => stoppedUnit(left, placement, ids)),
