@@ -71,7 +71,7 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
   const cities = citiesOf(registry.servers.map(({ id }) => id));
   if (cities.length < 3)
     return [
-      `the servers stand in ${cities.join(' and ')} alone: the loss of one city, or of the only server that votes there, may stop the bank until operators decide; add a third city`,
+      `the servers stand in ${cities.join(' and ')} alone: the loss of one city may stop the bank until operators decide; add a third city`,
     ];
   const narrow = places.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
   if (narrow.length === 0) return [];

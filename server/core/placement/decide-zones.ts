@@ -93,8 +93,8 @@ function silentCity(
 }
 
 /**
- * A unit takes up the stricter rule, and gives it up, by an entry that must reach two cities. Another
- * server of the city does not help a unit whose only copy there is silent.
+ * A unit takes up the stricter rule, and gives it up, by an entry that must reach two cities. A unit
+ * whose only voter in a city is silent may have nobody there who could take that entry.
  */
 function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | null {
   const stopped = topology.layout?.placements.find(({ servers }) => {
@@ -105,7 +105,7 @@ function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | 
   const silent = stopped.servers.filter((id) => !isHeard(id));
   return refusal(
     'quorum_at_risk',
-    `unit ${stopped.unit} can't change its rule without a majority in two cities, and server ${silent.join(', ')} does not answer; bring it back first`,
+    `unit ${stopped.unit} can't change its rule without a majority in two cities, and server ${silent.join(', ')} does not answer; bring it back, or remove it, first`,
   );
 }
 
