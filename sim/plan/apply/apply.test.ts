@@ -128,6 +128,20 @@ describe('faults of a plan', () => {
     expect(planned.seen[0]).toMatchObject({ bit: true, endedMs: 700 });
   });
 
+  it('that hit a zone with a lost server and its successor hit the successor once', () => {
+    const { planned } = live(
+      [
+        { atMs: 0, forMs: null, what: { kind: 'balance' } },
+        // With this order the world learns of the layout, so a successor comes before the removal.
+        { atMs: 900, forMs: null, what: { kind: 'balance' } },
+        { atMs: 1_000, forMs: 500, what: { kind: 'wipe', at: { server: 2 } } },
+        { atMs: 1_501, forMs: 200, what: { kind: 'crash', at: { zone: 'hz2' } } },
+      ],
+      2_000,
+    );
+    expect(planned.seen[3]!.text).toBe('crash at zone hz2 (server 4)');
+  });
+
   // With the second seed the server's peers have not yet heard of what it lost, and only a leader
   // that counted it shows it.
   it.each([2, 222_166_237_218_914 >>> 0])(

@@ -110,7 +110,8 @@ export class PlanFaults {
     const { replacements } = this.#processes;
     const now = (id: ServerId) => replacements.successorOf(id);
     const links = this.#linksOf(what).map(({ from, to }) => ({ from: now(from), to: now(to) }));
-    const servers = this.#serversOf(what).map(now);
+    // A lost server and its successor may both be meant, and are one server now.
+    const servers = [...new Set(this.#serversOf(what).map(now))];
     const fault: Begun = {
       what,
       servers,
