@@ -127,7 +127,7 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
   const { count, ageNs } = unit.openCrossings;
   return {
     hasCopy: true,
-    survives: status.membership.inTwoCities ? Survives.CITY : Survives.ZONE,
+    survives: unit.group.membership.inTwoCities ? Survives.CITY : Survives.ZONE,
     leaderServerId: status.leader,
     term: BigInt(status.term),
     commitIndex: BigInt(status.commit),
