@@ -162,3 +162,11 @@ it('does not let a move to a silent server hold up the other units of its leader
     { unit: 2, servers: [1, 2, 6], before: [1, 2, 3] },
   ]);
 });
+
+it("replaces a server of a unit's first list that was removed before the unit had arrived", () => {
+  const four = topologyOf([...THREE, 'sz1'], 1);
+  const placements = [{ unit: 1, servers: [2, 4, 1], before: [1, 2, 3, 4] }];
+  const topology = revised({ ...four, servers: four.servers.slice(0, 3) }, { placements });
+  const situation = { ...situationOf(topology), siteOf: sitesOf(four) };
+  expect(nextSteps(situation, new Map([[1, [2, 1, 3]]]))[0]?.servers).toEqual([2, 1, 3]);
+});

@@ -37,7 +37,9 @@ function stepOf(
   const waiting = isAimedAt(placement, aim) ? placement : aimedAt(placement, aim);
   // A move is given up if its server was removed, or if the unit is no longer to get there.
   const isGivenUp = without(servers, before).some((id) => !aim.includes(id) && !isAvailable(id));
-  const lostOne = servers.some((id) => !isMember(topology, id) && !isHeard(id));
+  // A unit's first list may name a server that was removed before it had caught up, and never will.
+  const isFirstList = without(servers, before).length === 0;
+  const lostOne = servers.some((id) => !isMember(topology, id) && (isFirstList || !isHeard(id)));
   if (placement.before !== undefined && !isGivenUp && !lostOne) return waiting;
   const next = nextList(situation, servers, aim);
   const step = { ...aimedAt({ ...placement, servers: next }, aim), before };
