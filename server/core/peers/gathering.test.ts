@@ -14,3 +14,12 @@ it('lets only a busy gateway wait, for a share of what answers take, and then se
   expect(waits(5, MANY, 40)).toEqual([false, false]);
   expect(waits(5 + GATHER_MS_MAX, MANY, 5_000)).toEqual([false, false]);
 });
+
+it('lets no unit with quick answers take the turns of one with slow answers', () => {
+  const gathering = new Gathering();
+  const slowSent = Array.from({ length: 40 }, (_, nowMs) => {
+    gathering.beginTurn();
+    return [80, 16].map((answerMs) => gathering.mustWait(2, nowMs, MANY, answerMs))[0];
+  }).flatMap((waits, nowMs) => (waits ? [] : [nowMs]));
+  expect(slowSent).toEqual([0, 10, 20, 30]);
+});

@@ -8,21 +8,25 @@ import { GATHER_ANSWER_SHARE, GATHER_MS_MAX, GATHER_UNANSWERED_MIN } from '../li
  */
 export class Gathering {
   readonly #sentMs = new Map<ServerId, number>();
-  /** Requests for all units of these servers go in this turn. */
-  #due: ServerId[] = [];
+  /**
+   * One verdict holds for all units of a server in a turn. A unit with quick answers could else
+   * take every turn before one with slow answers is due.
+   */
+  readonly #waits = new Map<ServerId, boolean>();
 
   /** Call this before the requests of a turn are sent. */
   beginTurn(): void {
-    if (this.#due.length > 0) this.#due = [];
+    if (this.#waits.size > 0) this.#waits.clear();
   }
 
   /** `unanswered` counts the requests of the whole gateway, and `answerMs` is what one takes now. */
   mustWait(to: ServerId, nowMs: number, unanswered: number, answerMs: number): boolean {
-    if (unanswered < GATHER_UNANSWERED_MIN || this.#due.includes(to)) return false;
+    if (unanswered < GATHER_UNANSWERED_MIN) return false;
     const waitMs = Math.min(GATHER_MS_MAX, answerMs * GATHER_ANSWER_SHARE);
-    if (nowMs - (this.#sentMs.get(to) ?? Number.NEGATIVE_INFINITY) < waitMs) return true;
-    this.#sentMs.set(to, nowMs);
-    this.#due.push(to);
-    return false;
+    const waits =
+      this.#waits.get(to) ?? nowMs - (this.#sentMs.get(to) ?? Number.NEGATIVE_INFINITY) < waitMs;
+    this.#waits.set(to, waits);
+    if (!waits) this.#sentMs.set(to, nowMs);
+    return waits;
   }
 }
