@@ -70,14 +70,19 @@ export class Footing {
       for (const id of coming.filter((one) => !isLevel(one)))
         note(this.wrongChanges, `${where}: server ${id} gets a vote before it is level`);
       const cities = new Set(voters.filter(isLevel).map((id) => cityOf(world.host(id).zone)));
-      if (inTwoCities && !this.#inTwoCities.has(unit) && cities.size < 2)
+      const before = groupOf(world.host(from), unit)?.membershipAt(index - 1);
+      if (inTwoCities && before !== undefined && !before.inTwoCities && cities.size < 2)
         note(this.wrongChanges, `${where}: commits need two cities before a second one is level`);
     }
   }
 }
 
 /** A leader sends no ack, so it is asked. One that has ended or leads no more is taken to hold all. */
-function durableAtLeader({ id, server }: Host, unit: number): number {
-  const raft = (unit === 0 ? server?.registry : server?.unit(unit))?.group.raft;
-  return raft?.status().peers.find((peer) => peer.id === id)?.match ?? Number.POSITIVE_INFINITY;
+function durableAtLeader(host: Host, unit: number): number {
+  const peers = groupOf(host, unit)?.raft.status().peers;
+  return peers?.find(({ id }) => id === host.id)?.match ?? Number.POSITIVE_INFINITY;
+}
+
+function groupOf({ server }: Host, unit: number) {
+  return (unit === 0 ? server?.registry : server?.unit(unit))?.group;
 }
