@@ -45,14 +45,7 @@ function fromDescriptor(files: object): protobuf.Root {
   return Root.fromDescriptor(files);
 }
 
-/**
- * A parsed .proto file names types by their last word alone. It also marks an optional field by an
- * option, beside the oneof that both forms have for it.
- */
+/** A parsed .proto file names types by their last word alone. */
 function plain(schema: protobuf.Root): unknown {
-  return JSON.parse(
-    JSON.stringify(schema)
-      .replaceAll('.evenkeel.v1.', '')
-      .replaceAll(',"options":{"proto3_optional":true}', ''),
-  );
+  return JSON.parse(JSON.stringify(schema).replaceAll('.evenkeel.v1.', ''));
 }

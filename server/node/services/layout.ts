@@ -26,11 +26,11 @@ export function layoutHandlers(deps: ServiceDeps) {
       city,
       leaderWeight,
     })),
-    SetZone: change(method.setZone, ({ zone, city, leaderWeight }) => ({
+    SetZone: change(method.setZone, ({ zone, newCity, newLeaderWeight }) => ({
       change: 'setZone',
       zone,
-      ...(city !== undefined && { city }),
-      ...(leaderWeight !== undefined && { leaderWeight }),
+      ...(newCity.case !== undefined && { city: newCity.value }),
+      ...(newLeaderWeight.case !== undefined && { leaderWeight: newLeaderWeight.value }),
     })),
     RemoveZone: change(method.removeZone, ({ zone }) => ({ change: 'removeZone', zone })),
     MoveUnit: answer(method.moveUnit, async ({ unitId, fromServerId, toServerId }, _, left) => {
