@@ -95,10 +95,13 @@ function isStepBack(
 }
 
 /** Beside an older release all servers vote, however many of them stand in one zone. */
+export function letsAllVote({ members }: World): boolean {
+  return members.some(({ release }) => release.ruleVersion < RuleVersion.members);
+}
+
 function isSettled(world: World, membership: Membership): boolean {
   if (isJoint(membership)) return false;
-  const hasOlder = world.members.some(({ release }) => release.ruleVersion < RuleVersion.members);
-  return hasOlder || !hasHalfInOneZone(world, membership.voters);
+  return letsAllVote(world) || !hasHalfInOneZone(world, membership.voters);
 }
 
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {

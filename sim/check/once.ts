@@ -20,9 +20,9 @@ const TIMES_MAX = 1.2;
  */
 export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
   name: 'work done once',
-  /** After a fault work may have to be done again. */
-  appliesTo({ isCalm }) {
-    return isCalm;
+  /** After a fault work may have to be done again, and some loads have nothing that is counted. */
+  appliesTo({ isCalm, load }) {
+    return isCalm && timesAsked(load).some((times) => times > 0);
   },
   check({ load, watch }) {
     const asked = timesAsked(load);

@@ -18,6 +18,7 @@ export class Operator {
   readonly #made: (change: ClusterChange) => void;
   #isAsking = false;
   #asked = 0;
+  #refusals = 0;
 
   constructor(
     world: World,
@@ -34,6 +35,11 @@ export class Operator {
     return this.#next() === null && !this.#isAsking;
   }
 
+  /** So many tries in a row have made no change. */
+  get refusals(): number {
+    return this.#refusals;
+  }
+
   step(): void {
     const change = this.#next();
     if (change === null || this.#isAsking) return;
@@ -41,6 +47,7 @@ export class Operator {
     const { scheduler } = this.#world;
     this.#ask(change, (error) => {
       const isMade = error === null || MADE.includes(error.code);
+      this.#refusals = isMade ? 0 : this.#refusals + 1;
       if (isMade) {
         this.#world.changed(change);
         this.#made(change);

@@ -57,7 +57,9 @@ export class Replacements {
     // Limits and commit rules may not allow for one server less, so there the new one comes first.
     const isPlaced = this.#world.topology.layout !== undefined;
     if (isPlaced && id !== undefined && this.#coming === null) this.#bring(id);
-    if (this.#coming !== null) return { change: 'addServer', server: this.#coming };
+    // A server that was lost before it got its vote holds up all changes but its own removal.
+    const isInTheWay = id !== undefined && isPlaced && this.#operator.refusals % 4 === 3;
+    if (this.#coming !== null && !isInTheWay) return { change: 'addServer', server: this.#coming };
     return id === undefined ? null : { change: 'removeServers', ids: [id] };
   }
 
