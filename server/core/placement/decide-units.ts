@@ -72,7 +72,7 @@ export function placeUnit(situation: Situation, unit: number, zones: readonly st
   const present = topology.layout?.keepers ?? [];
   const shutOut = present.find((id) => !zones.includes(siteOf(id)!.zone));
   if (shutOut !== undefined) return keeperShutOut(situation, shutOut, unit);
-  const keepers = chooseKeepers(planned, isAvailable);
+  const keepers = chooseKeepers(planned, situation);
   const list = new Planner(revised(planned, { keepers }), siteOf, isAvailable).mended(unit);
   const next =
     placement === undefined ? placedFirst(topology, limited, list) : aimedAt(limited, list);
@@ -82,7 +82,7 @@ export function placeUnit(situation: Situation, unit: number, zones: readonly st
 export function balance(situation: Situation, asked: number | undefined): Decision {
   const { topology, siteOf, isAvailable } = situation;
   const copies = asked ?? topology.copies ?? COPIES_BY_DEFAULT;
-  const keepers = chooseKeepers(topology, isAvailable);
+  const keepers = chooseKeepers(topology, situation);
   const planned = revised(topology, { copies, keepers });
   const planner = new Planner(planned, siteOf, isAvailable);
   for (let unit = 1; unit <= topology.units; unit += 1) {

@@ -99,6 +99,11 @@ describe('a change of the layout', () => {
     expect(layoutRequestProblem({ id: 'a', change, isTrial: false })).not.toBeNull();
   });
 
+  it('chooses keepers in two cities although the other city is unwell just now', () => {
+    const situation = situationOf(topologyOf(['hz1', 'hz2', 'sh1'], 2), [], [3]);
+    expect(decide(situation, { change: 'balance' })).toMatchObject({ keepers: [1, 3] });
+  });
+
   it('chooses the first keepers within the limit of the first placed unit', () => {
     const { layout } = decided(ON_ALL, place(1, 'bj1', 'sh1', 'sh2'));
     expect(layout!.keepers).toEqual([3, 5]);

@@ -46,8 +46,7 @@ export function removalRefusal(
   ];
   const refused = refusals.find((one) => one !== null);
   if (refused !== undefined) return refused;
-  if (limited.length === 0 || chooseKeepers(left.topology, () => true).length === KEEPERS)
-    return null;
+  if (limited.length === 0 || chooseKeepers(left.topology, left).length === KEEPERS) return null;
   return refusal(
     'keeper_shut_out',
     "the limits of the units would leave no two servers that may keep all of them; widen one with 'evenkeel unit place' first",

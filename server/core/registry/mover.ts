@@ -41,10 +41,10 @@ export class Mover {
 
   /** Gives the next entry for the registry's log, or null if there is nothing to do now. */
   step(situation: Situation): Revision | null {
-    const { topology, isAvailable } = situation;
+    const { topology } = situation;
     if (this.#state.isSpreadDue) return spread(situation);
     const { keepers, placements } = topology.layout!;
-    const chosen = chooseKeepers(topology, isAvailable);
+    const chosen = chooseKeepers(topology, situation);
     if (!isSameSet(chosen, keepers)) return { keepers: chosen };
     const moving = placements.filter(({ before }) => before !== undefined);
     for (const { unit } of moving)
