@@ -295,7 +295,13 @@ export class EvenkeelClient {
     query: AccountQuery & PageOptions = {},
     options: CallOptions = {},
   ): Promise<Page<Account>> {
-    const encode = () => encodeRequest(QueryAccountsRequestSchema, checkedObject('query', query));
+    const encode = () => {
+      // On the wire 0 stands for all units.
+      if (checkedObject('query', query).unit === 0) {
+        throw new ClientError('invalid_argument', 'unit: 0, units are numbered from 1');
+      }
+      return encodeRequest(QueryAccountsRequestSchema, query);
+    };
     return this.#read('Ledger/QueryAccounts', encode, decodeAccountPage, options);
   }
 
@@ -492,10 +498,15 @@ export class EvenkeelClient {
   /**
    * Gives sums over all accounts of all units at one consistent moment: a new one, or an earlier
    * one by its epoch. Rejects with `invalid_argument` if there is no such epoch yet, and with
-   * `not_found` if it is no longer kept.
+   * `not_found` if it is no longer kept. With `ledger`, which must exist, only that ledger's sums
+   * come; `wrong` tells of all ledgers even then.
    */
-  trialBalance(epoch?: number, options: CallOptions = {}): Promise<TrialBalance> {
-    const encode = () => encodeRequest(GetTrialBalanceRequestSchema, { epoch });
+  trialBalance(
+    epoch?: number,
+    options: CallOptions & { readonly ledger?: number } = {},
+  ): Promise<TrialBalance> {
+    const encode = () =>
+      encodeRequest(GetTrialBalanceRequestSchema, { epoch, ledger: options.ledger });
     return this.#read('Cluster/GetTrialBalance', encode, decodeTrialBalance, options);
   }
 

@@ -8,6 +8,7 @@ export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';
 export * from './layout-types.ts';
 export type { CallOptions, ClientOptions, CloseOptions, TlsOptions } from './options.ts';
+export { unitOfAccount } from './party.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';
 export {
@@ -24,5 +25,6 @@ export type {
   CodeBalance,
   LedgerBalance,
   TrialBalance,
+  UnitCut,
 } from './trial-balance.ts';
 export * from './types.ts';

@@ -1,7 +1,8 @@
 import { inspect } from 'node:util';
+import { bigintOf } from './encode.ts';
 import { ClientError } from './error.ts';
 import { newParty } from './id.ts';
-import type { TopologyUnit } from './types.ts';
+import type { Topology, TopologyUnit } from './types.ts';
 
 export type UnitSlots = Pick<TopologyUnit, 'id' | 'slots'>;
 
@@ -13,13 +14,32 @@ export function drawParty(units: readonly UnitSlots[], unit: number): bigint {
       'invalid_argument',
       `unit: ${inspect(unit)}, must be 1 .. ${units.length}`,
     );
-  if (slots.length === 0)
-    throw new ClientError('unavailable', 'the server has yet to learn of the units; ask again');
+  if (slots.length === 0) throw noUnitsYet();
   for (;;) {
     const party = newParty();
-    const slot = slotOfParty(party);
-    if (slots.some(({ first, last }) => slot >= first && slot <= last)) return party;
+    if (hasSlot(slots, slotOfParty(party))) return party;
   }
+}
+
+/**
+ * Gives the unit that holds the account, without asking a server; `units` are those of `topology`.
+ * A spread account has a part in every unit, and this gives the one that its id belongs to.
+ */
+export function unitOfAccount(units: Topology['units'], accountId: bigint): number {
+  const id = bigintOf(accountId, 128, 'accountId');
+  // Where the party is 0 the low 64 bits decide.
+  const slot = slotOfParty(id >> 64n || id);
+  const unit = units.find(({ slots }) => hasSlot(slots, slot));
+  if (unit === undefined) throw noUnitsYet();
+  return unit.id;
+}
+
+function hasSlot(slots: UnitSlots['slots'], slot: number): boolean {
+  return slots.some(({ first, last }) => slot >= first && slot <= last);
+}
+
+function noUnitsYet(): ClientError {
+  return new ClientError('unavailable', 'the server has yet to learn of the units; ask again');
 }
 
 /** The ledger finds the slot in the same way, and that never changes. */

@@ -12,7 +12,7 @@ export interface PageOptions {
 }
 
 /**
- * All conditions that are set must be met. 0 is a condition like any other, but in `from` and `to`.
+ * All conditions that are set must be met. 0 is a condition like any other, but in times.
  */
 export interface AccountQuery {
   /**
@@ -28,9 +28,19 @@ export interface AccountQuery {
   readonly userData32?: number;
   readonly ledger?: number;
   readonly code?: number;
+  /**
+   * Asks this unit alone, from 1 on. It lists every spread account, with the balances of its own
+   * part.
+   */
+  readonly unit?: number;
+  /**
+   * Gives the balances after all that the unit booked up to and including this time, and leaves out
+   * accounts that were created later. It needs `unit`. 0 means now.
+   */
+  readonly at?: bigint;
 }
 
-export interface TransferQuery extends AccountQuery {
+export interface TransferQuery extends Omit<AccountQuery, 'unit' | 'at'> {
   /** The amounts `amountMin` and `amountMax` are included themselves. */
   readonly amountMin?: bigint;
   readonly amountMax?: bigint;
@@ -38,7 +48,7 @@ export interface TransferQuery extends AccountQuery {
   readonly pendingState?: Exclude<PendingState, 'none'>;
 }
 
-export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger'> {
+export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'unit' | 'at'> {
   /** Gives only transfers that debit the account, or only those that credit it. */
   readonly side?: 'debits' | 'credits';
   /** Adds the account's balances after each transfer. */

@@ -17,11 +17,13 @@ it('a trial balance decodes to what it holds, sums longer than 16 bytes too', ()
         pairs: [{ fromUnitId: 1, toUnitId: 256, crossings: 3, ...bytesOf(sent) }],
       },
     ],
+    cuts: [{ unit: 1, timestamp: '1769860800000000001' }],
     wrong: ['this', 'that'],
   });
   const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
   expect(decodeTrialBalance(bytes)).toEqual({
     epoch: 9,
+    cuts: [{ unit: 1, timestamp: 1_769_860_800_000_000_001n }],
     ledgers: [
       {
         ledger: 978,

@@ -32,15 +32,25 @@ export interface LedgerBalance {
   readonly pairs: readonly ClearingPair[];
 }
 
+export interface UnitCut {
+  readonly unit: number;
+  /** The unit's balances `at` this time, in ns, are those that the trial balance has counted. */
+  readonly timestamp: bigint;
+}
+
 export interface TrialBalance {
   /** `trialBalance(epoch)` gives the same trial balance again. */
   readonly epoch: number;
+  /** The cuts are in the order of their units. A server of 0.1.0 gives none. */
+  readonly cuts: readonly UnitCut[];
   readonly ledgers: readonly LedgerBalance[];
   /** Lines for people about everything that does not add up. There must be none. */
   readonly wrong: readonly string[];
 }
 
 export function decodeTrialBalance(bytes: Uint8Array): TrialBalance {
-  const { epoch, ledgers, wrong } = plain(fromBinary(GetTrialBalanceResponseSchema, bytes));
-  return { epoch, ledgers, wrong };
+  const response = fromBinary(GetTrialBalanceResponseSchema, bytes);
+  const { epoch, ledgers, wrong } = plain(response);
+  const cuts = response.cuts.map(({ unit, timestamp }) => ({ unit, timestamp }));
+  return { epoch, cuts, ledgers, wrong };
 }

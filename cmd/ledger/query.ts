@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type {
   Account,
+  AccountQuery,
   BookedTransfer,
   EvenkeelClient,
   Ledger,
@@ -10,14 +11,18 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { MisuseError } from '../terminal/exit.ts';
 import { asList } from '../terminal/list.ts';
 import { printing, printLine, printTable } from '../terminal/output.ts';
-import { formatId, parseAmount, parseLedger } from '../terminal/parse.ts';
+import { formatId, parseAmount, parseLedger, parseWhole } from '../terminal/parse.ts';
 import { amountText, timeText, toJson } from '../terminal/show.ts';
+import { parseTimestamp } from '../terminal/time.ts';
 import { type FilterFlags, filterOf, withFilter } from './filter.ts';
 import { kindText } from './transfer-text.ts';
 
-interface AccountFlags extends ConnectionFlags, FilterFlags {}
+interface AccountFlags extends ConnectionFlags, FilterFlags {
+  readonly unit?: string;
+  readonly at?: string;
+}
 
-interface TransferFlags extends AccountFlags {
+interface TransferFlags extends ConnectionFlags, FilterFlags {
   readonly amountMin?: string;
   readonly amountMax?: string;
   readonly pendingState?: string;
@@ -38,7 +43,12 @@ export function register(program: Command): void {
     withClient(flags, (client) => printing((signal) => printTransfers(client, flags, signal))),
   );
   withConnection(
-    withFilter(asList(query.command('accounts')).description('accounts in order of creation')),
+    withFilter(asList(query.command('accounts')).description('accounts in order of creation'))
+      .option('--unit <unit>', 'of this unit alone, with its own part of each spread account')
+      .option(
+        '--at <time>',
+        'accounts and balances as of the end of that day or time; needs --unit',
+      ),
   ).action((flags: AccountFlags) =>
     withClient(flags, (client) => printing((signal) => printAccounts(client, flags, signal))),
   );
@@ -114,13 +124,31 @@ async function printAccounts(
   signal: AbortSignal,
 ): Promise<void> {
   const ledgers = await client.ledgers();
-  const accounts = client.queryAccounts(filterOf(flags, ledgers));
+  const accounts = client.queryAccounts({
+    ...filterOf(flags, ledgers),
+    ...(await unitFilterOf(client, flags)),
+  });
   if (flags.json) {
     for await (const account of accounts) await printLine(toJson(account), signal);
     return;
   }
   const header = ['created', 'account', 'code', 'debits posted', 'credits posted', 'balance'];
   await printTable(header, accountLines(ledgers, accounts), signal);
+}
+
+async function unitFilterOf(
+  client: EvenkeelClient,
+  { unit, at }: AccountFlags,
+): Promise<Pick<AccountQuery, 'unit' | 'at'>> {
+  if (unit === undefined) {
+    if (at === undefined) return {};
+    throw new MisuseError('--at needs --unit: each unit has its own time');
+  }
+  const { units } = await client.topology();
+  return {
+    unit: parseWhole('--unit', unit, units.length, 1),
+    ...(at === undefined ? {} : { at: parseTimestamp('--at', at, 'end') }),
+  };
 }
 
 async function* accountLines(

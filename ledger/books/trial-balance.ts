@@ -45,8 +45,16 @@ export interface LedgerBalance {
   readonly pairs: readonly ClearingPair[];
 }
 
+export interface UnitCut {
+  readonly unit: number;
+  /** The unit's seal has all that was booked up to and including this time, in ns. */
+  readonly timestamp: bigint;
+}
+
 export interface TrialBalance {
   readonly epoch: number;
+  /** The cuts ascend by unit. */
+  readonly cuts: readonly UnitCut[];
   /** The ledgers ascend by number. */
   readonly ledgers: readonly LedgerBalance[];
   /** Each line tells people what does not add up: there must be none. */
@@ -86,6 +94,7 @@ export function trialBalance(
   for (const [ledger, { pairs }] of ledgers) wrong.push(...uncleared(ledger, pairs));
   return {
     epoch,
+    cuts: seals.map(({ timestamp }, i) => ({ unit: i + 1, timestamp: timestamp - 1n })),
     ledgers: ledgers.map(([ledger, { codes, pairs }]) => ({
       ledger,
       codes: [...codes.values()].sort((a, b) => a.code - b.code),

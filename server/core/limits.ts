@@ -116,6 +116,8 @@ export const SEAL_ANSWER_WORDS_MAX = 65_536;
  */
 export const READ_SCAN_ROWS_MAX = 8_192;
 export const READ_SCAN_ACCOUNTS_MAX = 16_384;
+/** A page of accounts with past balances ends once about this many rows were read for them. */
+export const READ_HISTORY_ROWS_MAX = 512;
 /** For a page over many units each unit gives at least this many rows, or twice its even share. */
 export const READ_UNIT_ROWS_MIN = 512;
 

@@ -12,7 +12,12 @@ import {
   WatchEventsRequestSchema,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
-import type { AccountQuery, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import type {
+  AccountQuery,
+  AccountsRequest,
+  AccountTransfersRequest,
+  TransferQuery,
+} from '../reads/query.ts';
 import { decodeRequest } from './messages.ts';
 import { invalid } from './reader.ts';
 import { u128Of, wordsOf } from './values.ts';
@@ -54,9 +59,18 @@ export function decodeAccountBalance(bytes: Uint8Array): DecodedBalanceQuery {
   return { accountId: wordsOf(accountId, 'account_id'), timestamp };
 }
 
-export function decodeQueryAccounts(bytes: Uint8Array): AccountQuery {
+export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
   const request = decodeRequest(QueryAccountsRequestSchema, bytes);
-  return { ...queryOf(request), ...ledgerOf(request) };
+  const { unit, at } = request;
+  checkTimestamp('at', at);
+  if (at !== 0n && unit === 0) throw invalid('at: needs unit, for each unit has its own time');
+  if (at !== 0n && request.fromTimestamp > at) throw invalid('from_timestamp: after at');
+  return {
+    ...queryOf(request),
+    ...ledgerOf(request),
+    ...(unit !== 0 && { unit }),
+    ...(at !== 0n && { at }),
+  };
 }
 
 export function decodeQueryTransfers(bytes: Uint8Array): TransferQuery {

@@ -1,6 +1,6 @@
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import type { EvenkeelError } from '../error.ts';
-import type { AccountQuery, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import type { AccountsRequest, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
 
 /**
  * A server as its gRPC services see it: packed events go in, and packed results come out in the
@@ -42,8 +42,11 @@ export interface Gateway {
    * Linearizable.
    */
   accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle;
-  /** The result has account records from all units. Linearizable. */
-  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle;
+  /**
+   * The result has account records from all units, or from the one that is named. For one unit it
+   * fails with `release_too_old` while a server can't answer so. Linearizable.
+   */
+  queryAccounts(query: AccountsRequest, done: PageDone): RequestHandle;
   /** The result has transfer rows (TRANSFER_ROW_WORDS) from all units. Linearizable. */
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
   /**
@@ -55,9 +58,9 @@ export interface Gateway {
    * Adds up all accounts of all units as of one consistent cut, and tells whether they balance.
    * `epoch` names an earlier cut, and 0 takes a new one. Fails with `invalid_request` if there is
    * no such epoch yet, with `epoch_gone` if it is no longer kept, and with `release_too_old` while
-   * a unit can't seal.
+   * a unit can't seal. A `ledger` other than 0 leaves out the sums of all others; it must exist.
    */
-  trialBalance(epoch: number, done: TrialBalanceDone): RequestHandle;
+  trialBalance(epoch: number, done: TrialBalanceDone, ledger?: number): RequestHandle;
   /**
    * False while the gateway holds as much as it may: read no further requests until `onRoom` is
    * called.

@@ -1,4 +1,5 @@
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { EvenkeelError } from '../error.ts';
@@ -6,7 +7,12 @@ import { GATEWAY_BYTES_MAX, GATEWAY_REQUESTS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
 import { packAccountQuery, packAccountTransfers, packTransferQuery } from '../reads/filter.ts';
-import type { AccountQuery, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import type {
+  AccountQuery,
+  AccountsRequest,
+  AccountTransfersRequest,
+  TransferQuery,
+} from '../reads/query.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
 import { CROSSINGS_QUERY_WORDS, CrossingsQueryWord } from '../unit/open-crossings.ts';
 import { putU64 } from '../words.ts';
@@ -25,7 +31,7 @@ import { type KnowsLedger, LedgerCheck, unknownLedger } from './ledger-check.ts'
 import type { Ledgers } from './ledgers.ts';
 import { AccountLookup, TransferLookup } from './lookups.ts';
 import type { OpenRequests } from './open-requests.ts';
-import { AccountPage, QueryPage } from './pages.ts';
+import { AccountPage, type PageRequest, QueryPage, UnitAccountsPage } from './pages.ts';
 import type { EventKind } from './routing.ts';
 import { Slab } from './slab.ts';
 import { SpreadPage } from './spread-page.ts';
@@ -69,6 +75,7 @@ export class UnitGateway implements Gateway {
   readonly #open: OpenRequests;
 
   readonly #wake: () => void;
+  readonly #doAllKnow: (ruleVersion: number) => boolean;
 
   constructor(
     registry: RegistryUnit,
@@ -78,17 +85,18 @@ export class UnitGateway implements Gateway {
     nowMs: () => number,
     random: () => number,
     wake: () => void,
-    checksTokens: () => boolean,
+    doAllKnow: (ruleVersion: number) => boolean,
   ) {
     this.#registry = registry;
     this.#open = open;
     this.#ledgerCheck = new LedgerCheck((ledger) => registry.knowsLedger(ledger), ledgers);
     this.#wake = wake;
+    this.#doAllKnow = doAllKnow;
     this.#context = {
       router,
       slab: new Slab(),
       partBytesMax: Number.POSITIVE_INFINITY,
-      checksTokens,
+      checksTokens: () => doAllKnow(RuleVersion.checkedTokens),
       nowMs,
       random,
       unitOf: (words, offset) => registry.slotOwners![slotOf(words, offset)]!,
@@ -157,12 +165,18 @@ export class UnitGateway implements Gateway {
     });
   }
 
-  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
-    return this.#query('accounts', query, packAccountQuery(query), done);
+  queryAccounts(query: AccountsRequest, done: PageDone): RequestHandle {
+    return this.#query(query, packAccountQuery(query), done, (page, finish) => {
+      if (query.unit === undefined) return new QueryPage(this.#context, 'accounts', page, finish);
+      this.#assertAnswersAlone(query.unit);
+      return new UnitAccountsPage(this.#context, page, finish);
+    });
   }
 
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
-    return this.#query('transfers', query, packTransferQuery(query), done);
+    return this.#query(query, packTransferQuery(query), done, (page, finish) => {
+      return new QueryPage(this.#context, 'transfers', page, finish);
+    });
   }
 
   openCrossings({ unit, minAgeMs, limit }: CrossingsQuery, done: GatewayDone): RequestHandle {
@@ -181,16 +195,19 @@ export class UnitGateway implements Gateway {
     });
   }
 
-  trialBalance(epoch: number, done: TrialBalanceDone): RequestHandle {
+  trialBalance(epoch: number, done: TrialBalanceDone, ledger = 0): RequestHandle {
     let balance: TrialBalance | null = null;
     return this.#start(
       0,
       (error) => done(error, balance),
-      (finish) =>
-        new TrialBalanceRequest(this.#context, epoch, (error, taken) => {
-          balance = taken;
-          finish(error, NO_WORDS);
-        }),
+      (finish) => {
+        const begin = () =>
+          new TrialBalanceRequest(this.#context, epoch, (error, taken) => {
+            balance = taken === null || ledger === 0 ? taken : ofLedger(taken, ledger);
+            finish(error, NO_WORDS);
+          });
+        return this.#beginInLedger(ledger, begin, (error) => finish(error, NO_WORDS));
+      },
     );
   }
 
@@ -314,19 +331,41 @@ export class UnitGateway implements Gateway {
   }
 
   #query(
-    kind: EventKind,
     { ledger, pageToken }: AccountQuery,
     filter: Uint32Array,
     done: PageDone,
+    ask: (page: PageRequest, finish: PageDone) => RequestHandle,
   ): RequestHandle {
     return this.#startPage(done, (finish) => {
       const page = { filter, token: pageToken ?? NO_TOKEN };
-      const begin = () => new QueryPage(this.#context, kind, page, finish);
-      if (ledger === undefined) return begin();
-      const unknown = (knows: KnowsLedger) => (knows(ledger) ? null : { field: 'ledger', ledger });
-      return this.#ledgerCheck.beginIfKnown(unknown, begin, (error) =>
-        finish(error, NO_WORDS, NO_TOKEN),
-      );
+      const begin = () => ask(page, finish);
+      return this.#beginInLedger(ledger ?? 0, begin, (error) => finish(error, NO_WORDS, NO_TOKEN));
     });
   }
+
+  /** Ledger 0 stands for all of them. */
+  #beginInLedger(
+    ledger: number,
+    begin: () => RequestHandle,
+    refuse: (error: EvenkeelError) => void,
+  ): RequestHandle {
+    const unknown = (knows: KnowsLedger) =>
+      ledger === 0 || knows(ledger) ? null : { field: 'ledger', ledger };
+    return this.#ledgerCheck.beginIfKnown(unknown, begin, refuse);
+  }
+
+  /** An older leader would overlook what is asked, and answer with other accounts and balances. */
+  #assertAnswersAlone(unit: number): void {
+    const units = this.#context.units();
+    if (!units.includes(unit)) {
+      throw new EvenkeelError('invalid_request', `unit: ${unit}, must be 1 .. ${units.length}`);
+    }
+    if (this.#doAllKnow(RuleVersion.layout)) return;
+    const text = 'unit: a query of one unit needs all servers to run this release; upgrade them';
+    throw new EvenkeelError('release_too_old', `release_too_old: ${text}`);
+  }
+}
+
+function ofLedger(whole: TrialBalance, only: number): TrialBalance {
+  return { ...whole, ledgers: whole.ledgers.filter(({ ledger }) => ledger === only) };
 }

@@ -52,6 +52,29 @@ export class AccountPage implements RequestHandle {
   }
 }
 
+/** A page of the accounts of the one unit that the filter names. */
+export class UnitAccountsPage implements RequestHandle {
+  readonly #sent: SentRequest;
+
+  /** Throws EvenkeelError if the token doesn't fit. */
+  constructor(context: GatewayContext, { filter, token }: PageRequest, done: PageDone) {
+    const kind = RequestKind.queryAccounts;
+    const unit = filter[FilterWord.unit]!;
+    const cursor = decodeToken(token, kind, filter, [unit])[0]!;
+    const asked = unitFilter(filter, cursor, filter[FilterWord.limit]!);
+    this.#sent = context.router.request(unit, kind, asked, (_outcome, words) => {
+      // All rows go into the page, so the header alone tells where the next one begins.
+      const page = unpackPage(words.subarray(0, PAGE_HEADER_WORDS), 0, RECORD_WORDS);
+      const { cursors } = mergePages([{ cursor, page }], mergeOptions(filter, kind));
+      done(null, words.subarray(PAGE_HEADER_WORDS), tokenOf(context, kind, filter, cursors));
+    });
+  }
+
+  cancel(): void {
+    this.#sent.cancel();
+  }
+}
+
 /** A page of the accounts or transfers of all units. All units must answer. */
 export class QueryPage implements RequestHandle {
   readonly #sent: RequestHandle[] = [];

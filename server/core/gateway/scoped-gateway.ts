@@ -8,7 +8,12 @@ import { isZero } from '../../../ledger/u128.ts';
 import type { Rights } from '../access/rights.ts';
 import type { IsInside, Scope } from '../access/scope.ts';
 import { EvenkeelError } from '../error.ts';
-import type { AccountQuery, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
+import type {
+  AccountQuery,
+  AccountsRequest,
+  AccountTransfersRequest,
+  TransferQuery,
+} from '../reads/query.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, LedgerGateway, PageDone, RequestHandle } from './api.ts';
 import { ScopeSearch } from './scope-search.ts';
@@ -111,7 +116,7 @@ export class ScopedGateway implements LedgerGateway {
     return search;
   }
 
-  queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
+  queryAccounts(query: AccountsRequest, done: PageDone): RequestHandle {
     return this.#gateway.queryAccounts(this.#scoped(query), done);
   }
 

@@ -8,7 +8,12 @@ import { equal, greater } from '../../../ledger/u128.ts';
 import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { putU64, u64At } from '../words.ts';
-import type { AccountQuery, AccountTransfersRequest, TransferQuery } from './query.ts';
+import type {
+  AccountQuery,
+  AccountsRequest,
+  AccountTransfersRequest,
+  TransferQuery,
+} from './query.ts';
 import { isTransfer, sideOfAccount } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
 
@@ -38,6 +43,10 @@ export const FilterWord = {
   amountMin: 16,
   amountMax: 20,
   accountId: 24,
+  /** A query of accounts names no account, so with `oneUnit` these take the place of the id. */
+  unit: 24,
+  /** The time of the balances is a u64; 0 means now. */
+  at: 26,
 } as const;
 
 /** The first five bits say that a field of the filter counts; the others are flags. */
@@ -58,6 +67,8 @@ export const FilterBit = {
   part: 1 << 9,
   /** Only releases that know rights get this, for no other can be a member once they count. */
   scoped: 1 << 10,
+  /** Releases before RuleVersion.layout would overlook this bit, so they must never get it. */
+  oneUnit: 1 << 11,
 } as const;
 const CONDITIONS =
   FilterBit.userData128 |
@@ -85,8 +96,13 @@ export function packTransferQuery(query: TransferQuery): Uint32Array {
   return words;
 }
 
-export function packAccountQuery(query: AccountQuery): Uint32Array {
-  return packShared(query);
+export function packAccountQuery(query: AccountsRequest): Uint32Array {
+  const words = packShared(query);
+  if (query.unit === undefined) return words;
+  words[FilterWord.bits]! |= FilterBit.oneUnit;
+  words[FilterWord.unit] = query.unit;
+  putU64(words, FilterWord.at, query.at ?? 0n);
+  return words;
 }
 
 function packShared(query: AccountQuery): Uint32Array {

@@ -8,7 +8,7 @@ import { FIRST_CREATED, ModelUnit } from './testing/model.ts';
 import { ALL } from './testing/query.ts';
 
 function found(query: Partial<AccountQuery>, unit = new ModelUnit()): number[] {
-  const words = queryAccounts(unit.machine, packAccountQuery({ ...ALL, ...query }));
+  const words = queryAccounts(unit, packAccountQuery({ ...ALL, ...query }));
   return unpackPage(words, 0, RECORD_WORDS).rows.map((record) => record[0]!);
 }
 
@@ -40,7 +40,7 @@ describe('a query of accounts', () => {
         if (handle === 1) out.fill(0xffff_ffff, at + 2, at + 4);
       },
     };
-    const words = queryAccounts(machine, packAccountQuery(ALL));
+    const words = queryAccounts({ machine, books: unit.books }, packAccountQuery(ALL));
     const { rows } = unpackPage(words, 0, RECORD_WORDS);
     expect(rows.map((record) => record[0])).toEqual([1, 3, 4]);
   });

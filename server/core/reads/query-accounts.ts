@@ -1,53 +1,80 @@
-import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import {
+  AccountWord,
+  BALANCES_WORDS,
+  HISTORY_EVERY,
+  RECORD_WORDS,
+} from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax } from '../../../ledger/u128.ts';
-import { READ_SCAN_ACCOUNTS_MAX } from '../limits.ts';
+import { READ_HISTORY_ROWS_MAX, READ_SCAN_ACCOUNTS_MAX } from '../limits.ts';
 import { u64At } from '../words.ts';
+import { AccountHistory } from './account-history.ts';
 import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared, scopeOf } from './filter.ts';
-import { collectPage, packPage } from './page.ts';
-import type { MachineReads } from './source.ts';
+import { packPage } from './page.ts';
+import { type MachineReads, type Source, TIMESTAMP_MAX } from './source.ts';
+
+/** Undoing fewer rows than this is cheaper than the way from the sparse history. */
+const UNDONE_ROWS_MAX = 16;
 
 /**
  * A page of the unit's accounts: the page header and records. Clearing accounts are left out,
  * because their ids have a meaning only within a unit. A spread account is listed by the unit that
- * its id belongs to.
+ * its id belongs to, or by any unit that is asked alone.
  */
-export function queryAccounts(machine: MachineReads, filter: Uint32Array): Uint32Array {
+export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array {
+  const { machine } = source;
   const reversed = hasBit(filter, FilterBit.reversed);
+  const isAlone = hasBit(filter, FilterBit.oneUnit);
+  const at = isAlone ? u64At(filter, FilterWord.at) : 0n;
   const { from, to } = boundsOf(filter);
-  let first = machine.firstAccountFrom(from);
-  let end = machine.firstAccountFrom(to + 1n);
+  const first = machine.firstAccountFrom(from);
+  const end = machine.firstAccountFrom((at !== 0n && at < to ? at : to) + 1n);
   const scope = scopeOf(filter);
-  const isWanted = (record: Uint32Array) =>
-    isOwn(machine, record) && meetsShared(filter, record) && (scope?.hasAccount(record, 0) ?? true);
-  const page = collectPage(
-    {
-      limit: filter[FilterWord.limit]!,
-      next: (max) => {
-        const count = Math.min(max, end - first);
-        const records = Array.from({ length: count }, (_, i) =>
-          recordOf(machine, reversed ? end - 1 - i : first + i),
-        );
-        if (reversed) end -= count;
-        else first += count;
-        return records;
-      },
-      pick: (record) => (isWanted(record) ? record : null),
-      timestampOf: (record) => u64At(record, AccountWord.timestamp),
-    },
-    READ_SCAN_ACCOUNTS_MAX,
-  );
-  return packPage(page);
+  const limit = filter[FilterWord.limit]!;
+  const records = new Uint32Array(Math.min(limit, Math.max(0, end - first)) * RECORD_WORDS);
+  const record = new Uint32Array(RECORD_WORDS);
+  let looked = 0;
+  let found = 0;
+  let rowsRead = 0;
+  let more = false;
+  while (!more && looked < end - first) {
+    const handle = reversed ? end - 1 - looked : first + looked;
+    machine.readAccount(handle, record, 0);
+    looked += 1;
+    const isWanted =
+      meetsShared(filter, record) &&
+      !isHighHalfMax(record, AccountWord.id) &&
+      (isAlone || isOwn(machine, record)) &&
+      (scope?.hasAccount(record, 0) ?? true);
+    if (isWanted) {
+      if (at !== 0n && machine.accountLatestTransfer(handle) > at) {
+        rowsRead += turnBack(source, handle, record, at);
+      }
+      records.set(record, found * RECORD_WORDS);
+      found += 1;
+    }
+    more =
+      found === limit || looked === READ_SCAN_ACCOUNTS_MAX || rowsRead >= READ_HISTORY_ROWS_MAX;
+  }
+  const position = u64At(record, AccountWord.timestamp);
+  return packPage({ more, position, rows: [records.subarray(0, found * RECORD_WORDS)] });
 }
 
 function isOwn(machine: MachineReads, record: Uint32Array): boolean {
-  if (isHighHalfMax(record, AccountWord.id)) return false;
   return !isSpreadId(record, AccountWord.id) || machine.owns(slotOf(record, AccountWord.id));
 }
 
-function recordOf(machine: MachineReads, handle: number): Uint32Array {
-  const record = new Uint32Array(RECORD_WORDS);
-  machine.readAccount(handle, record, 0);
-  return record;
+/** Gives the record the balances of that time. Returns roughly how many rows were read for it. */
+function turnBack(source: Source, handle: number, record: Uint32Array, at: bigint): number {
+  const history = new AccountHistory(source, record.slice(0, 4), handle);
+  const from = AccountWord.debitsPending;
+  const later = history.rows(at + 1n, TIMESTAMP_MAX, true, UNDONE_ROWS_MAX);
+  if (later.length < UNDONE_ROWS_MAX) {
+    history.rollBack(record.subarray(from, from + BALANCES_WORDS), later);
+    // The walk has read one row more, to see that it is over.
+    return later.length + 1;
+  }
+  record.set(history.balancesAt(at), from);
+  return UNDONE_ROWS_MAX + HISTORY_EVERY;
 }

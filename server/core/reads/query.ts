@@ -23,6 +23,13 @@ export interface AccountQuery {
   readonly scope?: Scope;
 }
 
+export interface AccountsRequest extends AccountQuery {
+  /** Only this unit is asked. It lists every spread account, with its own part of the balances. */
+  readonly unit?: number;
+  /** The balances are those of this time, in ns, and later accounts are left out. Needs `unit`. */
+  readonly at?: bigint;
+}
+
 export interface TransferQuery extends AccountQuery {
   /** The range includes both ends. */
   readonly amountMin?: bigint;

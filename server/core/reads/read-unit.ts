@@ -22,7 +22,7 @@ export function readUnit(source: Source, kind: number, words: Uint32Array): Uint
     case RequestKind.queryTransfers:
       return queryTransfers(source, words);
     case RequestKind.queryAccounts:
-      return queryAccounts(source.machine, words);
+      return queryAccounts(source, words);
     default:
       throw new Error(`unknown read of kind ${kind}`);
   }

@@ -15,6 +15,7 @@ export type MachineReads = Pick<
   | 'findAccount'
   | 'readAccount'
   | 'firstAccountFrom'
+  | 'accountLatestTransfer'
   | 'findResidentTransfer'
   | 'pendingStateOf'
   | 'lastRowTimestamp'

@@ -200,7 +200,7 @@ export function openGateway(
     () => env.clock.monotonicMs(),
     env.random,
     () => env.wake(),
-    () => doAllKnow(shared, RuleVersion.checkedTokens),
+    (ruleVersion) => doAllKnow(shared, ruleVersion),
   );
 }
 

@@ -2,6 +2,7 @@ import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { TrialBalanceDone } from '../../core/gateway/api.ts';
 import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
@@ -53,13 +54,14 @@ export function clusterHandlers(deps: ServiceDeps) {
       );
     }),
     GetTrialBalance: methodHandler(method.getTrialBalance, onDefect, (request, reply) => {
-      const query = trialBalanceQuery(request.epoch, request.limit, request.pageToken);
-      return gateway.trialBalance(query.epoch, (error, whole) =>
+      const { epoch, limit, pageToken, ledger } = request;
+      const query = trialBalanceQuery(epoch, limit, pageToken, ledger);
+      const done: TrialBalanceDone = (error, whole) =>
         reply(error, () => {
           const { balance, nextPageToken } = trialBalancePage(whole!, query);
           return { ...trialBalanceMessage(balance), nextPageToken };
-        }),
-      );
+        });
+      return gateway.trialBalance(query.epoch, done, ledger);
     }),
     AddServer: change(method.addServer, ({ server, certName }) => {
       const { id = 0, zone = '', address = '', peerAddress = '' } = server ?? {};

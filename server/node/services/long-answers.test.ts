@@ -52,7 +52,7 @@ function longBalance(): TrialBalance {
     crossings: 3,
     ...sums,
   }));
-  return { epoch: 4, ledgers: [{ ledger: 978, codes: [], pairs }], wrong: [] };
+  return { epoch: 4, cuts: [], ledgers: [{ ledger: 978, codes: [], pairs }], wrong: [] };
 }
 
 it('a trial balance of many units comes in pages, and whole to those alone that take it', async () => {

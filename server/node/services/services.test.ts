@@ -322,6 +322,7 @@ describe('the Cluster service', () => {
           ],
         },
       ],
+      cuts: [{ unit: 1, timestamp: 77 }],
       wrong: ['all of it'],
     });
   });

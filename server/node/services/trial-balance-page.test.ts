@@ -11,6 +11,7 @@ const ledger = (number: number, codes: number, pairs: number): LedgerBalance =>
   }) as unknown as LedgerBalance;
 const WHOLE: TrialBalance = {
   epoch: 9,
+  cuts: [{ unit: 1, timestamp: 5n }],
   ledgers: [ledger(156, 3, 4), ledger(392, 1, 0), ledger(978, 0, 5)],
   wrong: Array.from({ length: 1_200 }, (_, i) => `line ${i}`),
 };
@@ -35,6 +36,17 @@ describe('a trial balance in pages', () => {
     expect(pages[0]!.wrong.at(-1)).toBe('and 200 more');
   });
 
+  it('goes on in the ledger of its first page, and nowhere else', () => {
+    const tokenOf = (only: number) =>
+      trialBalancePage(WHOLE, trialBalanceQuery(0, 5, NO_TOKEN, only)).nextPageToken;
+    const query = trialBalanceQuery(0, 7, tokenOf(156), 156);
+    expect(query).toEqual({ epoch: 9, ledger: 156, limit: 7, from: 5 });
+    expect(trialBalancePage(WHOLE, query).balance.cuts).toEqual(WHOLE.cuts);
+    expect(() => trialBalanceQuery(0, 7, tokenOf(156), 978)).toThrow('of another request');
+    expect(() => trialBalanceQuery(0, 7, tokenOf(156))).toThrow('of another request');
+    expect(() => trialBalanceQuery(0, 7, tokenOf(0), 156)).toThrow('of another request');
+  });
+
   it('is whole without a limit', () => {
     const { balance, nextPageToken } = trialBalancePage(WHOLE, trialBalanceQuery(0, 0, NO_TOKEN));
     expect([balance, nextPageToken.length]).toEqual([WHOLE, 0]);
@@ -42,8 +54,8 @@ describe('a trial balance in pages', () => {
 
   it('goes on in the epoch of its first page, and nowhere else', () => {
     const { nextPageToken: token } = trialBalancePage(WHOLE, trialBalanceQuery(0, 5, NO_TOKEN));
-    expect(trialBalanceQuery(0, 7, token)).toEqual({ epoch: 9, limit: 7, from: 5 });
-    expect(trialBalanceQuery(9, 7, token)).toEqual({ epoch: 9, limit: 7, from: 5 });
+    expect(trialBalanceQuery(0, 7, token)).toEqual({ epoch: 9, ledger: 0, limit: 7, from: 5 });
+    expect(trialBalanceQuery(9, 7, token)).toEqual({ epoch: 9, ledger: 0, limit: 7, from: 5 });
     expect(() => trialBalanceQuery(8, 7, token)).toThrow('page_token: of another request');
     expect(() => trialBalanceQuery(0, 0, token)).toThrow('page_token: of another request');
     expect(() => trialBalanceQuery(0, 7, token.subarray(1))).toThrow('page_token: damaged');

@@ -5,11 +5,13 @@ import { bytesOf } from '../../core/codec/values.ts';
 
 export function trialBalanceMessage({
   epoch,
+  cuts,
   ledgers,
   wrong,
 }: TrialBalance): MessageInitShape<typeof GetTrialBalanceResponseSchema> {
   return {
     epoch,
+    cuts: [...cuts],
     wrong: [...wrong],
     ledgers: ledgers.map(({ ledger, codes, pairs }) => ({
       ledger,

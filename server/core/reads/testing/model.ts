@@ -292,6 +292,7 @@ export class ModelUnit implements Source {
         while (handle < ACCOUNTS && BigInt(FIRST_CREATED + handle * 10) < timestamp) handle += 1;
         return handle;
       },
+      accountLatestTransfer: (handle) => this.#latest[handle]!,
       findResidentTransfer: (words, at) => {
         const position = this.#positionOfId(words, at);
         return position >= this.folded ? this.#give(position, this.booked.length) : null;

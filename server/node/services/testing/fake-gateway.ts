@@ -159,7 +159,8 @@ export class FakeGateway implements Gateway {
     const codes = [{ code: 10, accounts: 2, ...zero, debitsPosted: 2n ** 130n }];
     const sent = { sentPending: 0n, sentPosted: 7n, receivedPending: 0n, receivedPosted: 5n };
     const pairs = [{ fromUnit: 1, toUnit: 2, crossings: 3, ...sent }];
-    const small = { epoch, ledgers: [{ ledger: 978, codes, pairs }], wrong: ['all of it'] };
+    const cuts = [{ unit: 1, timestamp: 77n }];
+    const small = { epoch, cuts, ledgers: [{ ledger: 978, codes, pairs }], wrong: ['all of it'] };
     return this.#answer(() => done(null, this.balance ?? small), new Uint32Array(0));
   }
 
