@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SEALS_KEPT, SealWord } from '../layout.ts';
+import { trialBalance } from '../books/trial-balance.ts';
+import { SEALS_KEPT, SealWord, TransferWord } from '../layout.ts';
 import type { Command } from '../testing/oracle.ts';
 import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn } from '../testing/slots.ts';
@@ -54,6 +55,16 @@ describe('a unit that hears of a later epoch', () => {
       expect([machine.sealOf(4), machine.sealOf(5)]).toEqual(['gone', expect.any(Uint32Array)]);
     }
   });
+});
+
+it('a cut ends with the last row before its seal, also within one entry', () => {
+  const unit = unitWithAccounts();
+  unit.apply(book(5n, 1n), heard(1), book(7n, 2n));
+  const { cuts } = trialBalance(1, [unit.plain.sealOf(1) as Uint32Array], () => 1);
+  const amountsIn = (from: bigint, to: bigint) =>
+    unit.plain.unfoldedRows(from, to, false, 9).map((row) => row[TransferWord.amount]);
+  const { timestamp } = cuts[0]!;
+  expect([amountsIn(0n, timestamp), amountsIn(timestamp + 1n, 2n ** 62n)]).toEqual([[5], [7]]);
 });
 
 it('sums may pass what one account can hold', () => {

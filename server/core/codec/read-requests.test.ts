@@ -177,8 +177,18 @@ describe('a filter that nothing can meet, or that says two things, is refused wi
     expect(refusal(() => decodeQueryTransfers(Uint8Array.of(0x50, 5)))).toBe(
       'pending_state: 5 is not known, at most 4',
     );
-    expect(refusal(() => decodeQueryAccounts(Uint8Array.of(0x58, 1)))).toMatch(
-      /^unknown field 11: this server is older/,
+    expect(refusal(() => decodeQueryAccounts(Uint8Array.of(0x68, 1)))).toMatch(
+      /^unknown field 13: this server is older/,
+    );
+  });
+
+  it('takes a time of balances only with a unit, and not before the range', () => {
+    const decode = (fields: Record<string, unknown>) =>
+      decodeQueryAccounts(encode('QueryAccountsRequest', fields));
+    expect(decode({ unit: 2, at: 7 })).toMatchObject({ unit: 2, at: 7n });
+    expect(refusal(() => decode({ at: 7 }))).toMatch(/^at: needs unit/);
+    expect(refusal(() => decode({ unit: 2, at: 7, fromTimestamp: 8 }))).toBe(
+      'from_timestamp: after at',
     );
   });
 

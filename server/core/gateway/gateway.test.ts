@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AccountWord, RECORD_WORDS, RESULT_WORDS } from '../../../ledger/layout.ts';
+import { AccountWord, RECORD_WORDS, RESULT_WORDS, RuleVersion } from '../../../ledger/layout.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router, RouterDone } from '../peers/router.ts';
 import { encodeLedgers } from '../registry/request.ts';
@@ -27,7 +27,7 @@ interface Asked {
   cancelled: boolean;
 }
 
-function setUp() {
+function setUp(knownRules: number = RuleVersion.last) {
   const registry = {
     topology: null as typeof TOPOLOGY | null,
     slotOwners: slotOwners(1),
@@ -58,7 +58,7 @@ function setUp() {
     () => clock.nowMs,
     () => 0,
     () => {},
-    () => true,
+    (ruleVersion) => ruleVersion <= knownRules,
   );
   return { registry, gateway, open, asked, clock };
 }
@@ -117,6 +117,27 @@ describe('UnitGateway', () => {
     expect(asked[0]!.cancelled).toBe(true);
     asked[0]!.done(0, encodeLedgers([{ ledger: 5, currency: 'Points', scale: 0 }]));
     expect([asked.length, answers.length, gateway.load.requests]).toEqual([1, 0, 0]);
+  });
+
+  it.each([
+    [1, RuleVersion.layout - 1, 'release_too_old: unit: '],
+    [2, RuleVersion.layout, 'unit: 2, must be 1 .. 1'],
+  ])('asks nobody for the accounts of unit %i under rules %i', (unit, rules, text) => {
+    const { registry, gateway, asked } = setUp(rules);
+    registry.topology = TOPOLOGY;
+    const errors: (string | undefined)[] = [];
+    gateway.queryAccounts({ ...EVER, unit }, (error) => errors.push(error?.message));
+    gateway.runDue();
+    expect([errors, asked]).toEqual([[expect.stringContaining(text)], []]);
+  });
+
+  it('seals nothing for a trial balance of an unknown ledger', () => {
+    const { registry, gateway, asked } = setUp();
+    registry.topology = TOPOLOGY;
+    const errors: (string | undefined)[] = [];
+    gateway.trialBalance(0, (error) => errors.push(error?.code), 5);
+    asked[0]!.done(0, encodeLedgers([EUR]));
+    expect([errors, asked.length]).toEqual([['unknown_ledger'], 1]);
   });
 
   it('refuses a query of a ledger that there is not, which would answer as an empty one does', () => {

@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../error.ts';
-import { packAccountTransfers, packTransferQuery } from '../reads/filter.ts';
-import type { AccountQuery } from '../reads/query.ts';
+import { packAccountQuery, packAccountTransfers, packTransferQuery } from '../reads/filter.ts';
+import type { AccountQuery, AccountsRequest } from '../reads/query.ts';
 import { legOf, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
 import { ALL, accountIdOf } from '../reads/testing/query.ts';
-import { AccountPage, QueryPage } from './pages.ts';
+import { AccountPage, QueryPage, UnitAccountsPage } from './pages.ts';
 import { contextOf, unitsOf } from './testing/model-units.ts';
 
 interface Page {
@@ -42,6 +42,36 @@ const listed = (units: readonly ModelUnit[]): bigint[] =>
     .filter((row) => legOf(row) === Leg.both || legOf(row) === Leg.home)
     .map(rowTimestampOf)
     .sort((a, b) => Number(a - b));
+
+describe("pages of one unit's accounts", () => {
+  const context = contextOf(unitsOf([[], []]));
+  const query = { ...ALL, limit: 1, unit: 2, at: 1_025n };
+  const ask = (asked: AccountsRequest, token: Uint8Array) =>
+    new Promise<Page>((resolve) => {
+      const page = { filter: packAccountQuery(asked), token };
+      new UnitAccountsPage(context, page, (_error, words, next) => resolve({ words, token: next }));
+    });
+
+  it.each([
+    [false, [1, 2, 3]],
+    [true, [3, 2, 1]],
+  ])('give each account once (reversed: %s)', async (reversed, wanted) => {
+    const ids: number[] = [];
+    let token: Uint8Array = new Uint8Array(0);
+    do {
+      const page = await ask({ ...query, reversed }, token);
+      ids.push(...page.words.subarray(0, 1));
+      token = page.token;
+    } while (token.length > 0);
+    expect(ids).toEqual(wanted);
+  });
+
+  it('go on with no other unit or time', async () => {
+    const { token } = await ask(query, new Uint8Array(0));
+    await expect(ask({ ...query, unit: 1 }, token)).rejects.toThrow('other conditions');
+    await expect(ask({ ...query, at: 1_026n }, token)).rejects.toThrow('other conditions');
+  });
+});
 
 describe('pages over units', () => {
   it('give every row once and in order, while nothing is booked', async () => {

@@ -1,13 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { RECORD_WORDS } from '../../../ledger/layout.ts';
+import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { Scope } from '../access/scope.ts';
+import { READ_HISTORY_ROWS_MAX } from '../limits.ts';
+import { putU64 } from '../words.ts';
 import { packAccountQuery } from './filter.ts';
 import { unpackPage } from './page.ts';
-import type { AccountQuery } from './query.ts';
+import type { AccountsRequest } from './query.ts';
 import { queryAccounts } from './query-accounts.ts';
-import { FIRST_CREATED, ModelUnit } from './testing/model.ts';
+import type { Source } from './source.ts';
+import { FIRST_CREATED, ModelUnit, type Step } from './testing/model.ts';
 import { ALL } from './testing/query.ts';
 
-function found(query: Partial<AccountQuery>, unit = new ModelUnit()): number[] {
+function found(query: Partial<AccountsRequest>, unit: Source = new ModelUnit()): number[] {
   const words = queryAccounts(unit, packAccountQuery({ ...ALL, ...query }));
   return unpackPage(words, 0, RECORD_WORDS).rows.map((record) => record[0]!);
 }
@@ -28,6 +32,50 @@ describe('a query of accounts', () => {
     expect(found({ fromTimestamp: at(1) + 1n })).toEqual([3, 4]);
     expect(found({ toTimestamp: at(1) - 1n, reversed: true })).toEqual([1]);
     expect(found({ fromTimestamp: at(4) })).toEqual([]);
+  });
+
+  it('leaves out accounts that were created after the time of the balances', () => {
+    const at = BigInt(FIRST_CREATED + 20);
+    expect(found({ unit: 1, at })).toEqual([1, 2, 3]);
+    expect(found({ unit: 1, at: at - 1n, reversed: true })).toEqual([2, 1]);
+    expect(found({ unit: 1, at, scope: new Scope(Uint32Array.of(978, 2, 3)) })).toEqual([3]);
+  });
+
+  it('lists the spread account of another unit only if it is asked alone', () => {
+    const { machine, books } = new ModelUnit();
+    const readAccount = (handle: number, out: Uint32Array, at: number) => {
+      machine.readAccount(handle, out, at);
+      if (handle === 1) out.set([0xffff_fffe, 0xffff_ffff], at + 2);
+    };
+    const unit = { machine: { ...machine, readAccount, owns: () => false }, books };
+    expect(found({}, unit)).toEqual([1, 3, 4]);
+    expect(found({ unit: 1 }, unit)).toEqual([1, 2, 3, 4]);
+  });
+
+  it('reads history only for accounts that have changed since, and only so much a page', () => {
+    const step: Step = { kind: 'plain', debit: 0, credit: 0, amount: 1, pick: 0 };
+    const model = new ModelUnit().run([step, step]).foldTo(2);
+    const count = 2 * READ_HISTORY_ROWS_MAX;
+    // All these accounts are copies of the model's first one.
+    const machine: Source['machine'] = {
+      ...model.machine,
+      firstAccountFrom: (timestamp) => Math.min(Number(timestamp), count),
+      accountLatestTransfer: () => model.machine.accountLatestTransfer(0),
+      readAccount: (handle, out, at) => {
+        model.machine.readAccount(0, out, at);
+        putU64(out, at + AccountWord.timestamp, BigInt(handle));
+      },
+    };
+    const pageAt = (at: bigint) => {
+      const filter = packAccountQuery({ ...ALL, unit: 1, at });
+      return unpackPage(queryAccounts({ machine, books: model.books }, filter), 0, RECORD_WORDS);
+    };
+    const now = pageAt(machine.lastRowTimestamp);
+    expect([now.more, now.rows.length, model.rowsRead]).toEqual([false, count, 0]);
+    const { more, position, rows } = pageAt(machine.lastRowTimestamp - 1n);
+    expect([more, position]).toEqual([true, BigInt(rows.length - 1)]);
+    expect(rows.at(-1)![AccountWord.debitsPosted]).toBe(1);
+    expect(model.rowsRead).toBeLessThanOrEqual(READ_HISTORY_ROWS_MAX);
   });
 
   it('leaves out the clearing accounts', () => {

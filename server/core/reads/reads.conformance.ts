@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  AccountWord,
   BALANCES_WORDS,
   Leg,
   OPEN_ROW_WORDS,
@@ -17,9 +18,10 @@ import { putU64 } from '../words.ts';
 import { accountBalance } from './account-balance.ts';
 import { AccountHistory } from './account-history.ts';
 import { accountTransfers } from './account-transfers.ts';
-import { packAccountTransfers, packTransferQuery } from './filter.ts';
+import { packAccountQuery, packAccountTransfers, packTransferQuery } from './filter.ts';
 import { LOCATED_BURNT, locateTransfers, lookupTransfers } from './look-ups.ts';
 import { unpackPage } from './page.ts';
+import { queryAccounts } from './query-accounts.ts';
 import { queryTransfers } from './query-transfers.ts';
 import { legOf, rowTimestampOf } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
@@ -76,6 +78,15 @@ export function describeReads(
             expect(fourOf(accountBalance(unit, query))).toEqual(balances[handle]);
           }
         });
+      }));
+
+    it('list the accounts with their balances of any time', () =>
+      check((unit) => {
+        for (const { timestamp, balances } of unit.snapshots.filter((_, i) => i % 3 === 0)) {
+          const filter = packAccountQuery({ ...ALL, unit: UNIT, at: timestamp });
+          const { rows } = unpackPage(queryAccounts(unit, filter), 0, RECORD_WORDS);
+          expect(rows.map((record) => fourOf(record, AccountWord.debitsPending))).toEqual(balances);
+        }
       }));
 
     it('give the balances after each transfer of an account, in both directions', () =>
