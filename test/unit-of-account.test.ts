@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { unitOfAccount } from '../client/party.ts';
+import type { Topology } from '../client/types.ts';
 import { slotOf } from '../ledger/slot.ts';
-import { unitOfAccount } from './party.ts';
-import type { Topology } from './types.ts';
 
 /** Each slot is a unit of its own, so that no wrong slot can give the right unit. */
 const UNITS = Array.from({ length: 1_024 }, (_, slot) => ({
