@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
-import { parseRateFlag } from '../bank/booking/pacer.ts';
+import { parseRateFlag } from '../replay/booking/pacer.ts';
 import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';

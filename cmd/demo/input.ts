@@ -1,7 +1,7 @@
-import type { Book } from '../bank/book/book.ts';
-import { parseBook, readBook } from '../bank/book/csv.ts';
-import { compareBalances, expectedBalances } from '../bank/booking/balances.ts';
-import { generateBook } from '../bank/generated/generate.ts';
+import type { Book } from '../replay/book/book.ts';
+import { parseBook, readBook } from '../replay/book/csv.ts';
+import { compareBalances, expectedBalances } from '../replay/booking/balances.ts';
+import { generateBook } from '../replay/generated/generate.ts';
 import type { Expectation } from './report.ts';
 
 /** A run without --input books so many generated rows, which takes 40 s at 2,000 rows/s. */

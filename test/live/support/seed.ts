@@ -1,4 +1,4 @@
-import { Random } from '../../../cmd/bank/generated/random.ts';
+import { Random } from '../../../cmd/replay/generated/random.ts';
 
 /**
  * Gives a random generator with a printed seed, so that a failure can be tried again. Random
