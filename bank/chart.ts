@@ -1,0 +1,76 @@
+import { AccountFlag, type Balances, spreadAccountId } from '../client/index.ts';
+
+/** A borrower has these accounts under one party, hence in one unit. */
+export const BorrowerCode = {
+  current: 2010,
+  principal: 1110,
+  interestDue: 1120,
+  feesDue: 1130,
+  undrawn: 9010,
+} as const;
+
+export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>> = {
+  current: AccountFlag.debitsMustNotExceedCredits,
+  principal: AccountFlag.creditsMustNotExceedDebits,
+  interestDue: AccountFlag.creditsMustNotExceedDebits,
+  feesDue: AccountFlag.creditsMustNotExceedDebits,
+  undrawn: AccountFlag.debitsMustNotExceedCredits,
+};
+
+/** The institution's own accounts are spread. Each has a code of its own, so a cut has its balance. */
+export const OwnCode = {
+  cash: 1010,
+  accrued: 1190,
+  corrections: 1900,
+  interestIncome: 4010,
+  feeIncome: 4020,
+  losses: 5020,
+  granted: 9020,
+  diary: 9901,
+  diaryContra: 9902,
+} as const;
+
+/** These numbers stand in the books for ever, so none is ever used for something else. */
+export const TransferCode = {
+  limit: 1,
+  draw: 2,
+  fee: 3,
+  /** A repayment begins with this, whose `userData128` is the amount offered. */
+  repayment: 4,
+  payment: 5,
+  charge: 6,
+  refund: 7,
+  total: 8,
+  /** A correction begins with one of these: `userData128` is the amount, `userData32` its day. */
+  backdatedDraw: 9,
+  backdatedRepayment: 10,
+  /** The transfer counts from the day in `userData32`. */
+  correction: 11,
+  opening: 9001,
+  timeZone: 9002,
+  terms: 9003,
+  closed: 9004,
+  cut: 9005,
+  closingBalance: 9006,
+  worked: 9007,
+} as const;
+
+/** This keeps the bank's ids apart from the small numbers that people give their own accounts. */
+const MARK = 0xba4bn;
+
+function lowHalf(ledger: number, code: number): bigint {
+  return (BigInt(ledger) << 32n) | (MARK << 16n) | BigInt(code);
+}
+
+export function ownAccountId(ledger: number, code: number): bigint {
+  return spreadAccountId(lowHalf(ledger, code));
+}
+
+export function borrowerAccountId(ledger: number, party: bigint, code: number): bigint {
+  return (party << 64n) | lowHalf(ledger, code);
+}
+
+/** Posted debits count as positive, so this is what a borrower owes on an account. */
+export function debitBalance({ debitsPosted, creditsPosted }: Balances): bigint {
+  return debitsPosted - creditsPosted;
+}

@@ -1,0 +1,81 @@
+import { BorrowerCode, debitBalance, TransferCode } from '../chart.ts';
+import { type Day, partsOf } from '../dates.ts';
+import { workedEntry } from '../diary/entries.ts';
+import { BankError } from '../error.ts';
+import { inParallel } from '../in-parallel.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { chargeThrough } from '../loans/charge.ts';
+import { Loan } from '../loans/loan.ts';
+import { forAccountsAt } from './accounts-at.ts';
+import { DayInterest, type Total } from './totals.ts';
+
+export interface WorkedDay {
+  readonly day: Day;
+  readonly loans: number;
+  /** This runner has booked so many charges; another one may have booked the others. */
+  readonly charges: number;
+  readonly totals: readonly Total[];
+  /** The ledger refused the charges of so many loans, as for a closed account. Their next charge has these days too. */
+  readonly refusals: { readonly count: number; readonly first: string };
+}
+
+/** Each unit's worker has this many loans under way. */
+export const LOANS_AT_ONCE = 32;
+
+/** Gives the first closed day whose totals and charges are not known to be booked, or today. */
+export async function firstUnworkedDay({ diary, firstDay }: Institution): Promise<Day> {
+  return ((await diary.newest(TransferCode.worked)) ?? firstDay - 1) + 1;
+}
+
+/**
+ * Books the totals and the charges of all closed days that lack them, in order. Several runners may
+ * do so at once, and one that has died is simply started again. `tell` hears how many loans are done.
+ */
+export async function* workDays(
+  institution: Institution,
+  tell: (day: Day, loans: number) => void = () => {},
+): AsyncGenerator<WorkedDay> {
+  const present = await institution.present();
+  for (let day = await firstUnworkedDay(institution); day < present.today; day += 1) {
+    const worked = await workDay(institution, present, day, (loans) => tell(day, loans));
+    await institution.diary.enter(day, 'the work', [workedEntry(day)]);
+    yield worked;
+  }
+}
+
+async function workDay(
+  institution: Institution,
+  present: Present,
+  day: Day,
+  tell: (loans: number) => void,
+): Promise<WorkedDay> {
+  const interest = new DayInterest(present.terms, day);
+  const dueDate = partsOf(day + 1).date;
+  const done = { loans: 0, charges: 0, refusals: { count: 0, first: '' } };
+  const charge = async (loan: Loan) => {
+    try {
+      const count = await chargeThrough(loan, day, present);
+      done.charges += count;
+    } catch (error) {
+      if (!(error instanceof BankError) || error.code !== 'refused') throw error;
+      done.refusals = {
+        count: done.refusals.count + 1,
+        first: done.refusals.first || error.message,
+      };
+    }
+  };
+  await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
+    const due: Loan[] = [];
+    for (const account of accounts) {
+      const loan = Loan.of(institution, account);
+      if (loan === null) continue;
+      done.loans += 1;
+      interest.addLoan(loan, debitBalance(account));
+      if (loan.contract.dueDate === dueDate) due.push(loan);
+    }
+    await inParallel(due, LOANS_AT_ONCE, charge);
+    tell(done.loans);
+  });
+  await interest.addCorrections(institution);
+  return { day, ...done, totals: await interest.book(institution) };
+}

@@ -1,0 +1,51 @@
+import { hash } from 'node:crypto';
+import {
+  chain,
+  type EvenkeelClient,
+  isChainDone,
+  type NewTransfer,
+  type TransferResult,
+} from '../client/index.ts';
+import { DAY_MS, type Day } from './dates.ts';
+import { reasonOf, refused } from './error.ts';
+
+/** What has failed this often does not fail for a passing reason. */
+const ATTEMPTS_MAX = 1_000;
+
+/**
+ * The id has 48 bits of the day's milliseconds, so that it sorts among the ids of its time, and then
+ * 80 bits of a hash. Books that exist rest on this form, so it must never change.
+ */
+export function derivedId(day: Day, name: string, attempt: number): bigint {
+  const hashed = BigInt(`0x${hash('sha256', `${name}/${day}/${attempt}`).slice(0, 20)}`);
+  return (BigInt(day * DAY_MS) << 80n) | hashed;
+}
+
+/** Says who has booked a thing: this call, or another one with the same or with other content. */
+export type Booked = 'created' | 'exists' | 'differs';
+
+/**
+ * Books a chain that may be booked once only, whoever tries and however often. Its first id follows
+ * from `day` and `name`; the others must be new ones. A refusal for a passing reason burns an id for
+ * everybody, so all go on to the same next one.
+ */
+export async function bookOnce(
+  client: EvenkeelClient,
+  { day, name }: { readonly day: Day; readonly name: string },
+  first: Omit<NewTransfer, 'id'>,
+  others: readonly NewTransfer[] = [],
+): Promise<Booked> {
+  let results: TransferResult[] = [];
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const head = { ...first, id: derivedId(day, name, attempt) };
+    results =
+      others.length === 0
+        ? [await client.transfer(head)]
+        : await client.createTransfers(chain([head, ...others]));
+    const { status } = results[0]!;
+    if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
+    if (status.startsWith('exists_with_different_')) return 'differs';
+    if (reasonOf(results) !== 'id_already_failed') break;
+  }
+  throw refused(name, results);
+}

@@ -1,0 +1,149 @@
+import { id, type NewTransfer, type Transfer } from '../../client/index.ts';
+import { OwnCode, ownAccountId, TransferCode } from '../chart.ts';
+import type { Day } from '../dates.ts';
+import { DAY_COUNTS } from '../interest/day-count.ts';
+import { DEBTS, ROUNDINGS, type Terms } from '../interest/terms.ts';
+
+/**
+ * The diary's entries are transfers of 0 between its two accounts. `userData64` names the ledger and
+ * the page, so that the books' index finds a page. Each closed day has a page; the set-up has page 0.
+ */
+export const SET_UP_PAGE = 0;
+
+export interface Entry {
+  readonly code: number;
+  readonly page: Day;
+  readonly userData32: number;
+  readonly userData128: bigint;
+}
+
+/** A unit was cut at this time, which belongs to the closed day. */
+export interface Cut {
+  readonly unit: number;
+  readonly timestamp: bigint;
+}
+
+/** The accounts of one code had this many more posted debits than credits at the cut. */
+export interface ClosingBalance {
+  readonly code: number;
+  readonly balance: bigint;
+}
+
+const TEXT_BYTES = 16;
+
+export function pageKey(ledger: number, page: Day): bigint {
+  return (BigInt(ledger) << 32n) | BigInt(page);
+}
+
+export function transferOf(ledger: number, { page, ...entry }: Entry): NewTransfer {
+  return {
+    ...entry,
+    id: id(),
+    debitAccountId: ownAccountId(ledger, OwnCode.diary),
+    creditAccountId: ownAccountId(ledger, OwnCode.diaryContra),
+    amount: 0n,
+    ledger,
+    userData64: pageKey(ledger, page),
+  };
+}
+
+export function openingEntries(firstDay: Day, timeZone: string): Entry[] {
+  const bytes = Buffer.from(timeZone);
+  const parts = Array.from({ length: Math.ceil(bytes.length / TEXT_BYTES) }, (_, i) => {
+    const part = Buffer.alloc(TEXT_BYTES);
+    bytes.copy(part, 0, i * TEXT_BYTES);
+    return {
+      code: TransferCode.timeZone,
+      page: SET_UP_PAGE,
+      userData32: i,
+      userData128: BigInt(`0x${part.toString('hex')}`),
+    };
+  });
+  return [
+    { code: TransferCode.opening, page: SET_UP_PAGE, userData32: firstDay, userData128: 0n },
+    ...parts,
+  ];
+}
+
+/** `page` is the set-up page, in the order of booking. */
+export function timeZoneOf(page: readonly Transfer[]): string {
+  const parts = page.filter(({ code }) => code === TransferCode.timeZone);
+  const hex = parts.map(({ userData128 }) =>
+    userData128.toString(16).padStart(2 * TEXT_BYTES, '0'),
+  );
+  return Buffer.from(hex.join(''), 'hex').toString().replace(/\0+$/, '');
+}
+
+/** From the lowest bit on: 32 bits each for rate and product, then a byte for each other choice. */
+export function termsEntry({ product, from, rate, dayCount, rounding, repayment }: Terms): Entry {
+  const bytes = [
+    DAY_COUNTS.indexOf(dayCount),
+    ROUNDINGS.indexOf(rounding),
+    ...repayment.map((debt) => DEBTS.indexOf(debt)),
+  ];
+  const choices = bytes.reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n);
+  const userData128 = (choices << 64n) | (BigInt(product) << 32n) | BigInt(rate);
+  return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
+}
+
+export function termsOf({
+  userData32: from,
+  userData128,
+}: Pick<Entry, 'userData32' | 'userData128'>): Terms {
+  const bits = (at: number, count: number) =>
+    Number(BigInt.asUintN(count, userData128 >> BigInt(at)));
+  return {
+    product: bits(32, 32),
+    from,
+    rate: bits(0, 32),
+    dayCount: DAY_COUNTS[bits(64, 8)]!,
+    rounding: ROUNDINGS[bits(72, 8)]!,
+    repayment: DEBTS.map((_, i) => DEBTS[bits(80 + 8 * i, 8)]!),
+  };
+}
+
+/** Says that a day is closed by the cut of this epoch, which stands on the page of `cutDay`. */
+export function closedEntry(day: Day, cutDay: Day, epoch: number): Entry {
+  return {
+    code: TransferCode.closed,
+    page: day,
+    userData32: day,
+    userData128: (BigInt(cutDay) << 32n) | BigInt(epoch),
+  };
+}
+
+export function closingOf({ userData128 }: Transfer): { cutDay: Day; epoch: number } {
+  return { cutDay: Number(userData128 >> 32n), epoch: Number(BigInt.asUintN(32, userData128)) };
+}
+
+export function cutEntry(page: Day, { unit, timestamp }: Cut): Entry {
+  return { code: TransferCode.cut, page, userData32: unit, userData128: timestamp };
+}
+
+export function cutsOf(page: readonly Transfer[]): Cut[] {
+  const entries = page.filter(({ code }) => code === TransferCode.cut);
+  return entries.map(({ userData32: unit, userData128: timestamp }) => ({ unit, timestamp }));
+}
+
+/** The balance is written in two's complement. */
+export function balanceEntry(page: Day, { code, balance }: ClosingBalance): Entry {
+  return {
+    code: TransferCode.closingBalance,
+    page,
+    userData32: code,
+    userData128: BigInt.asUintN(128, balance),
+  };
+}
+
+export function balancesOf(page: readonly Transfer[]): ClosingBalance[] {
+  const entries = page.filter(({ code }) => code === TransferCode.closingBalance);
+  return entries.map(({ userData32: code, userData128 }) => ({
+    code,
+    balance: BigInt.asIntN(128, userData128),
+  }));
+}
+
+/** Says that the day's totals and charges are all booked. */
+export function workedEntry(day: Day): Entry {
+  return { code: TransferCode.worked, page: day, userData32: day, userData128: 0n };
+}

@@ -1,0 +1,41 @@
+export type BankErrorCode =
+  | 'bad_input'
+  | 'institution_unknown'
+  | 'institution_differs'
+  | 'product_unknown'
+  | 'terms_differ'
+  | 'day_closed'
+  | 'day_not_closed'
+  | 'day_not_next'
+  | 'day_in_future'
+  | 'totals_differ'
+  | 'loan_unknown'
+  | 'loan_differs'
+  | 'over_limit'
+  | 'insufficient_funds'
+  | 'id_used'
+  | 'release_too_old'
+  | 'refused';
+
+/** The code is stable, and the message names the field and what to do. Nothing is half done. */
+export class BankError extends Error {
+  override readonly name = 'BankError';
+  readonly code: BankErrorCode;
+
+  constructor(code: BankErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** The ledger has refused something for a reason that the bank's own rules never bring about. */
+export function refused(what: string, results: readonly { readonly status: string }[]): BankError {
+  return new BankError('refused', `the ledger refuses ${what}: ${reasonOf(results)}`);
+}
+
+/** Gives the status of the member for whose sake a chain has failed. */
+export function reasonOf(results: readonly { readonly status: string }[]): string {
+  const isReason = ({ status }: { status: string }) =>
+    !['created', 'linked_event_failed'].includes(status);
+  return results.find(isReason)?.status ?? 'created';
+}

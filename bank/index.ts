@@ -1,0 +1,17 @@
+export { BorrowerCode, OwnCode, TransferCode } from './chart.ts';
+export { type Day, formatDay, parseDay } from './dates.ts';
+export { checkDay, type DayCheck } from './days/check.ts';
+export { type Closed, closeDay } from './days/close.ts';
+export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
+export type { ClosedDay } from './diary/diary.ts';
+export { BankError, type BankErrorCode } from './error.ts';
+export { type Charter, formatRate, parseCharter, parseRate } from './institution/charter.ts';
+export { Institution } from './institution/institution.ts';
+export { openInstitution } from './institution/open.ts';
+export type { Terms } from './interest/terms.ts';
+export { correct } from './loans/correct.ts';
+export { chargeFee, draw } from './loans/draw.ts';
+export { Loan } from './loans/loan.ts';
+export { openLoan } from './loans/open.ts';
+export { repay } from './loans/repay.ts';
+export { type Standing, standingOf } from './loans/standing.ts';

@@ -1,0 +1,95 @@
+import { z } from 'zod';
+import type { Ledger } from '../../client/index.ts';
+import { type Day, dateIn, parseDay } from '../dates.ts';
+import { BankError } from '../error.ts';
+import { DAY_COUNTS } from '../interest/day-count.ts';
+import { DEBTS, RATE_MAX, ROUNDINGS, type Terms } from '../interest/terms.ts';
+
+/** The file of `bank open` says this of an institution. */
+export interface Charter {
+  readonly ledger: Ledger;
+  readonly timeZone: string;
+  readonly firstDay: Day;
+  readonly terms: readonly Terms[];
+}
+
+const U32_MAX = 2 ** 32 - 1;
+/** All terms of a file are entered as one chain. */
+const TERMS_MAX = 4_096;
+
+const termsSchema = z.strictObject({
+  product: z.int().min(1).max(U32_MAX),
+  from: z.string(),
+  rate: z.string(),
+  dayCount: z.enum(DAY_COUNTS),
+  rounding: z.enum(ROUNDINGS).default('carry'),
+  repayment: z
+    .array(z.enum(DEBTS))
+    .refine(
+      (order) => order.length === DEBTS.length && new Set(order).size === DEBTS.length,
+      'must name fees, interest and principal once each',
+    )
+    .default([...DEBTS]),
+});
+
+const charterSchema = z.strictObject({
+  name: z.string().min(1),
+  ledger: z.int().min(1).max(U32_MAX),
+  scale: z.int().min(0).max(18),
+  timeZone: z.string().refine(isTimeZone, 'must be a time zone such as Asia/Shanghai'),
+  firstDay: z.string(),
+  terms: z.array(termsSchema).max(TERMS_MAX).default([]),
+});
+
+/** Throws `bad_input` with the first field that is wrong. */
+export function parseCharter(json: unknown): Charter {
+  const parsed = charterSchema.safeParse(json);
+  if (!parsed.success) {
+    const { path, message } = parsed.error.issues[0]!;
+    throw new BankError('bad_input', `${path.join('.') || 'the file'}: ${message}`);
+  }
+  const { name, ledger, scale, timeZone } = parsed.data;
+  const firstDay = parseDay('firstDay', parsed.data.firstDay);
+  const terms = parsed.data.terms.map((one, i) => ({
+    ...one,
+    from: parseDay(`terms.${i}.from`, one.from),
+    rate: parseRate(`terms.${i}.rate`, one.rate),
+  }));
+  terms.forEach(({ product, from }, i) => {
+    if (from < firstDay)
+      throw new BankError(
+        'bad_input',
+        `terms.${i}.from: lies before firstDay; take that day, or a later one`,
+      );
+    if (terms.findIndex((other) => other.product === product && other.from === from) < i)
+      throw new BankError(
+        'bad_input',
+        `terms.${i}.from: product ${product} has other terms from that day; leave one out`,
+      );
+  });
+  return { ledger: { number: ledger, currency: name, scale }, timeZone, firstDay, terms };
+}
+
+/** Reads a yearly rate such as "8.25%" as millionths. A bare number could mean a hundred times more. */
+export function parseRate(field: string, text: string): number {
+  const [, whole, decimals = ''] = /^(\d{1,4})(?:\.(\d{1,4}))? ?%$/.exec(text) ?? [];
+  const rate = Number(`${whole}${decimals.padEnd(4, '0')}`);
+  if (rate <= RATE_MAX) return rate;
+  throw new BankError(
+    'bad_input',
+    `${field}: ${JSON.stringify(text)} is no yearly rate; write it as 8.25%, with up to four decimals, and 1000% at most`,
+  );
+}
+
+export function formatRate(rate: number): string {
+  return `${rate / 10_000}%`;
+}
+
+function isTimeZone(timeZone: string): boolean {
+  try {
+    dateIn(timeZone, 0);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,90 @@
+import { type Day, partsOf } from '../dates.ts';
+import { partsOfDay, YEAR_PARTS } from './day-count.ts';
+import { type Rounding, type Terms, termsOn } from './terms.ts';
+
+/** Exact interest is counted in parts, of which a minor unit has this many. Nothing is ever rounded off. */
+export const UNIT_PARTS = BigInt(YEAR_PARTS) * 1_000_000n;
+
+/** A loan's interest rests on these, and on the terms of its product. */
+export interface Pricing {
+  readonly product: number;
+  /** The loan pays this many millionths a year on top of its product's rate. */
+  readonly margin: number;
+  /** Interest is charged on this day of each month, 1 to 28. */
+  readonly dueDate: number;
+}
+
+/** The principal has changed by this amount. A correction counts from an earlier day than its own. */
+export interface Movement {
+  readonly day: Day;
+  readonly countsFrom: Day;
+  readonly amount: bigint;
+}
+
+/** A loan's principal was `opening` before all of these movements. */
+export interface Principal {
+  readonly opening: bigint;
+  readonly movements: readonly Movement[];
+}
+
+/** One minor unit of principal costs this many parts over these days, both included. */
+export function costOfDays(
+  terms: readonly Terms[],
+  { product, margin }: Pick<Pricing, 'product' | 'margin'>,
+  first: Day,
+  last: Day,
+): bigint {
+  let parts = 0n;
+  for (let day = first; day <= last; day += 1) {
+    const found = termsOn(terms, product, day);
+    if (found !== undefined)
+      parts += BigInt((found.rate + margin) * partsOfDay(found.dayCount, day));
+  }
+  return parts;
+}
+
+/**
+ * Gives the interest of these days in parts: for each the principal at its end, times rate and day
+ * count. The day of a correction also has the difference for all days from which it counts.
+ */
+export function interestOf(
+  terms: readonly Terms[],
+  pricing: Pricing,
+  { opening, movements }: Principal,
+  first: Day,
+  last: Day,
+): bigint {
+  const before = movements
+    .filter(({ day }) => day < first)
+    .reduce((sum, { amount }) => sum + amount, opening);
+  return movements
+    .filter(({ day }) => day >= first && day <= last)
+    .reduce(
+      (sum, { countsFrom, amount }) => sum + amount * costOfDays(terms, pricing, countsFrom, last),
+      before * costOfDays(terms, pricing, first, last),
+    );
+}
+
+/** `amount` is in minor units; the other two are the parts that go along, and those that don't. */
+export function rounded(
+  parts: bigint,
+  rounding: Rounding,
+): { amount: bigint; carried: bigint; dropped: bigint } {
+  const amount = floorOf(rounding === 'carry' ? parts : parts + UNIT_PARTS / 2n);
+  const rest = parts - amount * UNIT_PARTS;
+  return rounding === 'carry'
+    ? { amount, carried: rest, dropped: 0n }
+    : { amount, carried: 0n, dropped: rest };
+}
+
+/** No charge goes past a due day, so that late work is rounded as work in time would be. */
+export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
+  let day = first;
+  while (day < last && partsOf(day + 1).date !== dueDate) day += 1;
+  return day;
+}
+
+function floorOf(parts: bigint): bigint {
+  const quotient = parts / UNIT_PARTS;
+  return quotient * UNIT_PARTS > parts ? quotient - 1n : quotient;
+}

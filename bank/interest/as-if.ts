@@ -1,0 +1,59 @@
+import { type Day, daysFrom, partsOf } from '../dates.ts';
+import { costOfDays, type Pricing, rounded } from './accrual.ts';
+import { allocate, DEBTS, type Debt, type Terms, termsOn } from './terms.ts';
+
+/** A borrower has done this, or had it done, on a day. A `draw` below 0 lowers the principal alone. */
+export interface LoanEvent {
+  readonly day: Day;
+  readonly kind: 'draw' | 'fee' | 'repayment';
+  readonly amount: bigint;
+}
+
+export interface Course {
+  /** The principal at the end of each day, from the first one on. */
+  readonly principals: readonly bigint[];
+  readonly paid: Readonly<Record<Debt, bigint>>;
+}
+
+/** Works out how a loan would have gone if all these events had been booked on their days, in order. */
+export function courseOf(
+  terms: readonly Terms[],
+  pricing: Pricing,
+  events: readonly LoanEvent[],
+  first: Day,
+  last: Day,
+): Course {
+  const owed = { fees: 0n, interest: 0n, principal: 0n };
+  const paid = { ...owed };
+  const byDay = Map.groupBy(events, ({ day }) => day);
+  let uncharged = 0n;
+  const principals = daysFrom(first, last).map((day) => {
+    const today = byDay.get(day) ?? [];
+    if (partsOf(day).date === pricing.dueDate || today.some(({ kind }) => kind === 'repayment')) {
+      const charge = rounded(
+        uncharged,
+        termsOn(terms, pricing.product, day - 1)?.rounding ?? 'carry',
+      );
+      owed.interest += charge.amount;
+      uncharged = charge.carried;
+    }
+    for (const { kind, amount } of today) {
+      if (kind !== 'repayment') {
+        owed[kind === 'fee' ? 'fees' : 'principal'] += amount;
+        continue;
+      }
+      const parts = allocate(
+        amount,
+        owed,
+        termsOn(terms, pricing.product, day)?.repayment ?? DEBTS,
+      );
+      for (const debt of DEBTS) {
+        owed[debt] -= parts[debt];
+        paid[debt] += parts[debt];
+      }
+    }
+    uncharged += owed.principal * costOfDays(terms, pricing, day, day);
+    return owed.principal;
+  });
+  return { principals, paid };
+}

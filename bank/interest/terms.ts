@@ -1,0 +1,47 @@
+import type { Day } from '../dates.ts';
+import type { DayCount } from './day-count.ts';
+
+/**
+ * With `carry` a charge is rounded down, and the remainder goes into the next one. With `nearest`
+ * each is rounded by itself, a half upwards. The diary keeps the places in these lists.
+ */
+export const ROUNDINGS = ['carry', 'nearest'] as const;
+export const DEBTS = ['fees', 'interest', 'principal'] as const;
+
+export type Rounding = (typeof ROUNDINGS)[number];
+export type Debt = (typeof DEBTS)[number];
+
+/** A rate is in millionths a year, so this is 1,000 %. */
+export const RATE_MAX = 10_000_000;
+
+/** A product has these terms from a day on, until it gets others. */
+export interface Terms {
+  readonly product: number;
+  readonly from: Day;
+  /** The yearly rate in millionths: 82_500 is 8.25 %. */
+  readonly rate: number;
+  readonly dayCount: DayCount;
+  readonly rounding: Rounding;
+  /** A repayment pays these in this order. */
+  readonly repayment: readonly Debt[];
+}
+
+/** `all` must ascend by `from`. The result is undefined before the product's first terms. */
+export function termsOn(all: readonly Terms[], product: number, day: Day): Terms | undefined {
+  return all.findLast((terms) => terms.product === product && terms.from <= day);
+}
+
+/** Shares an amount out among debts. What is left over is in no part. */
+export function allocate(
+  amount: bigint,
+  owed: Readonly<Record<Debt, bigint>>,
+  order: readonly Debt[],
+): Record<Debt, bigint> {
+  const paid = { fees: 0n, interest: 0n, principal: 0n };
+  let left = amount;
+  for (const debt of order) {
+    paid[debt] = owed[debt] < left ? owed[debt] : left;
+    left -= paid[debt];
+  }
+  return paid;
+}

@@ -1,0 +1,47 @@
+import { formatAmount } from '../../client/index.ts';
+import { TransferCode } from '../chart.ts';
+import { BankError } from '../error.ts';
+import { assertPositive, type Loan } from './loan.ts';
+
+/** The id is chosen before the first try and kept for every retry: what has it is booked once. */
+export interface Order {
+  readonly id: bigint;
+  readonly amount: bigint;
+}
+
+/** Pays the amount into the current account. The ledger itself keeps the limit. */
+export async function draw(loan: Loan, { id, amount }: Order): Promise<void> {
+  assertPositive('amount', amount);
+  const stopped = await loan.book('the draw', [
+    {
+      ...loan.transfer(
+        TransferCode.limit,
+        loan.account('undrawn'),
+        loan.institution.own('granted'),
+        amount,
+      ),
+      id,
+    },
+    loan.transfer(TransferCode.draw, loan.account('principal'), loan.account('current'), amount),
+  ]);
+  if (stopped !== null) throw await overLimit(loan);
+}
+
+export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void> {
+  assertPositive('amount', amount);
+  const fee = loan.transfer(
+    TransferCode.fee,
+    loan.account('feesDue'),
+    loan.institution.own('feeIncome'),
+    amount,
+  );
+  await loan.book('the fee', [{ ...fee, id }]);
+}
+
+export async function overLimit(loan: Loan): Promise<BankError> {
+  const left = formatAmount((await loan.balances()).undrawn, loan.institution.ledger.scale);
+  return new BankError(
+    'over_limit',
+    `amount: more than the ${left} of credit that are left; draw less, or repay first`,
+  );
+}

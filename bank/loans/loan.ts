@@ -1,0 +1,173 @@
+import {
+  type Account,
+  type AccountTransfer,
+  chain,
+  formatId,
+  id,
+  isChainDone,
+  type NewTransfer,
+  TransferFlag,
+} from '../../client/index.ts';
+import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../chart.ts';
+import type { Day } from '../dates.ts';
+import { BankError, reasonOf, refused } from '../error.ts';
+import type { Institution } from '../institution/institution.ts';
+import type { Movement, Pricing, Principal } from '../interest/accrual.ts';
+import type { Debt } from '../interest/terms.ts';
+
+/** What a loan was opened with stands in the user data of its account for the principal. */
+export interface Contract extends Pricing {
+  /** The loan was opened on this business day. */
+  readonly firstDay: Day;
+}
+
+export interface LoanBalances extends Readonly<Record<Debt, bigint>> {
+  readonly current: bigint;
+  readonly undrawn: bigint;
+}
+
+export const ACCOUNT_OF_DEBT = {
+  fees: 'feesDue',
+  interest: 'interestDue',
+  principal: 'principal',
+} as const;
+
+/** A borrower's credit with one institution. A party has at most one there. */
+export class Loan {
+  readonly institution: Institution;
+  readonly party: bigint;
+  readonly contract: Contract;
+
+  static async load(institution: Institution, party: bigint): Promise<Loan> {
+    const accountId = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal);
+    const [account] = await institution.client.lookupAccounts([accountId]);
+    const loan = account && Loan.of(institution, account);
+    if (loan) return loan;
+    throw new BankError(
+      'loan_unknown',
+      `borrower: ${formatId(party)} has no loan with ${institution.ledger.currency}; 'evenkeel loan open' makes one`,
+    );
+  }
+
+  /** Gives null for an account that is not the principal of a loan. */
+  static of(institution: Institution, account: Account): Loan | null {
+    const party = account.id >> 64n;
+    if (account.id !== borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal))
+      return null;
+    return new Loan(institution, party, {
+      product: account.userData32,
+      margin: Number(account.userData64),
+      firstDay: Number(BigInt.asUintN(32, account.userData128)),
+      dueDate: Number(account.userData128 >> 32n),
+    });
+  }
+
+  static userDataOf({ product, margin, firstDay, dueDate }: Contract) {
+    return {
+      userData32: product,
+      userData64: BigInt(margin),
+      userData128: (BigInt(dueDate) << 32n) | BigInt(firstDay),
+    };
+  }
+
+  constructor(institution: Institution, party: bigint, contract: Contract) {
+    this.institution = institution;
+    this.party = party;
+    this.contract = contract;
+  }
+
+  account(name: keyof typeof BorrowerCode): bigint {
+    return borrowerAccountId(this.institution.ledger.number, this.party, BorrowerCode[name]);
+  }
+
+  get unit(): number {
+    return this.institution.unitOf(this.account('principal'));
+  }
+
+  /** Makes a transfer with a new id. An amount below 0 goes the other way. */
+  transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
+    const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
+    const ledger = this.institution.ledger.number;
+    return {
+      id: id(),
+      debitAccountId,
+      creditAccountId,
+      amount: amount < 0n ? -amount : amount,
+      ledger,
+      code,
+    };
+  }
+
+  /**
+   * Books a chain whose first id is the caller's. The result is the member that has met a limit, or
+   * null if the chain is booked, now or before.
+   */
+  async book(what: string, transfers: readonly NewTransfer[]): Promise<NewTransfer | null> {
+    const results = await this.institution.client.createTransfers(chain(transfers));
+    if (isChainDone(results)) return null;
+    const reason = reasonOf(results);
+    if (reason === 'exceeds_credits' || reason === 'exceeds_debits')
+      return transfers[results.findIndex(({ status }) => status === reason)]!;
+    if (reason === 'id_already_failed' || reason.startsWith('exists'))
+      throw new BankError(
+        'id_used',
+        `id: ${formatId(transfers[0]!.id)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
+      );
+    throw refused(what, results);
+  }
+
+  /** All balances are of one moment, since the accounts live in one unit. */
+  async balances(): Promise<LoanBalances> {
+    const names = ['current', 'undrawn', 'feesDue', 'interestDue', 'principal'] as const;
+    const accounts = await this.institution.client.lookupAccounts(
+      names.map((name) => this.account(name)),
+    );
+    const [current, undrawn, fees, interest, principal] = accounts.map(debitBalance) as [
+      bigint,
+      bigint,
+      bigint,
+      bigint,
+      bigint,
+    ];
+    return { current: -current, undrawn: -undrawn, fees, interest, principal };
+  }
+
+  /** Reads how the principal went from the start of `first` on. What is not before `today` lies in it. */
+  async principalSince(first: Day, today: Day): Promise<Principal> {
+    const { institution, unit } = this;
+    const accountId = this.account('principal');
+    const query = { from: (await institution.startOf(first, unit)) + 1n, balances: true };
+    const page = await institution.client.accountTransfers(accountId, query);
+    const rows =
+      page.nextPageToken === null
+        ? page.transfers
+        : await Array.fromAsync(institution.client.statement(accountId, query));
+    const movements: Movement[] = [];
+    for (const row of rows) {
+      const day = await institution.diary.dayOf(
+        unit,
+        row.bookedTimestamp,
+        movements.at(-1)?.day ?? first,
+        today,
+      );
+      movements.push(movementOf(accountId, row, day));
+    }
+    const opening =
+      rows.length === 0
+        ? debitBalance(page.account)
+        : debitBalance(rows[0]!.balances!) - movements[0]!.amount;
+    return { opening, movements };
+  }
+}
+
+/** `row` is a transfer of the account for the principal, which was booked on `day`. */
+export function movementOf(accountId: bigint, row: AccountTransfer, day: Day): Movement {
+  const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
+  const amount = row.debitAccountId === accountId ? row.amount : -row.amount;
+  const countsFrom = row.code === TransferCode.correction ? Math.min(row.userData32, day) : day;
+  return { day, countsFrom, amount: isPosted ? amount : 0n };
+}
+
+export function assertPositive(field: string, amount: bigint): void {
+  if (amount <= 0n) throw new BankError('bad_input', `${field}: must be more than 0`);
+}

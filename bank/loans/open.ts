@@ -1,0 +1,96 @@
+import { chain, formatId, isChainDone } from '../../client/index.ts';
+import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../chart.ts';
+import { formatDay } from '../dates.ts';
+import { bookOnce } from '../derived-id.ts';
+import { BankError, reasonOf, refused } from '../error.ts';
+import type { Institution } from '../institution/institution.ts';
+import type { Pricing } from '../interest/accrual.ts';
+import { RATE_MAX, termsOn } from '../interest/terms.ts';
+import { assertPositive, Loan } from './loan.ts';
+
+export interface NewLoan extends Pricing {
+  readonly party: bigint;
+  /** The borrower may owe this much principal. */
+  readonly limit: bigint;
+}
+
+/** Every month has this day. */
+const DUE_DATE_MAX = 28;
+/** Higher parties belong to the ledger itself. */
+const PARTY_MAX = 2n ** 64n - 3n;
+
+/** The same again changes nothing, also on a later day, and completes a call that broke off. */
+export async function openLoan(
+  institution: Institution,
+  asked: NewLoan,
+): Promise<{ loan: Loan; isNew: boolean }> {
+  const { party, limit, product, margin, dueDate } = asked;
+  assertValid(asked);
+  let present = await institution.present();
+  if (termsOn(present.terms, product, present.today) === undefined)
+    present = await institution.present({ isFresh: true });
+  if (termsOn(present.terms, product, present.today) === undefined)
+    throw new BankError(
+      'product_unknown',
+      `product: ${product} has no terms on ${formatDay(present.today)}; add some with 'evenkeel bank open'`,
+    );
+  const loan = await createAccounts(
+    new Loan(institution, party, { product, margin, dueDate, firstDay: present.today }),
+  );
+  const granting = loan.transfer(
+    TransferCode.limit,
+    institution.own('granted'),
+    loan.account('undrawn'),
+    limit,
+  );
+  const once = {
+    day: loan.contract.firstDay,
+    name: `the limit of account ${loan.account('undrawn')}`,
+  };
+  const booked = await bookOnce(institution.client, once, granting);
+  if (booked === 'differs') throw differs(party, 'limit');
+  return { loan, isNew: booked === 'created' };
+}
+
+function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
+  assertPositive('limit', limit);
+  if (party < 1n || party > PARTY_MAX)
+    throw new BankError('bad_input', 'borrower: must be a party, 1 to 2^64-3');
+  if (!Number.isInteger(margin) || margin < 0 || margin > RATE_MAX)
+    throw new BankError('bad_input', 'margin: must be 0% to 1000%');
+  if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
+    throw new BankError(
+      'bad_input',
+      `due day: must be 1 to ${DUE_DATE_MAX}, which every month has`,
+    );
+}
+
+/** Gives the loan as the books have it, which may be from an earlier day. */
+async function createAccounts(loan: Loan): Promise<Loan> {
+  const { institution, party, contract } = loan;
+  const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
+  const accounts = names.map((name) => ({
+    id: loan.account(name),
+    ledger: institution.ledger.number,
+    code: BorrowerCode[name],
+    flags: BORROWER_FLAGS[name],
+    ...(name === 'principal' && Loan.userDataOf(contract)),
+  }));
+  const results = await institution.client.createAccounts(chain(accounts));
+  if (isChainDone(results)) return loan;
+  if (!reasonOf(results).startsWith('exists_with_different_user_data'))
+    throw refused("the borrower's accounts", results);
+  const known = await Loan.load(institution, party);
+  const field = (['product', 'margin', 'dueDate'] as const).find(
+    (one) => known.contract[one] !== contract[one],
+  );
+  if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
+  return known;
+}
+
+function differs(party: bigint, field: string): BankError {
+  return new BankError(
+    'loan_differs',
+    `${field}: borrower ${formatId(party)} has a loan with another one; 'evenkeel loan show' has it`,
+  );
+}
