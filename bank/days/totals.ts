@@ -38,8 +38,11 @@ export class DayInterest {
   async addCorrections(institution: Institution): Promise<void> {
     const { client, diary, units } = institution;
     const day = this.#day;
+    const { cutDay, cuts } = await diary.closed(day);
+    // Nothing lies in a date that shares the cut of an earlier one.
+    if (cutDay !== day) return;
     const starts = await Promise.all(units.map((unit) => institution.startOf(day, unit)));
-    const ends = (await diary.closed(day)).cuts.map(({ timestamp }) => timestamp);
+    const ends = cuts.map(({ timestamp }) => timestamp);
     const from = starts.reduce((a, b) => (a < b ? a : b)) + 1n;
     const to = ends.reduce((a, b) => (a > b ? a : b));
     const corrections = institution.own('corrections');
