@@ -1,0 +1,268 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { daysFrom } from '../bank/dates.ts';
+import { totalsOf } from '../bank/days/totals.ts';
+import { derivedId } from '../bank/derived-id.ts';
+import {
+  chargeFee,
+  checkDay,
+  closeDay,
+  correct,
+  draw,
+  Institution,
+  type Loan,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  parseDay,
+  repay,
+  standingOf,
+  TransferCode,
+  workDays,
+} from '../bank/index.ts';
+import { EvenkeelClient, id } from '../client/index.ts';
+import { until } from '../live/until.ts';
+import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+
+const FIRST = parseDay('day', '2024-01-01');
+/** At this rate 1,000.00 cost 1.00 a day. */
+const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
+
+let cluster: GuardedCluster;
+let client: EvenkeelClient;
+let ledgers = 10_000;
+
+beforeAll(async () => {
+  cluster = await GuardedCluster.start(1, { administrators: [] });
+  client = new EvenkeelClient({ addresses: cluster.addresses });
+  const hasRules = async () => {
+    const { units, ruleVersion } = await client.topology();
+    return units.every((unit) => unit.ruleVersion === ruleVersion);
+  };
+  await until('the newest rules', 10_000, hasRules);
+});
+
+afterAll(async () => {
+  client.close();
+  await cluster.remove();
+});
+
+async function newBank(terms: object[] = [TERMS]) {
+  ledgers += 1;
+  const file = {
+    name: `bank-${ledgers}`,
+    ledger: ledgers,
+    scale: 2,
+    timeZone: 'America/Argentina/Buenos_Aires',
+    firstDay: '2024-01-01',
+    terms,
+  };
+  const { institution } = await openInstitution(client, parseCharter(file));
+  const close = (day: number, withMissed = true) =>
+    closeDay([institution], { day: FIRST + day, withMissed, nowMs: Date.now() });
+  const work = (by = institution) => Array.fromAsync(workDays(by));
+  const lend = async (amount: bigint, unit = 1, dueDate = 6) => {
+    const party = await client.partyIn(unit);
+    const { loan } = await openLoan(institution, {
+      party,
+      product: 1,
+      margin: 0,
+      dueDate,
+      limit: 5_000_00n,
+    });
+    await draw(loan, { id: id(), amount });
+    return loan;
+  };
+  const wrong = async () => (await checkDay(institution, (await institution.today()) - 1)).wrong;
+  return { file, institution, close, work, lend, wrong };
+}
+
+async function chargesOf(loan: Loan): Promise<bigint[]> {
+  const rows = client.statement(loan.account('interestDue'), { code: TransferCode.charge });
+  return (await Array.fromAsync(rows)).map(({ amount }) => amount);
+}
+
+const refusal = (asked: Promise<unknown>) =>
+  asked.then(
+    () => 'done',
+    (error: { code: string }) => error.code,
+  );
+
+describe('an institution', () => {
+  it('is opened once, takes later terms, and refuses to change what holds', async () => {
+    const { file, close } = await newBank();
+    const open = (changes: object) =>
+      openInstitution(client, parseCharter({ ...file, ...changes }));
+    expect(await open({})).toMatchObject({ isNew: false, addedTerms: 0 });
+    await close(1);
+    const withTerms = (...more: object[]) => ({
+      terms: [TERMS, ...more.map((one) => ({ ...TERMS, ...one }))],
+    });
+    expect(await refusal(open({ timeZone: 'UTC' }))).toBe('institution_differs');
+    expect(await refusal(open({ terms: [{ ...TERMS, rate: '1%' }] }))).toBe('terms_differ');
+    expect(await refusal(open(withTerms({ from: '2024-01-09' }, { from: '2024-01-02' })))).toBe(
+      'day_closed',
+    );
+    expect(await open(withTerms({ from: '2024-01-03' }, { from: '2024-01-09' }))).toMatchObject({
+      addedTerms: 2,
+    });
+  });
+
+  it('closes each day once, in order, and none of the future', async () => {
+    const { institution, close } = await newBank();
+    expect(await refusal(close(1, false))).toBe('day_not_next');
+    expect(
+      await refusal(
+        closeDay([institution], { day: FIRST, withMissed: false, nowMs: Date.UTC(2024, 0, 1, 2) }),
+      ),
+    ).toBe('day_in_future');
+    const both = (await Promise.all([close(0), close(0)])).flat();
+    expect(both.filter(({ isNew }) => isNew)).toHaveLength(1);
+    expect(both[0]!.closed).toEqual(both[1]!.closed);
+    const [late] = await close(3);
+    expect(late!.closed).toMatchObject({
+      cutDay: FIRST + 1,
+      cuts: (await institution.diary.closed(FIRST + 1)).cuts,
+    });
+    expect(await refusal(close(1))).toBe('day_not_next');
+  });
+
+  it('shares a cut with those that close with it, and leaves others alone', async () => {
+    const [a, b, c] = [await newBank(), await newBank(), await newBank()];
+    const closed = await closeDay([a.institution, b.institution], {
+      day: FIRST,
+      withMissed: false,
+      nowMs: Date.now(),
+    });
+    expect(closed[0]!.closed.cuts).toEqual(closed[1]!.closed.cuts);
+    expect(await c.institution.today()).toBe(FIRST);
+  });
+});
+
+describe('a loan', () => {
+  it('is charged on its due day and before a repayment, once, also by late runners at once', async () => {
+    const { institution, close, work, lend, wrong } = await newBank();
+    const loans = [await lend(1_000_00n, 1), await lend(333_33n, 2)];
+    await close(1);
+    await chargeFee(loans[0]!, { id: id(), amount: 5_00n });
+    const order = { id: id(), amount: 507_00n };
+    for (const _ of [1, 2])
+      expect(await repay(loans[0]!, order)).toEqual({
+        fees: 5_00n,
+        interest: 2_00n,
+        principal: 500_00n,
+      });
+    await close(7);
+    expect(await wrong()).toEqual([]);
+    await Promise.all([work(), work(await Institution.load(client, institution.ledger))]);
+    const totals = await Promise.all(
+      daysFrom(FIRST, FIRST + 7).map((day) => totalsOf(institution, day)),
+    );
+    expect(totals.flat().map(({ amount }) => amount)).toEqual([
+      133n,
+      133n,
+      83n,
+      84n,
+      83n,
+      83n,
+      84n,
+      83n,
+    ]);
+    expect(await Promise.all(loans.map(chargesOf))).toEqual([[2_00n, 1_50n], [1_66n]]);
+    expect(await standingOf(loans[0]!)).toMatchObject({
+      principal: 500_00n,
+      undrawn: 4_500_00n,
+      interest: 1_50n,
+      uncharged: 1_50n,
+    });
+    await close(8);
+    expect(await wrong()).toEqual([]);
+  });
+
+  it('costs nothing for what is drawn and repaid on one day, and leaves the rest on the current account', async () => {
+    const { close, work, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    expect(await refusal(draw(loan, { id: id(), amount: 4_000_01n }))).toBe('over_limit');
+    expect(await refusal(repay(loan, { id: id(), amount: 0n }))).toBe('bad_input');
+    await repay(loan, { id: id(), amount: 1_200_00n, paysIn: true });
+    await close(5);
+    await work();
+    expect([await chargesOf(loan), (await loan.balances()).current]).toEqual([[0n], 1_200_00n]);
+  });
+
+  it('is not repaid with money that is not there', async () => {
+    const { close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    await close(0);
+    expect(await refusal(repay(loan, { id: id(), amount: 1_000_01n }))).toBe('insufficient_funds');
+    expect(await loan.balances()).toMatchObject({ principal: 1_000_00n, current: 1_000_00n });
+  });
+
+  it('is charged under the next id where one was burnt', async () => {
+    const { institution, close, work, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    const burnt = derivedId(FIRST, `the charge of account ${loan.account('principal')}`, 0);
+    const overdraft = loan.transfer(1, loan.account('current'), institution.own('cash'), 9_999_00n);
+    expect((await client.transfer({ ...overdraft, id: burnt })).status).toBe('exceeds_credits');
+    await close(4);
+    await work();
+    expect(await chargesOf(loan)).toEqual([5_00n]);
+  });
+
+  it.each(['repayment', 'draw'] as const)(
+    'ends as its twin after a %s that is dated back over a charge and a repayment',
+    async (kind) => {
+      const { close, work, lend, wrong } = await newBank();
+      const [inTime, late] = [await lend(1_000_00n), await lend(1_000_00n, 2)];
+      const amount = 900_00n;
+      await close(1);
+      await (kind === 'draw' ? draw : repay)(inTime, { id: id(), amount });
+      await close(6);
+      for (const loan of [inTime, late]) await repay(loan, { id: id(), amount: 50_00n });
+      await close(7);
+      await work();
+      for (const day of [-1, 9])
+        expect(await refusal(correct(late, { id: id(), kind, amount, day: FIRST + day }))).toBe(
+          'bad_input',
+        );
+      const correction = { id: id(), kind, amount, day: FIRST + 2 };
+      for (const _ of [1, 2]) await correct(late, correction);
+      expect((await late.balances()).principal).toBe((await inTime.balances()).principal);
+      await close(8);
+      await work();
+      for (const loan of [inTime, late])
+        await repay(loan, { id: id(), amount: 2_000_00n, paysIn: true });
+      expect(await late.balances()).toEqual(await inTime.balances());
+      await close(9);
+      expect(await wrong()).toEqual([]);
+    },
+  );
+});
+
+describe('books that somebody has meddled with', () => {
+  it('fail the check of the day', async () => {
+    const { institution, close, lend, wrong } = await newBank();
+    const loan = await lend(1_000_00n);
+    await client.transfer(
+      loan.transfer(77, institution.own('accrued'), institution.own('cash'), 1n),
+    );
+    await close(0);
+    expect(await wrong()).toEqual(['accrued interest is 0.01, and the loans owe 0.00 of it']);
+  });
+
+  it('stop the work at a day that has another total', async () => {
+    const { institution, close, work, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    await close(0);
+    const other = loan.transfer(
+      TransferCode.total,
+      institution.own('accrued'),
+      institution.own('interestIncome'),
+      99n,
+    );
+    await client.transfer({
+      ...other,
+      id: derivedId(FIRST, `the total of product 1 of ledger ${institution.ledger.number}`, 0),
+    });
+    expect(await refusal(work())).toBe('totals_differ');
+  });
+});
