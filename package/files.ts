@@ -26,5 +26,8 @@ export const BUNDLE_README = new URL('ledger/audit/bundle/README.txt', ROOT);
 /** `init` gives each machine a copy of this file. */
 export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
 
+/** `bank demo` has its interest worked out by a copy of this program. */
+export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
+
 /** `bench calibrate` writes this file anew. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);
