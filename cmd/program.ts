@@ -4,6 +4,9 @@ import { register as access } from './access/access.ts';
 import { register as audit } from './audit/audit.ts';
 import { register as backup } from './backup/backup.ts';
 import { register as restore } from './backup/restore.ts';
+import { register as bank } from './bank/bank.ts';
+import { register as day } from './bank/day.ts';
+import { register as loan } from './bank/loan.ts';
 import { register as bench } from './bench/bench.ts';
 import { register as cert } from './cert/cert.ts';
 import { register as member } from './cluster/member.ts';
@@ -79,6 +82,9 @@ export function createProgram(json: boolean): Command {
     trialBalance,
     query,
     watch,
+    bank,
+    day,
+    loan,
     replay,
     generateBank,
     verifyBooks,

@@ -1,5 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { parseDay } from '../../bank/index.ts';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { balancesOn } from '../bank/by-day.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { formatId, parseId } from '../terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../terminal/show.ts';
@@ -8,6 +10,7 @@ import { noAccount } from './refusal.ts';
 
 interface Flags extends ConnectionFlags {
   readonly at?: string;
+  readonly day?: string;
 }
 
 export function register(program: Command): void {
@@ -18,10 +21,40 @@ export function register(program: Command): void {
       .option(
         '--at <time>',
         'at the end of that day, second or nanosecond, such as 2026-01-31 or 2026-01-31T12:00:00+08:00',
+      )
+      .addOption(
+        new Option('--day <date>', "at the end of an institution's closed business day").conflicts(
+          'at',
+        ),
       ),
   ).action((account: string, flags: Flags) =>
-    withClient(flags, (client) => show(client, account, flags)),
+    withClient(flags, (client) =>
+      flags.day === undefined
+        ? show(client, account, flags)
+        : showDay(client, account, flags.day, flags),
+    ),
   );
+}
+
+async function showDay(
+  client: EvenkeelClient,
+  account: string,
+  date: string,
+  flags: Flags,
+): Promise<void> {
+  const id = parseId('account', account);
+  const day = parseDay('--day', date);
+  const [owner] = await client.lookupAccounts([id]);
+  if (owner === undefined) throw noAccount([id]);
+  const balances = await balancesOn(client, owner, day);
+  if (flags.json) {
+    console.log(toJson({ id, day: date, ledger: owner.ledger, ...balances, final: true }));
+    return;
+  }
+  const ledgers = await client.ledgers();
+  const amount = (minor: bigint) => amountText({ ledgers }, owner.ledger, minor);
+  const head = `account ${formatId(id)} at the end of the business day ${date}`;
+  console.log([head, ...balanceLines(balances, amount)].join('\n'));
 }
 
 async function show(client: EvenkeelClient, account: string, flags: Flags): Promise<void> {

@@ -1,4 +1,5 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { parseDay } from '../../bank/index.ts';
 import {
   type AccountTransfer,
   type AccountTransfersQuery,
@@ -6,6 +7,7 @@ import {
   type Ledger,
   TransferFlag,
 } from '../../client/index.ts';
+import { statementOn } from '../bank/by-day.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { asList } from '../terminal/list.ts';
@@ -18,6 +20,7 @@ import { kindText } from './transfer-text.ts';
 
 interface Flags extends ConnectionFlags, TimeFlags {
   readonly limit: string;
+  readonly day?: string;
   readonly all?: true;
   readonly code?: string;
   readonly debits?: true;
@@ -33,6 +36,13 @@ export function register(program: Command): void {
     )
       .option('--limit <n>', 'how many', '20')
       .option('--all', 'all of them, instead of the latest')
+      .addOption(
+        new Option('--day <date>', "all those of an institution's business day").conflicts([
+          'from',
+          'to',
+          'limit',
+        ]),
+      )
       .option('--code <code>', 'of this code only')
       .option('--debits', 'only those that debit the account')
       .option('--credits', 'only those that credit it'),
@@ -50,12 +60,13 @@ async function print(
   const accountId = parseId('account', account);
   const query = queryOf(flags);
   const limit = parseLimit(flags.limit);
+  const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
   const [owner] = await client.lookupAccounts([accountId]);
   if (owner === undefined) throw noAccount([accountId]);
-  const transfers =
-    flags.all === true
-      ? client.statement(accountId, query)
-      : latest(client.statement(accountId, { ...query, reversed: true, limit }));
+  let transfers: AsyncIterable<AccountTransfer>;
+  if (day !== undefined) transfers = await statementOn(client, owner, day, query);
+  else if (flags.all) transfers = client.statement(accountId, query);
+  else transfers = latest(client.statement(accountId, { ...query, reversed: true, limit }));
   if (flags.json) {
     for await (const transfer of transfers) {
       await printLine(jsonOf(accountId, transfer), signal);

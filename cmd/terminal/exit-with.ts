@@ -1,4 +1,5 @@
 import { CommanderError } from 'commander';
+import { BankError } from '../../bank/error.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import {
   type ErrorFacts,
@@ -51,6 +52,7 @@ export function errorJson(error: unknown): string {
 
 function exitCodeOf(error: unknown): number {
   if (error instanceof InterruptedError) return error.exitCode;
+  if (error instanceof BankError && error.code === 'bad_input') return EXIT_MISUSE;
   return isMisuse(error) ? EXIT_MISUSE : EXIT_FAILED;
 }
 
@@ -79,6 +81,7 @@ function codeOf(error: unknown): string {
 
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
+  if (error instanceof BankError) return `[${error.code}] ${error.message}`;
   // An error of our own says all that is needed. Any other is a bug, and its stack helps to find
   // it.
   const ours = 'code' in error || error instanceof MisuseError || error instanceof FailedError;

@@ -1,0 +1,73 @@
+import { inParallel } from '../../bank/in-parallel.ts';
+import {
+  type Day,
+  formatDay,
+  type Institution,
+  type Loan,
+  TransferCode,
+} from '../../bank/index.ts';
+import type { Order } from './plan.ts';
+
+/** The order was sent with this id while this day was being closed. */
+export interface Sent extends Order {
+  readonly id: bigint;
+  readonly closing: Day;
+}
+
+export interface Books {
+  /** Each line is an order, with the day that the books give it. */
+  readonly orders: readonly string[];
+  readonly afterCut: number;
+  /** These two have the form of the lines that interest.py prints. */
+  readonly charges: readonly string[];
+  readonly totals: readonly string[];
+  readonly interest: bigint;
+}
+
+export const ORDERS_HEADER = 'borrower,day,kind,amount,last_closed_day';
+const LOANS_AT_ONCE = 64;
+
+/** Reads all charges and totals, and on which day each order was booked. */
+export async function readBooks(
+  institution: Institution,
+  loans: readonly Loan[],
+  sent: readonly Sent[],
+): Promise<Books> {
+  const { client, diary, firstDay } = institution;
+  const today = await institution.today();
+  const byBorrower = Map.groupBy(sent, ({ borrower }) => loans[borrower]!);
+  const lines = new Map<Sent, string>();
+  const charges: string[] = [];
+  let afterCut = 0;
+  await inParallel(loans, LOANS_AT_ONCE, async (loan) => {
+    const own = byBorrower.get(loan)!;
+    const charged = await Array.fromAsync(
+      client.statement(loan.account('interestDue'), { code: TransferCode.charge }),
+    );
+    for (const { userData32, amount } of charged)
+      charges.push(`charge,${loan.party},${formatDay(userData32)},${amount}`);
+    const booked = await client.lookupTransfers(own.map(({ id }) => id));
+    for (const order of own) {
+      const { timestamp } = booked.find(({ id }) => id === order.id)!;
+      const day = await diary.dayOf(loan.unit, timestamp, firstDay, today);
+      if (day > order.closing) afterCut += 1;
+      // A repayment that overlaps a cut may have seen the day before still open.
+      const seen = charged.findLast((charge) => charge.timestamp < timestamp)?.userData32;
+      const lastClosed = order.kind === 'draw' ? '' : formatDay(seen ?? firstDay - 1);
+      lines.set(order, [loan.party, formatDay(day), order.kind, order.amount, lastClosed].join());
+    }
+  });
+  const totals = await Array.fromAsync(
+    client.statement(institution.own('interestIncome'), { code: TransferCode.total }),
+  );
+  return {
+    orders: sent.map((order) => lines.get(order)!),
+    afterCut,
+    charges,
+    totals: totals.map(({ userData32: product, userData128, amount }) => {
+      const day = Number(BigInt.asUintN(32, userData128));
+      return `total,${product},${formatDay(day)},${amount}`;
+    }),
+    interest: totals.reduce((sum, { amount }) => sum + amount, 0n),
+  };
+}

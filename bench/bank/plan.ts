@@ -1,0 +1,74 @@
+import { hash } from 'node:crypto';
+import { formatDay, parseDay } from '../../bank/index.ts';
+
+/** The year runs into a leap year, so that the day counts all differ. */
+export const FIRST_DAY = parseDay('firstDay', '2023-07-01');
+/** No borrower can reach this limit, even by drawing the most on every day. */
+export const LIMIT = 10_000_000_000n;
+
+const PRODUCTS = 4;
+const AMOUNT_MAX = 5_000_000;
+/** A borrower draws or repays about once in this many days. */
+const DAYS_BETWEEN_ORDERS = 40;
+const ORDERS_A_DAY_MIN = 4;
+
+export interface Order {
+  /** Borrowers are counted from 0. */
+  readonly borrower: number;
+  readonly kind: 'draw' | 'repayment';
+  readonly amount: bigint;
+}
+
+/** Gives the file of `bank open`. Two products change their rates after half of the days. */
+export function charterOf(days: number) {
+  const from = formatDay(FIRST_DAY);
+  const later = formatDay(FIRST_DAY + (days >> 1));
+  return {
+    name: 'minibank-CNY',
+    ledger: 7001,
+    scale: 2,
+    timeZone: 'Asia/Shanghai',
+    firstDay: from,
+    terms: [
+      { product: 1, from, rate: '4.35%', dayCount: 'ACT/360', rounding: 'carry' },
+      { product: 2, from, rate: '18.25%', dayCount: 'ACT/365', rounding: 'carry' },
+      { product: 3, from, rate: '6.1234%', dayCount: 'ACT/ACT', rounding: 'carry' },
+      { product: 4, from, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' },
+      { product: 1, from: later, rate: '3.95%', dayCount: 'ACT/360', rounding: 'carry' },
+      { product: 4, from: later, rate: '9%', dayCount: '30E/360', rounding: 'nearest' },
+    ],
+  };
+}
+
+export function contractOf(borrower: number) {
+  return {
+    party: BigInt(borrower + 1),
+    product: 1 + drawn(`product ${borrower}`, PRODUCTS),
+    margin: 1_250 * drawn(`margin ${borrower}`, 9),
+    dueDate: 1 + ((borrower + 1) % 28),
+  };
+}
+
+/** Everybody draws on the first day. No borrower has two orders in one day's list. */
+export function ordersOf(dayIndex: number, borrowers: number): Order[] {
+  const amountOf = (borrower: number) =>
+    BigInt(1 + drawn(`amount ${dayIndex} ${borrower}`, AMOUNT_MAX));
+  if (dayIndex === 0)
+    return Array.from({ length: borrowers }, (_, borrower) => ({
+      borrower,
+      kind: 'draw',
+      amount: amountOf(borrower),
+    }));
+  const length = Math.max(ORDERS_A_DAY_MIN, Math.round(borrowers / DAYS_BETWEEN_ORDERS));
+  const chosen = Array.from({ length }, (_, i) => drawn(`who ${dayIndex} ${i}`, borrowers));
+  return [...new Set(chosen)].map((borrower) => ({
+    borrower,
+    kind: drawn(`kind ${dayIndex} ${borrower}`, 2) === 0 ? 'draw' : 'repayment',
+    amount: amountOf(borrower),
+  }));
+}
+
+/** Gives a number below `count` that looks random, and is the same in every run. */
+function drawn(what: string, count: number): number {
+  return hash('sha256', what, 'buffer').readUInt32BE() % count;
+}

@@ -1,0 +1,55 @@
+import type { Command } from 'commander';
+import { type Charter, formatDay, openInstitution, parseCharter } from '../../bank/index.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
+import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { toJson } from '../terminal/show.ts';
+import { register as demo } from './demo.ts';
+import { namesOf } from './institutions.ts';
+
+export function register(program: Command): void {
+  const bank = program.command('bank').description("open an institution, or see a bank's year");
+  withConnection(
+    bank
+      .command('open <file>')
+      .description(
+        'make an institution with its accounts and products from a file of JSON, or add terms to it',
+      ),
+  ).action((file: string, flags: ConnectionFlags) => {
+    const charter = readCharter(file);
+    return withClient(flags, (client) => open(client, charter, flags));
+  });
+  demo(bank);
+}
+
+function readCharter(file: string): Charter {
+  let json: unknown;
+  try {
+    json = JSON.parse(readTextFile(file));
+  } catch (cause) {
+    const why = (cause as Error).message.replace(/\s+/g, ' ');
+    throw new MisuseError(`${file} can't be read as JSON: ${why}`, { cause });
+  }
+  const charter = parseCharter(json);
+  const { number, currency, scale } = charter.ledger;
+  const problem = ledgerProblem({ ledger: number, currency, scale });
+  if (problem !== null) throw new MisuseError(problem.replace(/^currency:/, 'name:'));
+  return charter;
+}
+
+async function open(
+  client: EvenkeelClient,
+  charter: Charter,
+  flags: ConnectionFlags,
+): Promise<void> {
+  const { institution, isNew, addedTerms } = await openInstitution(client, charter);
+  const status = isNew ? 'created' : 'exists';
+  const today = formatDay(await institution.today());
+  console.log(
+    flags.json
+      ? toJson({ ...namesOf(institution), status, addedTerms, today, ok: true })
+      : `${institution.ledger.currency}: ${status}, ${addedTerms} terms added, the open day is ${today}`,
+  );
+}

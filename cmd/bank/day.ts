@@ -1,0 +1,130 @@
+import type { Command } from 'commander';
+import {
+  checkDay,
+  closeDay,
+  type Day,
+  firstUnworkedDay,
+  formatDay,
+  type Institution,
+  parseDay,
+} from '../../bank/index.ts';
+import { withClient } from '../cluster/connect.ts';
+import { EXIT_FAILED } from '../terminal/exit.ts';
+import { asList } from '../terminal/list.ts';
+import { Progress } from '../terminal/progress.ts';
+import { table, timeText, toJson } from '../terminal/show.ts';
+import { runDays } from './day-run.ts';
+import {
+  type InstitutionsFlags,
+  institutionsOf,
+  namesOf,
+  withInstitutions,
+} from './institutions.ts';
+
+interface CloseFlags extends InstitutionsFlags {
+  readonly withMissed?: true;
+  readonly cutOnly?: true;
+}
+
+export function register(program: Command): void {
+  const day = program
+    .command('day')
+    .description("close business days, book their interest, check an institution's books");
+  withInstitutions(
+    day
+      .command('close <date>')
+      .description('end a business day by a cut over all units, then book its interest and charges')
+      .option('--with-missed', 'close earlier dates that are still open too, by the same cut')
+      .option('--cut-only', "leave interest and charges to 'evenkeel day run'"),
+  ).action((date: string, flags: CloseFlags) => {
+    const asked = parseDay('date', date);
+    return forInstitutions(flags, (all) => close(all, asked, flags));
+  });
+  withInstitutions(
+    day
+      .command('run')
+      .description('book the interest and charges of all closed days that lack them'),
+  ).action((flags: InstitutionsFlags) => forInstitutions(flags, (all) => runDays(all, flags)));
+  withInstitutions(
+    asList(day.command('status')).description('show the open day, and how far the work has come'),
+  ).action((flags: InstitutionsFlags) => forInstitutions(flags, (all) => status(all, flags)));
+  withInstitutions(
+    day
+      .command('check [date]')
+      .description("compare a closed day's balances with its single accounts (default: the last)"),
+  ).action((date: string | undefined, flags: InstitutionsFlags) => {
+    const asked = date === undefined ? undefined : parseDay('date', date);
+    return forInstitutions(flags, async (all) => {
+      for (const institution of all) await check(institution, asked, flags);
+    });
+  });
+}
+
+function forInstitutions(
+  flags: InstitutionsFlags,
+  use: (institutions: readonly Institution[]) => Promise<void>,
+): Promise<void> {
+  return withClient(flags, async (client) => use(await institutionsOf(client, flags)));
+}
+
+async function close(all: readonly Institution[], day: Day, flags: CloseFlags): Promise<void> {
+  const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
+  for (const { institution, closed, isNew } of await closeDay(all, closing)) {
+    const { epoch, cuts, balances, enteredTimestamp } = closed;
+    console.log(
+      flags.json
+        ? toJson({
+            ...namesOf(institution),
+            day: formatDay(day),
+            status: isNew ? 'created' : 'exists',
+            epoch,
+            cuts: cuts.map(({ unit, timestamp }) => ({ unitId: unit, timestamp })),
+            balances,
+            ok: true,
+          })
+        : `${institution.ledger.currency} ${formatDay(day)}: ${isNew ? 'closed' : 'was closed already'} at ${timeText(enteredTimestamp)}, by the cut of epoch ${epoch}`,
+    );
+  }
+  if (!flags.cutOnly) await runDays(all, flags);
+}
+
+async function status(all: readonly Institution[], flags: InstitutionsFlags): Promise<void> {
+  const rows = [['institution', 'time zone', 'open day', 'last closed', 'days that lack work']];
+  for (const institution of all) {
+    const { ledger, timeZone, firstDay } = institution;
+    // The work never passes the open day, which is therefore read last.
+    const unworked = await firstUnworkedDay(institution);
+    const open = await institution.today();
+    const today = formatDay(open);
+    const lastClosed = open > firstDay ? formatDay(open - 1) : null;
+    const unworkedDays = open - unworked;
+    if (flags.json)
+      console.log(toJson({ ...namesOf(institution), timeZone, today, lastClosed, unworkedDays }));
+    else rows.push([ledger.currency, timeZone, today, lastClosed ?? 'none', `${unworkedDays}`]);
+  }
+  if (!flags.json) console.log(table(rows));
+}
+
+async function check(
+  institution: Institution,
+  asked: Day | undefined,
+  flags: InstitutionsFlags,
+): Promise<void> {
+  const day = asked ?? Math.max((await institution.today()) - 1, institution.firstDay);
+  await institution.diary.closed(day);
+  const name = `${institution.ledger.currency} ${formatDay(day)}`;
+  const progress = new Progress();
+  progress.step(`checking ${name}`);
+  const found = await checkDay(institution, day, (accounts) =>
+    progress.update(`checking ${name}: ${accounts} accounts`),
+  ).finally(() => progress.stop());
+  const { accounts, loans, wrong } = found;
+  const ok = wrong.length === 0;
+  const verdict = `${name}: ${accounts} accounts and ${loans} loans ${ok ? 'add up' : 'do not add up'}`;
+  console.log(
+    flags.json
+      ? toJson({ ...namesOf(institution), ...found, day: formatDay(day), ok })
+      : [verdict, ...wrong].join('\n  '),
+  );
+  if (!ok) process.exitCode = EXIT_FAILED;
+}

@@ -1,0 +1,63 @@
+import { mkdirSync, mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { type BankReport, bankDemo } from '../../bench/bank/demo.ts';
+import { type FolderFlags, runBench, withFolder } from '../bench/run-bench.ts';
+import { EXIT_FAILED } from '../terminal/exit.ts';
+import { interruptible } from '../terminal/interrupt.ts';
+import { parseWhole } from '../terminal/parse.ts';
+
+interface Flags extends FolderFlags {
+  readonly borrowers: string;
+  readonly days: string;
+  readonly faults?: true;
+  readonly out?: string;
+}
+
+export function register(bank: Command): void {
+  withFolder(
+    bank
+      .command('demo')
+      .description("a bank's year on three zones, with all interest checked by a Python program")
+      .option('--borrowers <n>', 'how many', '1000')
+      .option('--days <n>', 'how many business days', '365')
+      .option('--faults', 'two runners at once, and the leading server is killed three times')
+      .option('--out <dir>', 'where the lists stay (default: a new temporary folder)'),
+  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
+}
+
+async function run(flags: Flags, signal: AbortSignal): Promise<void> {
+  const options = {
+    borrowers: parseWhole('--borrowers', flags.borrowers, 100_000, 10),
+    days: parseWhole('--days', flags.days, 730, 8),
+    hasFaults: flags.faults === true,
+    outDir: resolve(flags.out ?? mkdtempSync(join(tmpdir(), 'evenkeel-bank-'))),
+  };
+  mkdirSync(options.outDir, { recursive: true });
+  const report = await runBench(
+    flags,
+    signal,
+    (common) => bankDemo({ ...options, ...common, units: 4 }),
+    describe,
+  );
+  if (!report.ok) process.exitCode = EXIT_FAILED;
+}
+
+function describe(report: BankReport): string {
+  const { borrowers, days, seconds, draws, repayments, charges, totals, interest } = report;
+  const agreement = report.ok
+    ? 'Python has worked out the same charges and totals from the list, to the minor unit'
+    : `${report.wrong_count} things are wrong`;
+  return [
+    `${borrowers} borrowers and ${days} days in ${seconds} s, ${report.runners === 1 ? 'one runner' : 'two runners at once'}`,
+    `${draws} draws and ${repayments} repayments while days closed: none was refused, and ${report.after_cut} came after the cut`,
+    `${charges} charges and ${totals} totals, ${interest} of interest`,
+    ...report.kills.map(
+      ({ server, during, day }) => `server ${server} was killed during the ${during} of ${day}`,
+    ),
+    report.compared ? agreement : 'python3 is missing, so the interest is not compared: install it',
+    ...report.wrong,
+    `the lists and the Python program are in ${report.folder}`,
+  ].join('\n  ');
+}

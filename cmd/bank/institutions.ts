@@ -1,0 +1,89 @@
+import type { Command } from 'commander';
+import { inParallel } from '../../bank/in-parallel.ts';
+import { BankError, Institution } from '../../bank/index.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
+import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { addValue, parseLedger } from '../terminal/parse.ts';
+import { amountText } from '../terminal/show.ts';
+
+export interface InstitutionFlags extends ConnectionFlags {
+  readonly institution?: string;
+}
+
+export interface InstitutionsFlags extends ConnectionFlags {
+  readonly institution?: readonly string[];
+  readonly all?: true;
+}
+
+const LEDGERS_AT_ONCE = 32;
+
+export function withInstitution(command: Command): Command {
+  return withConnection(
+    command.option('--institution <name>', 'its name or ledger (default: the only one)'),
+  );
+}
+
+export function withInstitutions(command: Command): Command {
+  return withConnection(
+    command
+      .option(
+        '--institution <name>',
+        'its name or ledger; may be given several times (default: the only one)',
+        (name: string, names: readonly string[] = []) => addValue(name, names),
+      )
+      .option('--all', 'all institutions of the cluster'),
+  );
+}
+
+export async function institutionOf(
+  client: EvenkeelClient,
+  { institution: name }: InstitutionFlags,
+): Promise<Institution> {
+  if (name === undefined) return theOnly(await allInstitutions(client));
+  return Institution.load(client, parseLedger(await client.ledgers(), name));
+}
+
+export async function institutionsOf(
+  client: EvenkeelClient,
+  { institution: names, all }: InstitutionsFlags,
+): Promise<Institution[]> {
+  if (names === undefined) {
+    const found = await allInstitutions(client);
+    return all ? found : [theOnly(found)];
+  }
+  if (all) throw new MisuseError('--institution and --all exclude each other');
+  const ledgers = await client.ledgers();
+  const named = new Set(names.map((name) => parseLedger(ledgers, name)));
+  return Promise.all([...named].map((ledger) => Institution.load(client, ledger)));
+}
+
+export function moneyText({ ledger }: Institution, minor: bigint): string {
+  return amountText({ ledgers: [ledger] }, ledger.number, minor);
+}
+
+/** Every line of JSON about an institution begins with these fields. */
+export function namesOf({ ledger }: Institution) {
+  return { institution: ledger.currency, ledger: ledger.number };
+}
+
+async function allInstitutions(client: EvenkeelClient): Promise<Institution[]> {
+  const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
+  const found: Institution[] = [];
+  await inParallel(ledgers, LEDGERS_AT_ONCE, async (ledger) => {
+    const institution = await Institution.find(client, ledger, units);
+    if (institution !== null) found.push(institution);
+  });
+  if (found.length > 0) return found.sort((a, b) => a.ledger.number - b.ledger.number);
+  throw new BankError(
+    'institution_unknown',
+    "institution: the cluster has none; 'evenkeel bank open' makes one",
+  );
+}
+
+function theOnly(found: readonly Institution[]): Institution {
+  if (found.length === 1) return found[0]!;
+  throw new MisuseError(
+    `--institution is missing: the cluster has ${found.length}, such as ${found[0]!.ledger.currency}`,
+  );
+}

@@ -1,0 +1,49 @@
+import { formatDay, formatRate, type Loan, standingOf } from '../../bank/index.ts';
+import { formatId } from '../terminal/parse.ts';
+import { table, toJson } from '../terminal/show.ts';
+import { type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+
+export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<void> {
+  const { institution, party, contract } = loan;
+  const { terms, today, chargedThrough, ...amounts } = await standingOf(loan);
+  const facts = {
+    ...namesOf(institution),
+    borrower: party,
+    product: contract.product,
+    rate: terms === undefined ? null : formatRate(terms.rate),
+    margin: formatRate(contract.margin),
+    dayCount: terms?.dayCount ?? null,
+    dueDay: contract.dueDate,
+    firstDay: formatDay(contract.firstDay),
+    today: formatDay(today),
+    chargedThrough: chargedThrough < contract.firstDay ? null : formatDay(chargedThrough),
+  };
+  const accounts = [
+    ['principal', amounts.principal, 'principal'],
+    ['interest due', amounts.interest, 'interestDue'],
+    ['fees due', amounts.fees, 'feesDue'],
+    ['credit not drawn', amounts.undrawn, 'undrawn'],
+    ['current account', amounts.current, 'current'],
+  ] as const;
+  if (json) {
+    const ids = accounts.map(([, , name]) => [`${name}AccountId`, loan.account(name)] as const);
+    console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids) }));
+    return;
+  }
+  const money = (minor: bigint) => moneyText(institution, minor);
+  const since = formatDay(chargedThrough + 1);
+  console.log(
+    [
+      `borrower ${party} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
+      `  product ${facts.product}: ${facts.rate} and a margin of ${facts.margin}, ${facts.dayCount}, due on day ${facts.dueDay} of each month`,
+      table([
+        ...accounts.map(([label, minor, name]) => [
+          `  ${label}`,
+          money(minor),
+          `account ${formatId(loan.account(name))}`,
+        ]),
+        ['  interest not charged', money(amounts.uncharged), `of the closed days from ${since} on`],
+      ]),
+    ].join('\n'),
+  );
+}
