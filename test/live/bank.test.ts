@@ -1,0 +1,96 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { OwnCode, ownAccountId } from '../../bank/chart.ts';
+import { formatId } from '../../client/index.ts';
+import { startCluster } from './support/cluster.ts';
+import { run } from './support/command.ts';
+import { forFile, tempFolder } from './support/defer.ts';
+
+const defer = forFile();
+const CHARTER = {
+  name: 'minibank-CNY',
+  ledger: 7001,
+  scale: 2,
+  timeZone: 'Asia/Shanghai',
+  firstDay: '2024-01-01',
+  terms: [{ product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' }],
+};
+
+function linesOf(text: string): Record<string, unknown>[] {
+  const lines = text.split('\n').filter((line) => line.startsWith('{'));
+  return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
+}
+
+it('keeps a loan through business days by command', { timeout: 240_000 }, async () => {
+  const cluster = await startCluster(defer, tempFolder(defer));
+  const servers = ['--servers', cluster.addresses.join(','), '--wait', '60', '--json'];
+  const done = async (...args: string[]) => {
+    const end = await run(defer, [...args, ...servers]);
+    expect(end.code, end.stderr).toBe(0);
+    return linesOf(end.stdout);
+  };
+  const ok = (line: string) => done(...line.split(' '));
+  const refusal = async (line: string) => {
+    const { code, stderr } = await run(defer, [...line.split(' '), ...servers]);
+    return `${code} ${(linesOf(stderr).at(-1) as { error: { code: string } }).error.code}`;
+  };
+  const file = join(tempFolder(defer), 'bank.json');
+  writeFileSync(file, `\uFEFF${JSON.stringify(CHARTER)}\r\n`);
+  expect(await done('bank', 'open', file)).toMatchObject([{ status: 'created', addedTerms: 1 }]);
+  const [opened] = await ok('loan open 7 --product 1 --limit 5,000');
+  const current = opened!.currentAccountId as string;
+  await Promise.all([ok('loan draw 7 1000 --id 99'), ok('loan draw 7 1000 --id 99')]);
+  const [closed, , worked] = await ok('day close 2024-01-02 --with-missed');
+  expect([closed, worked]).toMatchObject([{ status: 'created' }, { interest: '100' }]);
+  await ok('loan fee 7 5');
+  expect(await ok('loan repay 7 107 --pay-in')).toMatchObject([
+    { paid: { fees: '500', interest: '200', principal: '10000' } },
+  ]);
+  await ok('loan correct 7 --draw 100 --day 2024-01-02');
+  await ok('day close 2024-01-03 --cut-only');
+
+  const cash = formatId(ownAccountId(CHARTER.ledger, OwnCode.cash));
+  expect(
+    await Promise.all([
+      ok('day status'),
+      ok('day check'),
+      ok('loan show 7'),
+      ok(`balance ${current} --day 2024-01-01`),
+      ok(`statement ${current} --day 2024-01-02`),
+      ok(`balance ${cash} --day 2024-01-03`),
+      ok(`statement ${cash} --day 2024-01-03`),
+    ]),
+  ).toMatchObject([
+    [{ today: '2024-01-04', unworkedDays: 1 }],
+    [{ ok: true, loans: 1 }],
+    [{ fees: '0', chargedThrough: '2024-01-02' }],
+    [{ creditsPosted: '100000' }],
+    [],
+    [{ debitsPosted: '10700' }],
+    [{ change: '-10700', balance: '-10700' }],
+  ]);
+
+  const refusals = {
+    'day close 2024-01-09': '1 day_not_next',
+    'day close 2024-02-30': '2 bad_input',
+    'loan draw 7 9000': '1 over_limit',
+    'loan repay 7 0': '2 bad_input',
+    [`balance ${cash} --day 2024-01-04`]: '1 day_not_closed',
+  };
+  expect(await Promise.all(Object.keys(refusals).map(refusal))).toEqual(Object.values(refusals));
+  await cluster.stop();
+});
+
+it('agrees with Python though leaders are killed', { timeout: 240_000 }, async () => {
+  const args = 'bank demo --borrowers 20 --days 12 --faults --json --out'.split(' ');
+  const end = await run(defer, [...args, tempFolder(defer)]);
+  expect(linesOf(end.stdout), end.stderr).toMatchObject([
+    {
+      wrong: [],
+      ok: true,
+      totals: 48,
+      kills: [{ during: 'charging' }, { during: 'cut' }, { during: 'reading' }],
+    },
+  ]);
+});
