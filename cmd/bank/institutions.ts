@@ -30,7 +30,7 @@ export function withInstitutions(command: Command): Command {
       .option(
         '--institution <name>',
         'its name or ledger; may be given several times (default: the only one)',
-        (name: string, names: readonly string[] = []) => addValue(name, names),
+        (name: string, names?: readonly string[]) => addValue(name, names ?? []),
       )
       .option('--all', 'all institutions of the cluster'),
   );
