@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
-import { balancesOn } from '../bank/by-day.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { formatId, parseId } from '../terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../terminal/show.ts';
 import { parseTimestamp } from '../terminal/time.ts';
+import { balancesOn } from './by-day.ts';
 import { noAccount } from './refusal.ts';
 
 interface Flags extends ConnectionFlags {

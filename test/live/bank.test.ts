@@ -59,7 +59,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
       ok(`balance ${current} --day 2024-01-01`),
       ok(`statement ${current} --day 2024-01-02`),
       ok(`balance ${cash} --day 2024-01-03`),
-      ok(`statement ${cash} --day 2024-01-03`),
+      ok(`statement ${cash} --day 2024-01-03 --code 4`),
     ]),
   ).toMatchObject([
     [{ today: '2024-01-04', unworkedDays: 1 }],
