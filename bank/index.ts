@@ -1,10 +1,10 @@
-export { BorrowerCode, OwnCode, TransferCode } from './chart.ts';
-export { type Day, formatDay, parseDay } from './dates.ts';
+export { BorrowerCode, OwnCode, TransferCode } from './basics/chart.ts';
+export { type Day, formatDay, parseDay } from './basics/dates.ts';
+export { BankError, type BankErrorCode } from './basics/error.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay } from './days/close.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export type { ClosedDay } from './diary/diary.ts';
-export { BankError, type BankErrorCode } from './error.ts';
 export { type Charter, formatRate, parseCharter, parseRate } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { daysFrom } from '../bank/dates.ts';
+import { daysFrom } from '../bank/basics/dates.ts';
+import { derivedId } from '../bank/basics/derived-id.ts';
 import { totalsOf } from '../bank/days/totals.ts';
-import { derivedId } from '../bank/derived-id.ts';
 import {
   chargeFee,
   checkDay,

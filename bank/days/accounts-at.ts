@@ -1,6 +1,6 @@
 import type { Account } from '../../client/index.ts';
-import type { Day } from '../dates.ts';
-import { inParallel } from '../in-parallel.ts';
+import type { Day } from '../basics/dates.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** A longer page would keep a server from its customers for longer. */

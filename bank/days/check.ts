@@ -1,7 +1,7 @@
 import { formatAmount } from '../../client/index.ts';
-import { debitBalance, OwnCode } from '../chart.ts';
-import type { Day } from '../dates.ts';
-import { inParallel } from '../in-parallel.ts';
+import { debitBalance, OwnCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';

@@ -1,10 +1,10 @@
 import type { TrialBalance } from '../../client/index.ts';
-import { debitBalance } from '../chart.ts';
-import { type Day, dateIn, daysFrom, formatDay } from '../dates.ts';
+import { debitBalance } from '../basics/chart.ts';
+import { type Day, dateIn, daysFrom, formatDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosedDay } from '../diary/diary.ts';
 import { balanceEntry, closedEntry, cutEntry } from '../diary/entries.ts';
-import { BankError } from '../error.ts';
-import { inParallel } from '../in-parallel.ts';
 import { assertClusterFits, type Institution } from '../institution/institution.ts';
 
 export interface Closing {

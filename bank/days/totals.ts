@@ -1,9 +1,9 @@
 import { formatAmount, type Transfer } from '../../client/index.ts';
-import { BorrowerCode, TransferCode } from '../chart.ts';
-import { type Day, formatDay } from '../dates.ts';
-import { bookOnce } from '../derived-id.ts';
+import { BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { bookOnce } from '../basics/derived-id.ts';
+import { BankError } from '../basics/error.ts';
 import { pageKey } from '../diary/entries.ts';
-import { BankError } from '../error.ts';
 import type { Institution } from '../institution/institution.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';

@@ -1,8 +1,8 @@
-import { BorrowerCode, debitBalance, TransferCode } from '../chart.ts';
-import { type Day, partsOf } from '../dates.ts';
+import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
+import { type Day, partsOf } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import { workedEntry } from '../diary/entries.ts';
-import { BankError } from '../error.ts';
-import { inParallel } from '../in-parallel.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import { Loan } from '../loans/loan.ts';

@@ -1,8 +1,8 @@
 import type { EvenkeelClient, Transfer } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../chart.ts';
-import { type Day, formatDay } from '../dates.ts';
-import { type Booked, bookOnce } from '../derived-id.ts';
-import { BankError } from '../error.ts';
+import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { type Booked, bookOnce } from '../basics/derived-id.ts';
+import { BankError } from '../basics/error.ts';
 import {
   balancesOf,
   type ClosingBalance,

@@ -1,6 +1,6 @@
 import { id, type NewTransfer, type Transfer } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../chart.ts';
-import type { Day } from '../dates.ts';
+import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, ROUNDINGS, type Terms } from '../interest/terms.ts';
 

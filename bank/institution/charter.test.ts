@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dateIn, formatDay } from '../dates.ts';
+import { dateIn, formatDay } from '../basics/dates.ts';
 import { termsEntry, termsOf } from '../diary/entries.ts';
 import { parseCharter } from './charter.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Ledger } from '../../client/index.ts';
-import { type Day, dateIn, parseDay } from '../dates.ts';
-import { BankError } from '../error.ts';
+import { type Day, dateIn, parseDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, RATE_MAX, ROUNDINGS, type Terms } from '../interest/terms.ts';
 

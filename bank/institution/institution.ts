@@ -6,11 +6,11 @@ import {
   type Transfer,
   unitOfAccount,
 } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../chart.ts';
-import type { Day } from '../dates.ts';
+import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
 import { SET_UP_PAGE, termsOf, timeZoneOf } from '../diary/entries.ts';
-import { BankError } from '../error.ts';
 import type { Terms } from '../interest/terms.ts';
 
 /** An institution stands so at one moment. */

@@ -1,9 +1,9 @@
 import { AccountFlag, chain, type EvenkeelClient, isChainDone } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../chart.ts';
-import { formatDay } from '../dates.ts';
+import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { formatDay } from '../basics/dates.ts';
+import { BankError, refused } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
 import { openingEntries, SET_UP_PAGE, termsEntry, termsOf } from '../diary/entries.ts';
-import { BankError, refused } from '../error.ts';
 import type { Terms } from '../interest/terms.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';

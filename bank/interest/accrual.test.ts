@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { daysFrom, parseDay, partsOf } from '../dates.ts';
+import { daysFrom, parseDay, partsOf } from '../basics/dates.ts';
 import { endOfCharge, interestOf, rounded, UNIT_PARTS } from './accrual.ts';
 import { courseOf, type LoanEvent } from './as-if.ts';
 import { DAY_COUNTS } from './day-count.ts';

@@ -1,4 +1,4 @@
-import { type Day, partsOf } from '../dates.ts';
+import { type Day, partsOf } from '../basics/dates.ts';
 import { partsOfDay, YEAR_PARTS } from './day-count.ts';
 import { type Rounding, type Terms, termsOn } from './terms.ts';
 

@@ -1,4 +1,4 @@
-import { type Day, daysFrom, partsOf } from '../dates.ts';
+import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
 import { costOfDays, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, type Terms, termsOn } from './terms.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { daysFrom, parseDay } from '../dates.ts';
+import { daysFrom, parseDay } from '../basics/dates.ts';
 import { type DayCount, partsOfDay, YEAR_PARTS } from './day-count.ts';
 
 function partsBetween(dayCount: DayCount, start: string, end: string): number {

@@ -1,4 +1,4 @@
-import { DAY_MS, type Day, partsOf } from '../dates.ts';
+import { DAY_MS, type Day, partsOf } from '../basics/dates.ts';
 
 /** The diary keeps the place in this list, so new ones go to its end. */
 export const DAY_COUNTS = ['ACT/360', 'ACT/365', 'ACT/ACT', '30E/360'] as const;

@@ -1,4 +1,4 @@
-import type { Day } from '../dates.ts';
+import type { Day } from '../basics/dates.ts';
 import type { DayCount } from './day-count.ts';
 
 /**

@@ -1,8 +1,8 @@
 import type { Transfer } from '../../client/index.ts';
-import { TransferCode } from '../chart.ts';
-import type { Day } from '../dates.ts';
-import { bookOnce } from '../derived-id.ts';
-import { BankError } from '../error.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { bookOnce } from '../basics/derived-id.ts';
+import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { endOfCharge, interestOf, rounded } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';

@@ -1,7 +1,7 @@
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
-import { TransferCode } from '../chart.ts';
-import { type Day, formatDay } from '../dates.ts';
-import { BankError } from '../error.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
 import { type Course, courseOf, type LoanEvent } from '../interest/as-if.ts';
 import { type Loan, type LoanBalances, movementOf } from './loan.ts';
 import { bookAfterCharging, offerOf, type Repayment } from './repay.ts';

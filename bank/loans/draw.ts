@@ -1,6 +1,6 @@
 import { formatAmount } from '../../client/index.ts';
-import { TransferCode } from '../chart.ts';
-import { BankError } from '../error.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { BankError } from '../basics/error.ts';
 import { assertPositive, type Loan } from './loan.ts';
 
 /** The id is chosen before the first try and kept for every retry: what has it is booked once. */

@@ -8,9 +8,9 @@ import {
   type NewTransfer,
   TransferFlag,
 } from '../../client/index.ts';
-import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../chart.ts';
-import type { Day } from '../dates.ts';
-import { BankError, reasonOf, refused } from '../error.ts';
+import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError, reasonOf, refused } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement, Pricing, Principal } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';

@@ -1,8 +1,8 @@
 import { chain, formatId, isChainDone } from '../../client/index.ts';
-import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../chart.ts';
-import { formatDay } from '../dates.ts';
-import { bookOnce } from '../derived-id.ts';
-import { BankError, reasonOf, refused } from '../error.ts';
+import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { formatDay } from '../basics/dates.ts';
+import { bookOnce } from '../basics/derived-id.ts';
+import { BankError, reasonOf, refused } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
@@ -19,7 +19,7 @@ const DUE_DATE_MAX = 28;
 /** Higher parties belong to the ledger itself. */
 const PARTY_MAX = 2n ** 64n - 3n;
 
-/** The same again changes nothing, also on a later day, and completes a call that broke off. */
+/** A repeated call changes nothing, also on a later day, and completes a call that broke off. */
 export async function openLoan(
   institution: Institution,
   asked: NewLoan,

@@ -1,6 +1,6 @@
 import { formatAmount, type NewTransfer } from '../../client/index.ts';
-import { TransferCode } from '../chart.ts';
-import { BankError } from '../error.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { allocate, DEBTS, type Debt, termsOn } from '../interest/terms.ts';
 import { chargeThrough } from './charge.ts';

@@ -1,4 +1,4 @@
-import type { Day } from '../dates.ts';
+import type { Day } from '../basics/dates.ts';
 import { interestOf, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { chargedSoFar } from './charge.ts';

@@ -1,4 +1,4 @@
-import { inParallel } from '../../bank/in-parallel.ts';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   type Day,
   formatDay,

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { inParallel } from '../../bank/in-parallel.ts';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { BankError, Institution } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';

@@ -1,5 +1,5 @@
 import { CommanderError } from 'commander';
-import { BankError } from '../../bank/error.ts';
+import { BankError } from '../../bank/basics/error.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import {
   type ErrorFacts,

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { OwnCode, ownAccountId } from '../../bank/chart.ts';
+import { OwnCode, ownAccountId } from '../../bank/basics/chart.ts';
 import { formatId } from '../../client/index.ts';
 import { startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';

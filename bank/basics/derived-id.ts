@@ -5,7 +5,7 @@ import {
   isChainDone,
   type NewTransfer,
   type TransferResult,
-} from '../client/index.ts';
+} from '../../client/index.ts';
 import { DAY_MS, type Day } from './dates.ts';
 import { reasonOf, refused } from './error.ts';
 

@@ -1,4 +1,4 @@
-import { AccountFlag, type Balances, spreadAccountId } from '../client/index.ts';
+import { AccountFlag, type Balances, spreadAccountId } from '../../client/index.ts';
 
 /** A borrower has these accounts under one party, hence in one unit. */
 export const BorrowerCode = {
