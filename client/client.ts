@@ -15,6 +15,7 @@ import {
 import {
   GetAccountBalanceRequestSchema,
   GetAccountTransfersRequestSchema,
+  GetStatementsRequestSchema,
   QueryAccountsRequestSchema,
   QueryTransfersRequestSchema,
 } from '../proto/evenkeel/v1/ledger_pb.ts';
@@ -44,6 +45,7 @@ import {
   decodeAccountBalance,
   decodeAccountPage,
   decodeAccountTransfers,
+  decodeStatements,
   decodeTransferPage,
 } from './decode-reads.ts';
 import { encodeAccounts, encodeIds, encodeTransfers } from './encode.ts';
@@ -248,6 +250,22 @@ export class EvenkeelClient {
         ['accountId'],
       );
     return this.#read('Ledger/GetAccountTransfers', encode, decodeAccountTransfers, options);
+  }
+
+  /**
+   * Gives the first page of `accountTransfers` for each of up to 256 accounts, in their order, at a
+   * fraction of the cost of single calls. Accounts that don't exist are left out. All pages together
+   * have at most 8,190 rows.
+   */
+  statementPages(
+    accountIds: readonly bigint[],
+    query: AccountTransfersQuery & { readonly limit?: number } = {},
+    options: CallOptions = {},
+  ): Promise<AccountTransfers[]> {
+    // Messages that follow each other are read as one, and the ids are field 1.
+    const encode = () =>
+      Buffer.concat([encodeIds(accountIds), encodeRequest(GetStatementsRequestSchema, { query })]);
+    return this.#read('Ledger/GetStatements', encode, decodeStatements, options);
   }
 
   /**

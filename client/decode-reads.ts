@@ -25,6 +25,17 @@ export function decodeAccountTransfers(bytes: Uint8Array): AccountTransfers {
   return { account: owner, transfers, nextPageToken };
 }
 
+export function decodeStatements(bytes: Uint8Array): AccountTransfers[] {
+  const reader = new BinaryReader(bytes);
+  const statements: AccountTransfers[] = [];
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === 0x0a) statements.push(decodeAccountTransfers(reader.bytes()));
+    else reader.skip(tag & 7);
+  }
+  return statements;
+}
+
 export function decodeAccountPage(bytes: Uint8Array): Page<Account> {
   return page(bytes, account);
 }

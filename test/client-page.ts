@@ -14,6 +14,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'accountBalance',
     'statement',
     'accountTransfers',
+    'statementPages',
     'queryAccounts',
     'accountPage',
     'queryTransfers',

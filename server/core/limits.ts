@@ -100,6 +100,8 @@ export const ID_FILTER_SLICE_IDS = 2_048;
  * many rows.
  */
 export const READ_ROWS_MAX = 8_190;
+/** One call reads the statements of at most this many accounts. */
+export const STATEMENTS_MAX = 256;
 
 /**
  * One call lists at most this many open crossings, and a home unit's leader looks at as many for

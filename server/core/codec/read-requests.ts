@@ -1,3 +1,4 @@
+import { create } from '@bufbuild/protobuf';
 import type { PendingState } from '../../../ledger/layout.ts';
 import type {
   GetAccountTransfersRequest,
@@ -7,11 +8,12 @@ import type {
 import {
   GetAccountBalanceRequestSchema,
   GetAccountTransfersRequestSchema,
+  GetStatementsRequestSchema,
   QueryAccountsRequestSchema,
   QueryTransfersRequestSchema,
   WatchEventsRequestSchema,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { READ_ROWS_MAX } from '../limits.ts';
+import { READ_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import type {
   AccountQuery,
   AccountsRequest,
@@ -43,14 +45,24 @@ const TIMESTAMP_MAX = 2n ** 63n - 1n;
 const SIDES = [undefined, 'debits', 'credits'] as const;
 
 export function decodeAccountTransfers(bytes: Uint8Array): AccountTransfersRequest {
-  const request = decodeRequest(GetAccountTransfersRequestSchema, bytes);
-  const side = SIDES[request.side];
-  return {
-    ...queryOf(request),
-    accountId: wordsOf(request.accountId, 'account_id'),
-    balances: request.balances,
-    ...(side !== undefined && { side }),
-  };
+  return accountTransfersOf(decodeRequest(GetAccountTransfersRequestSchema, bytes));
+}
+
+/** Gives a request for each account. */
+export function decodeStatements(bytes: Uint8Array): AccountTransfersRequest[] {
+  const request = decodeRequest(GetStatementsRequestSchema, bytes);
+  const { accountIds, query = create(GetAccountTransfersRequestSchema) } = request;
+  const count = accountIds.length;
+  if (count < 1 || count > STATEMENTS_MAX)
+    throw invalid(`account_ids: ${count}, must be 1 .. ${STATEMENTS_MAX}`);
+  if (query.accountId.length > 0) throw invalid('query.account_id: is set, must be in account_ids');
+  if (query.pageToken.length > 0)
+    throw invalid('query.page_token: is set, must be given to GetAccountTransfers');
+  const share = Math.floor(READ_ROWS_MAX / count);
+  if (query.limit > share)
+    throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
+  const shared = accountTransfersOf({ ...query, limit: query.limit || share });
+  return accountIds.map((id, i) => ({ ...shared, accountId: wordsOf(id, `account_ids[${i}]`) }));
 }
 
 export function decodeAccountBalance(bytes: Uint8Array): DecodedBalanceQuery {
@@ -98,6 +110,16 @@ export function decodeWatch(bytes: Uint8Array): DecodedWatch {
     throw invalid('cursor: excludes after_timestamp');
   }
   return { unit, afterTimestamp, cursor };
+}
+
+function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfersRequest {
+  const side = SIDES[request.side];
+  return {
+    ...queryOf(request),
+    accountId: wordsOf(request.accountId, 'account_id'),
+    balances: request.balances,
+    ...(side !== undefined && { side }),
+  };
 }
 
 type Query = GetAccountTransfersRequest | QueryAccountsRequest | QueryTransfersRequest;

@@ -86,6 +86,20 @@ export function encodeAccountTransfers(
   return writer.finish();
 }
 
+/** An account's page is as encodeAccountTransfers takes it. */
+export interface StatementPage {
+  readonly words: Uint32Array;
+  readonly token: Uint8Array;
+}
+
+/** Writes a GetStatementsResponse. */
+export function encodeStatements(pages: readonly StatementPage[], balances: boolean): Buffer {
+  const messages = pages.map(({ words, token }) => encodeAccountTransfers(words, balances, token));
+  const writer = new Writer(messages.reduce((sum, { length }) => sum + 6 + length, 0));
+  for (const message of messages) writer.bytesField(LIST_TAG, message);
+  return writer.finish();
+}
+
 /** Writes a GetAccountBalanceResponse of BALANCE_WORDS. */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
   const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2);

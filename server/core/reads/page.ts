@@ -44,7 +44,8 @@ export function collectPage(candidates: Candidates, scanMax = READ_SCAN_ROWS_MAX
   const rows: Uint32Array[] = [];
   let position = 0n;
   let looked = 0;
-  let chunk = FIRST_CHUNK_ROWS;
+  // Whoever asks for one row mostly finds it among the first few.
+  let chunk = Math.min(FIRST_CHUNK_ROWS, 4 * candidates.limit);
   while (looked < scanMax) {
     const wanted = Math.max(chunk, Math.min(candidates.limit - rows.length, CHUNK_ROWS_MAX));
     const found = candidates.next(Math.min(wanted, scanMax - looked));

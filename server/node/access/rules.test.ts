@@ -19,6 +19,7 @@ const TABLE = `
   Ledger/LookupAccounts        .      .     x      .      .        .       .             .
   Ledger/LookupTransfers       .      .     x      .      .        .       .             .
   Ledger/GetAccountTransfers   .      .     x      .      .        .       .             .
+  Ledger/GetStatements         .      .     x      .      .        .       .             .
   Ledger/GetAccountBalance     .      .     x      .      .        .       .             .
   Ledger/QueryAccounts         .      .     x      .      .        .       .             .
   Ledger/QueryTransfers        .      .     x      .      .        .       .             .

@@ -28,6 +28,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     lookupAccounts: ['reader'],
     lookupTransfers: ['reader'],
     getAccountTransfers: ['reader'],
+    getStatements: ['reader'],
     getAccountBalance: ['reader'],
     queryAccounts: ['reader'],
     queryTransfers: ['reader'],

@@ -161,6 +161,9 @@ describe.each(['cert:cards', 'token:cards', 'local'])(
           /^NOT_FOUND no such account$/,
         );
       }
+      const accountIds = [loan, card, dollars, missing].map(({ id }) => u128(id));
+      const { statements } = await cards.call(method.getStatements, { accountIds });
+      expect(idsOf(statements.map(({ account }) => account!))).toEqual([card.id]);
       const own = { accountId: u128(card.id) };
       expect((await cards.call(method.getAccountBalance, own)).ledger).toBe(EUR);
       expect(

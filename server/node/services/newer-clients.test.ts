@@ -14,6 +14,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   LookupAccounts: { ids: [[1]] },
   LookupTransfers: { ids: [[1]] },
   GetAccountTransfers: { accountId: [1] },
+  GetStatements: { accountIds: [[1]] },
   GetAccountBalance: { accountId: [1] },
   WatchEvents: { unit: 1 },
   CreateLedger: { number: 7, currency: 'gold' },

@@ -87,6 +87,31 @@ describe('the Ledger service', () => {
     });
   });
 
+  it('answers the statements of many accounts as single calls do, without the missing ones', async () => {
+    await server.call('Ledger/CreateAccounts', { accounts: [account(1), account(2)] });
+    await server.callRaw('Ledger/CreateTransfers', server.transfers(77, 78));
+    const query = { limit: 1, reversed: true, balances: true };
+    const single = (id: number) =>
+      server.call('Ledger/GetAccountTransfers', { ...query, accountId: [id] });
+    expect(
+      await server.call('Ledger/GetStatements', { accountIds: [[2], [9], [1]], query }),
+    ).toEqual({ statements: [await single(2), await single(1)] });
+  });
+
+  it.each([
+    [{}, 'account_ids: 0, must be 1 .. 256'],
+    [{ accountIds: Array.from({ length: 257 }, () => [1]) }, 'account_ids: 257, must be 1 .. 256'],
+    [{ accountIds: [[1], [2]], query: { limit: 4_096 } }, 'at most 4095 for 2 accounts'],
+    [{ accountIds: [[1]], query: { accountId: [1] } }, 'query.account_id'],
+    [{ accountIds: [[1]], query: { pageToken: [1] } }, 'query.page_token'],
+  ])('refuses statements that are asked for wrongly (%#)', async (request, text) => {
+    await expect(server.call('Ledger/GetStatements', request)).rejects.toMatchObject({
+      code: status.INVALID_ARGUMENT,
+      details: expect.stringContaining(text),
+    });
+    expect(server.gateway.started).toBe(0);
+  });
+
   it('answers the balance at a time, or NOT_FOUND', async () => {
     await server.call('Ledger/CreateAccounts', { accounts: [account(1), account(2)] });
     await server.callRaw('Ledger/CreateTransfers', server.transfers(77));
@@ -110,6 +135,7 @@ describe('the Ledger service', () => {
     'LookupAccounts',
     'LookupTransfers',
     'GetAccountTransfers',
+    'GetStatements',
     'GetAccountBalance',
     'QueryAccounts',
     'QueryTransfers',

@@ -4,6 +4,7 @@ import {
   decodeAccountTransfers,
   decodeQueryAccounts,
   decodeQueryTransfers,
+  decodeStatements,
 } from '../../core/codec/read-requests.ts';
 import {
   encodeAccountBalance,
@@ -11,6 +12,7 @@ import {
   encodeAccountTransfers,
   encodeQueriedAccounts,
   encodeQueriedTransfers,
+  encodeStatements,
   encodeTransfers,
 } from '../../core/codec/read-responses.ts';
 import {
@@ -28,6 +30,7 @@ import type { Caller } from '../access/caller.ts';
 import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
+import { readStatements } from './statements.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /**
@@ -68,6 +71,13 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
         else if (words.length === 0)
           reply(new EvenkeelError('account_not_found', 'no such account'));
         else reply(null, () => encodeAccountTransfers(words, query.balances === true, token));
+      });
+    }),
+    GetStatements: handler(doors.reads, report, (request, reply, caller) => {
+      const queries = decodeStatements(request);
+      return readStatements(caller.gateway(), queries, (error, pages) => {
+        if (error !== null) reply(error);
+        else reply(null, () => encodeStatements(pages, queries[0]!.balances === true));
       });
     }),
     GetAccountBalance: handler(doors.reads, report, (request, reply, caller) => {

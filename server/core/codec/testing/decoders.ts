@@ -13,6 +13,7 @@ const MESSAGES: Readonly<Record<string, readonly string[]>> = {
   decodeCreateAccounts: ['CreateAccountsRequest'],
   decodeLookup: ['LookupAccountsRequest', 'LookupTransfersRequest'],
   decodeAccountTransfers: ['GetAccountTransfersRequest'],
+  decodeStatements: ['GetStatementsRequest'],
   decodeAccountBalance: ['GetAccountBalanceRequest'],
   decodeQueryAccounts: ['QueryAccountsRequest'],
   decodeQueryTransfers: ['QueryTransfersRequest'],
