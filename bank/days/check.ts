@@ -1,15 +1,14 @@
 import { formatAmount } from '../../client/index.ts';
 import { debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
-import { chargedSoFar } from '../loans/charge.ts';
+import { chargedSoFar } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
+import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { productsOn, totalsOf } from './totals.ts';
-import { LOANS_AT_ONCE } from './work.ts';
 
 export interface DayCheck {
   readonly day: Day;
@@ -43,10 +42,10 @@ export async function checkDay(
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
     const loans = accounts.flatMap((account) => Loan.of(institution, account) ?? []);
-    await inParallel(loans, LOANS_AT_ONCE, async (loan) => {
-      const parts = await unchargedParts(loan, present, day, accrued);
+    for (const some of inBatches(loans)) {
+      const parts = await unchargedParts(some, present, day, accrued);
       seen.owedParts += parts;
-    });
+    }
     seen.loans += loans.length;
     seen.accounts += accounts.length;
     tell(seen.accounts);
@@ -92,23 +91,26 @@ async function accruedAt(institution: Institution, { terms }: Present, day: Day)
   return accrued;
 }
 
-/** The result is below 0 for a loan that was charged for days whose totals were yet to come. */
+/**
+ * The loans must be of one unit. One that was charged for days whose totals were yet to come counts
+ * below 0.
+ */
 async function unchargedParts(
-  loan: Loan,
+  loans: readonly Loan[],
   { terms, today }: Present,
   day: Day,
   accrued: Accrued,
 ): Promise<bigint> {
-  const { institution, contract } = loan;
-  const charged = await chargedSoFar(loan, await institution.diary.cutOf(day, loan.unit));
-  const totalled = Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1);
-  const [first, last] = [
-    Math.min(charged.through, totalled) + 1,
-    Math.max(charged.through, totalled),
-  ];
-  const parts =
-    first > last
-      ? 0n
-      : interestOf(terms, contract, await loan.principalSince(first, today), first, last);
-  return charged.carried + charged.dropped + (totalled > charged.through ? parts : -parts);
+  const { institution, unit } = loans[0]!;
+  const charges = await chargedSoFar(loans, await institution.diary.cutOf(day, unit));
+  const totalled = loans.map(({ contract }) =>
+    Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
+  );
+  const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+  const principals = await principalsSince(loans, firsts, today);
+  return charges.reduce((sum, { through, carried, dropped }, i) => {
+    const last = Math.max(through, totalled[i]!);
+    const parts = interestOf(terms, loans[i]!.contract, principals[i]!, firsts[i]!, last);
+    return sum + carried + dropped + (totalled[i]! > through ? parts : -parts);
+  }, 0n);
 }

@@ -6,6 +6,7 @@ import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import { Loan } from '../loans/loan.ts';
+import { inBatches, type Uncharged, unchargedOf } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { DayInterest, type Total } from './totals.ts';
 
@@ -18,9 +19,6 @@ export interface WorkedDay {
   /** The ledger refused the charges of so many loans, as for a closed account. Their next charge has these days too. */
   readonly refusals: { readonly count: number; readonly first: string };
 }
-
-/** Each unit's worker has this many loans under way. */
-export const LOANS_AT_ONCE = 32;
 
 /** Gives the first closed day whose totals and charges are not known to be booked, or today. */
 export async function firstUnworkedDay({ diary, firstDay }: Institution): Promise<Day> {
@@ -52,9 +50,9 @@ async function workDay(
   const interest = new DayInterest(present.terms, day);
   const dueDate = partsOf(day + 1).date;
   const done = { loans: 0, charges: 0, refusals: { count: 0, first: '' } };
-  const charge = async (loan: Loan) => {
+  const charge = async (uncharged: Uncharged) => {
     try {
-      const count = await chargeThrough(loan, day, present);
+      const count = await chargeThrough(uncharged, day, present);
       done.charges += count;
     } catch (error) {
       if (!(error instanceof BankError) || error.code !== 'refused') throw error;
@@ -73,7 +71,8 @@ async function workDay(
       interest.addLoan(loan, debitBalance(account));
       if (loan.contract.dueDate === dueDate) due.push(loan);
     }
-    await inParallel(due, LOANS_AT_ONCE, charge);
+    for (const some of inBatches(due))
+      await inParallel(await unchargedOf(some, present.today), some.length, charge);
     tell(done.loans);
   });
   await interest.addCorrections(institution);

@@ -12,7 +12,7 @@ import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
-import type { Movement, Pricing, Principal } from '../interest/accrual.ts';
+import type { Movement, Pricing } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
 
 /** What a loan was opened with stands in the user data of its account for the principal. */
@@ -130,33 +130,6 @@ export class Loan {
       bigint,
     ];
     return { current: -current, undrawn: -undrawn, fees, interest, principal };
-  }
-
-  /** Reads how the principal went from the start of `first` on. What is not before `today` lies in it. */
-  async principalSince(first: Day, today: Day): Promise<Principal> {
-    const { institution, unit } = this;
-    const accountId = this.account('principal');
-    const query = { from: (await institution.startOf(first, unit)) + 1n, balances: true };
-    const page = await institution.client.accountTransfers(accountId, query);
-    const rows =
-      page.nextPageToken === null
-        ? page.transfers
-        : await Array.fromAsync(institution.client.statement(accountId, query));
-    const movements: Movement[] = [];
-    for (const row of rows) {
-      const day = await institution.diary.dayOf(
-        unit,
-        row.bookedTimestamp,
-        movements.at(-1)?.day ?? first,
-        today,
-      );
-      movements.push(movementOf(accountId, row, day));
-    }
-    const opening =
-      rows.length === 0
-        ? debitBalance(page.account)
-        : debitBalance(rows[0]!.balances!) - movements[0]!.amount;
-    return { opening, movements };
   }
 }
 

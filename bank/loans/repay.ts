@@ -6,6 +6,7 @@ import { allocate, DEBTS, type Debt, termsOn } from '../interest/terms.ts';
 import { chargeThrough } from './charge.ts';
 import { type Order, overLimit } from './draw.ts';
 import { ACCOUNT_OF_DEBT, assertPositive, type Loan, type LoanBalances } from './loan.ts';
+import { unchargedOf } from './uncharged.ts';
 
 export interface Repayment extends Order {
   /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
@@ -77,7 +78,8 @@ export async function bookAfterCharging(
   assertPositive('amount', amount);
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const present = await loan.institution.present({ isFresh: true });
-    await chargeThrough(loan, present.today - 1, present);
+    const [uncharged] = await unchargedOf([loan], present.today);
+    await chargeThrough(uncharged!, present.today - 1, present);
     const owed = await loan.balances();
     const stopped = await loan.book(what, await chainFor(owed, present));
     if (stopped === null) return;

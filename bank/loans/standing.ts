@@ -1,8 +1,8 @@
 import type { Day } from '../basics/dates.ts';
 import { interestOf, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { chargedSoFar } from './charge.ts';
 import type { Loan, LoanBalances } from './loan.ts';
+import { unchargedOf } from './uncharged.ts';
 
 export interface Standing extends LoanBalances {
   readonly today: Day;
@@ -16,15 +16,10 @@ export async function standingOf(loan: Loan): Promise<Standing> {
   const { contract } = loan;
   const present = await loan.institution.present({ isFresh: true });
   const { today } = present;
-  const [balances, { through, carried }] = await Promise.all([loan.balances(), chargedSoFar(loan)]);
+  const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
+  const { through, carried } = read!.charged;
   const first = Math.min(through + 1, today);
-  const parts = interestOf(
-    present.terms,
-    contract,
-    await loan.principalSince(first, today),
-    first,
-    today - 1,
-  );
+  const parts = interestOf(present.terms, contract, read!.principal, first, today - 1);
   const terms = termsOn(present.terms, contract.product, today);
   const uncharged =
     first === today ? 0n : rounded(parts + carried, terms?.rounding ?? 'carry').amount;

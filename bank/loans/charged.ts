@@ -1,0 +1,58 @@
+import type { AccountTransfers, Transfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import type { Loan } from './loan.ts';
+
+/** A loan is charged through this day. The numbers are parts of a minor unit. */
+export interface Charged {
+  readonly through: Day;
+  /** The remainder goes into the next charge. */
+  readonly carried: bigint;
+  /** All charges that were rounded by themselves have left out this much together, or added it. */
+  readonly dropped: bigint;
+}
+
+/** A charge has its last day, the remainder, and above its first day what was dropped so far. */
+export function userDataOf(first: Day, { through, carried, dropped }: Charged) {
+  return {
+    userData32: through,
+    userData64: carried,
+    userData128: BigInt.asUintN(128, (dropped << 32n) | BigInt(first)),
+  };
+}
+
+function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
+  return {
+    through: userData32,
+    carried: userData64,
+    dropped: BigInt.asIntN(128, userData128) >> 32n,
+  };
+}
+
+/** Says how far each loan is charged, by what was booked up to the time `to`, or up to now. */
+export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Charged[]> {
+  const query = {
+    code: TransferCode.charge,
+    side: 'debits',
+    reversed: true,
+    limit: 1,
+    to,
+  } as const;
+  const { client } = loans[0]!.institution;
+  const ids = loans.map((loan) => loan.account('interestDue'));
+  const pages = byAccount(await client.statementPages(ids, query));
+  const charges: Charged[] = [];
+  for (const [i, { contract }] of loans.entries()) {
+    let page = pages.get(ids[i]!);
+    while (page?.transfers.length === 0 && page.nextPageToken !== null)
+      page = await client.accountTransfers(ids[i]!, { ...query, pageToken: page.nextPageToken });
+    const last = page?.transfers[0];
+    const never = { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
+    charges.push(last === undefined ? never : chargedOf(last));
+  }
+  return charges;
+}
+
+export function byAccount(pages: readonly AccountTransfers[]): Map<bigint, AccountTransfers> {
+  return new Map(pages.map((page) => [page.account.id, page]));
+}

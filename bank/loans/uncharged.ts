@@ -1,0 +1,69 @@
+import type { AccountTransfers } from '../../client/index.ts';
+import { debitBalance } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import type { Movement, Principal } from '../interest/accrual.ts';
+import { byAccount, type Charged, chargedSoFar } from './charged.ts';
+import { type Loan, movementOf } from './loan.ts';
+
+/** A loan's next charges follow from this. */
+export interface Uncharged {
+  readonly loan: Loan;
+  readonly charged: Charged;
+  /** This goes back to the first day that is not charged, at least. */
+  readonly principal: Principal;
+}
+
+/** More loans in one request would keep their unit from its customers for longer. */
+const BATCH_LOANS = 64;
+
+/** Loans are read together in these batches. */
+export function inBatches(loans: readonly Loan[]): Loan[][] {
+  return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>
+    loans.slice(i * BATCH_LOANS, (i + 1) * BATCH_LOANS),
+  );
+}
+
+/** The loans must be of one unit. */
+export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<Uncharged[]> {
+  const charges = await chargedSoFar(loans);
+  const firsts = charges.map(({ through }) => through + 1);
+  const principals = await principalsSince(loans, firsts, today);
+  return loans.map((loan, i) => ({ loan, charged: charges[i]!, principal: principals[i]! }));
+}
+
+/**
+ * Reads how the principals of one unit's loans went, from the start of the earliest of these days on.
+ * What is not before `today` lies in it.
+ */
+export async function principalsSince(
+  loans: readonly Loan[],
+  firsts: readonly Day[],
+  today: Day,
+): Promise<Principal[]> {
+  const { institution, unit } = loans[0]!;
+  const { client } = institution;
+  const first = Math.min(...firsts, today);
+  // The newest come first, so that all pages together lead to the balance that the first one has.
+  const query = { from: (await institution.startOf(first, unit)) + 1n, reversed: true };
+  const ids = loans.map((loan) => loan.account('principal'));
+  const pages = byAccount(await client.statementPages(ids, query));
+  const principals: Principal[] = [];
+  for (const id of ids) {
+    let page: AccountTransfers = pages.get(id)!;
+    let opening = debitBalance(page.account);
+    const rows = [...page.transfers];
+    while (page.nextPageToken !== null) {
+      page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
+      rows.push(...page.transfers);
+    }
+    const movements: Movement[] = [];
+    for (const row of rows.reverse()) {
+      const since = movements.at(-1)?.day ?? first;
+      const day = await institution.diary.dayOf(unit, row.bookedTimestamp, since, today);
+      movements.push(movementOf(id, row, day));
+      opening -= movements.at(-1)!.amount;
+    }
+    principals.push({ opening, movements });
+  }
+  return principals;
+}
