@@ -1,4 +1,4 @@
-import { formatAmount } from '../../client/index.ts';
+import { formatAmount, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { assertPositive, type Loan } from './loan.ts';
@@ -10,9 +10,15 @@ export interface Order {
 }
 
 /** Pays the amount into the current account. The ledger itself keeps the limit. */
-export async function draw(loan: Loan, { id, amount }: Order): Promise<void> {
-  assertPositive('amount', amount);
-  const stopped = await loan.book('the draw', [
+export async function draw(loan: Loan, order: Order): Promise<void> {
+  assertPositive('amount', order.amount);
+  const stopped = await loan.book('the draw', transfersOfDraw(loan, order));
+  if (stopped !== null) throw await overLimit(loan);
+}
+
+/** A draw's transfers are booked as one chain. */
+export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[] {
+  return [
     {
       ...loan.transfer(
         TransferCode.limit,
@@ -23,8 +29,7 @@ export async function draw(loan: Loan, { id, amount }: Order): Promise<void> {
       id,
     },
     loan.transfer(TransferCode.draw, loan.account('principal'), loan.account('current'), amount),
-  ]);
-  if (stopped !== null) throw await overLimit(loan);
+  ];
 }
 
 export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void> {

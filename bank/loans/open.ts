@@ -1,4 +1,4 @@
-import { chain, formatId, isChainDone } from '../../client/index.ts';
+import { chain, formatId, isChainDone, type NewAccount } from '../../client/index.ts';
 import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
@@ -37,9 +37,30 @@ export async function openLoan(
   const loan = await createAccounts(
     new Loan(institution, party, { product, margin, dueDate, firstDay: present.today }),
   );
+  const { once, granting } = grantOf(loan, limit);
+  const booked = await bookOnce(institution.client, once, granting);
+  if (booked === 'differs') throw differs(party, 'limit');
+  return { loan, isNew: booked === 'created' };
+}
+
+/** A loan's accounts are created as one chain. */
+export function accountsOf(loan: Loan): NewAccount[] {
+  const { institution, contract } = loan;
+  const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
+  return names.map((name) => ({
+    id: loan.account(name),
+    ledger: institution.ledger.number,
+    code: BorrowerCode[name],
+    flags: BORROWER_FLAGS[name],
+    ...(name === 'principal' && Loan.userDataOf(contract)),
+  }));
+}
+
+/** Gives the transfer that grants the limit, and what its id is derived from. */
+export function grantOf(loan: Loan, limit: bigint) {
   const granting = loan.transfer(
     TransferCode.limit,
-    institution.own('granted'),
+    loan.institution.own('granted'),
     loan.account('undrawn'),
     limit,
   );
@@ -47,9 +68,7 @@ export async function openLoan(
     day: loan.contract.firstDay,
     name: `the limit of account ${loan.account('undrawn')}`,
   };
-  const booked = await bookOnce(institution.client, once, granting);
-  if (booked === 'differs') throw differs(party, 'limit');
-  return { loan, isNew: booked === 'created' };
+  return { once, granting };
 }
 
 function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
@@ -68,15 +87,7 @@ function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
 /** Gives the loan as the books have it, which may be from an earlier day. */
 async function createAccounts(loan: Loan): Promise<Loan> {
   const { institution, party, contract } = loan;
-  const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
-  const accounts = names.map((name) => ({
-    id: loan.account(name),
-    ledger: institution.ledger.number,
-    code: BorrowerCode[name],
-    flags: BORROWER_FLAGS[name],
-    ...(name === 'principal' && Loan.userDataOf(contract)),
-  }));
-  const results = await institution.client.createAccounts(chain(accounts));
+  const results = await institution.client.createAccounts(chain(accountsOf(loan)));
   if (isChainDone(results)) return loan;
   if (!reasonOf(results).startsWith('exists_with_different_user_data'))
     throw refused("the borrower's accounts", results);
