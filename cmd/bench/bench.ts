@@ -8,6 +8,7 @@ import { register as registerAudit } from './audit.ts';
 import { register as registerBackup } from './backup.ts';
 import { register as registerCalibrate } from './calibrate.ts';
 import { register as registerCatchUp } from './catch-up.ts';
+import { register as registerDay } from './day.ts';
 import { register as registerDisbursements } from './disbursements.ts';
 import { register as registerExport } from './export.ts';
 import { register as registerFailover } from './failover.ts';
@@ -64,6 +65,7 @@ export function register(program: Command): void {
   registerBackup(command);
   registerCalibrate(command);
   registerCatchUp(command);
+  registerDay(command);
   registerDisbursements(command);
   registerExport(command);
   registerFailover(command);

@@ -1,0 +1,125 @@
+import { loadavg } from 'node:os';
+import { dateIn } from '../../bank/basics/dates.ts';
+import { checkDay, type Day, Institution, openInstitution } from '../../bank/index.ts';
+import { clientsOf } from '../../live/cluster/clients.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { type CustomersTask, withCustomers } from './customers.ts';
+import { fill } from './fill.ts';
+import {
+  type ComparedPhase,
+  comparedPhaseOf,
+  hundredths,
+  type Phase,
+  phaseOf,
+  secondsOf,
+  spanOf,
+} from './phases.ts';
+import { charterOf } from './plan.ts';
+import { daysOf, type RunnerOptions, runRounds } from './runner.ts';
+
+export interface DayBenchOptions
+  extends OnClusterOptions,
+    Pick<RunnerOptions, 'seconds'>,
+    Omit<CustomersTask, 'ledger'> {
+  readonly checks: boolean;
+}
+
+/** The `--json` line holds exactly this. */
+export interface DayBenchReport {
+  readonly ok: boolean;
+  readonly borrowers: number;
+  readonly fill_seconds: number;
+  readonly requests: number;
+  readonly refused_or_failed: number;
+  readonly alone: Phase;
+  readonly reading: ComparedPhase;
+  readonly charging: ComparedPhase;
+  readonly alone_before_cuts: Phase;
+  readonly cut: ComparedPhase;
+  readonly cuts: number;
+  readonly loans_read_per_second: number;
+  readonly charges: number;
+  /** This rate is over the whole work of the days with charges, which reads all loans too. */
+  readonly charges_per_second: number;
+  /** This rate is over the time that those days took more than the others, or null if they took none. */
+  readonly charges_per_second_beyond_reading: number | null;
+  /** This is null if the check was left out. */
+  readonly check: { readonly accounts: number; readonly accounts_per_second: number } | null;
+  /** The machine had this load over the last minute of the rounds. */
+  readonly load_average: number;
+  readonly wrong: readonly string[];
+}
+
+/** Large requests may wait long on a busy machine. Only the filling is this patient. */
+const FILL_PATIENCE = { retryWindowMs: 120_000 };
+const SETTLE_MS_MAX = 1_800_000;
+
+/** Measures what a business day's cut and work cost the customers, and how fast the work is. */
+export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
+  return onCluster(options, { zones: 3 }, async (cluster, [client]) => {
+    const { plan, perSecond, crossings } = options;
+    const { ledger, fillSeconds } = await openBank(cluster, options);
+    const runner = await Institution.load(client!, ledger);
+    const [timeline, requests] = await withCustomers(
+      cluster,
+      { ledger, plan, perSecond, crossings },
+      () => runRounds(runner, options),
+    );
+    const loadAverage = hundredths(loadavg()[0]!);
+    const checked = options.checks ? await check(runner, timeline.lastDay, options) : null;
+    const { alone, reading, charging, aloneBeforeCuts, cuts, charges } = timeline;
+    const [readSeconds, chargeSeconds] = [secondsOf(reading.flat()), secondsOf(charging.flat())];
+    const failures = Object.entries(requests.failures);
+    const wrong = [
+      ...failures.map(([reason, count]) => `${count} requests of customers ended with ${reason}`),
+      ...timeline.wrong,
+      ...(checked?.wrong ?? []),
+    ];
+    return {
+      ok: wrong.length === 0,
+      borrowers: plan.borrowers,
+      fill_seconds: hundredths(fillSeconds),
+      requests: requests.tookMs.length,
+      refused_or_failed: failures.reduce((sum, [, count]) => sum + count, 0),
+      alone: phaseOf(requests, alone.flat()),
+      reading: comparedPhaseOf(requests, reading, alone),
+      charging: comparedPhaseOf(requests, charging, alone),
+      alone_before_cuts: phaseOf(requests, aloneBeforeCuts.flat()),
+      cut: comparedPhaseOf(requests, cuts, aloneBeforeCuts),
+      cuts: cuts.flat().length,
+      loans_read_per_second: Math.round((plan.rounds * plan.borrowers) / readSeconds),
+      charges,
+      charges_per_second: Math.round(charges / chargeSeconds),
+      charges_per_second_beyond_reading:
+        chargeSeconds > readSeconds ? Math.round(charges / (chargeSeconds - readSeconds)) : null,
+      check: checked?.figures ?? null,
+      load_average: loadAverage,
+      wrong,
+    };
+  });
+}
+
+async function openBank(cluster: LocalCluster, options: DayBenchOptions) {
+  const { plan, progress, onWait } = options;
+  progress(`opening ${plan.borrowers} loans`);
+  const [client] = clientsOf(cluster, FILL_PATIENCE);
+  const charter = charterOf(daysOf(options), dateIn('UTC', Date.now()));
+  const { institution } = await openInstitution(client!, charter);
+  const span = await spanOf(() =>
+    fill(institution, plan, (loans) => onWait?.(`${loans} of ${plan.borrowers} loans are open`)),
+  );
+  progress('waiting for the audit log');
+  await cluster.seal(SETTLE_MS_MAX);
+  return { ledger: charter.ledger, fillSeconds: secondsOf([span]) };
+}
+
+async function check(runner: Institution, day: Day, { progress, onWait }: DayBenchOptions) {
+  progress('checking the last day');
+  const startMs = performance.now();
+  const { accounts, wrong } = await checkDay(runner, day, (count) =>
+    onWait?.(`${count} accounts are checked`),
+  );
+  const perSecond = Math.round((accounts * 1_000) / (performance.now() - startMs));
+  return { figures: { accounts, accounts_per_second: perSecond }, wrong };
+}
