@@ -165,6 +165,7 @@ describe('responses that protobufjs encodes', () => {
       copies: 3,
       keepers: [1, 3],
       roomBytes: 2 ** 39,
+      usage: { cpuUs: 2 ** 44, cores: 8, diskBytes: 2 ** 42, rows: 2 ** 34, keptBytes: 2 ** 41 },
       auditTroubles: [{ log: 300, unsignedMs: 2 ** 41, error: 'disk full' }],
     };
     const bytes = encode('GetTopologyResponse', {

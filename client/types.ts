@@ -194,6 +194,21 @@ export interface Topology {
   readonly keepers: readonly number[];
   /** The disk of the answering server has this much room beyond its reserve. */
   readonly roomBytes: number;
+  /** What the answering server has, and has used. A server of 0.1.0 doesn't tell. */
+  readonly usage?:
+    | {
+        /** All threads of the server have taken this much processor time since it started. */
+        readonly cpuUs: number;
+        /** The server may run on this many cores. */
+        readonly cores: number;
+        /** The file system of the server's data folder has this size. */
+        readonly diskBytes: number;
+        /** The books of all its copies hold this many accounts and transfers. */
+        readonly rows: number;
+        /** These books and their audit logs take this much of the disk. */
+        readonly keptBytes: number;
+      }
+    | undefined;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
   /** The reason why the server that answered avoids leading. It is empty if the server is well. */

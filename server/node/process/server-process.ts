@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -49,6 +49,7 @@ import { Readiness } from './readiness.ts';
 import { assertRestoredBooks } from './restored-books.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
+import { databaseBytes, usageOf } from './usage.ts';
 
 /**
  * A stopping server waits at most this long for another leader, for the last answers, and for the
@@ -359,7 +360,7 @@ export class ServerProcess {
 
   #topology(): GetTopologyResponse {
     const troubles = troublesOf(this.#audit?.view ?? []);
-    return topologyView(
+    const view = topologyView(
       this.#config,
       this.#release,
       this.#core,
@@ -369,9 +370,10 @@ export class ServerProcess {
       this.#access,
       {
         roomBytes: Math.max(0, this.#disk.freeBytes() - this.#config.limits.diskReserveBytes),
-        booksBytes: (unit) => booksBytes(booksFile(booksFolder(this.#folder.path), unit)),
+        booksBytes: (unit) => databaseBytes(booksFile(booksFolder(this.#folder.path), unit)),
       },
     );
+    return { ...view, usage: usageOf(this.#folder.path, this.#core, view.units) };
   }
 
   #work(): ServerWork {
@@ -520,11 +522,6 @@ export class ServerProcess {
 
 function booksFolder(dataFolder: string): string {
   return join(dataFolder, 'books');
-}
-
-function booksBytes(file: string): number {
-  const sizeOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-  return sizeOf(file) + sizeOf(`${existsSync(file) ? realpathSync(file) : file}-wal`);
 }
 
 function booksFiles(dataFolder: string, units: number): string[] {

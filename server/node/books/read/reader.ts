@@ -35,6 +35,12 @@ export class BooksReader {
     return this.#file.reading('meta', () => this.#index.get() as number);
   }
 
+  transferCount(): number {
+    const count = () =>
+      this.#file.database.prepare('SELECT transfer_count FROM meta').pluck().get();
+    return this.#file.reading('meta', count) as number;
+  }
+
   image(): BooksImage {
     return readImage(this.#file, this.#rows.pendings, () => this.index());
   }

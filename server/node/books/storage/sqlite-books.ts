@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { BooksImage, Fold } from '../../../../ledger/fold.ts';
+import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import type {
   AccountTransfersQuery,
   Books,
@@ -41,6 +42,7 @@ export class SqliteBooks implements Books {
   #build: SqliteBuild | null = null;
   /** The index is kept in memory, because servers ask hundreds of units for it at once. */
   #index: number;
+  #transferCount: number;
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
   constructor(unit: number, clusterId: string, reader: BooksReader, storage: UnitStorage) {
@@ -49,6 +51,12 @@ export class SqliteBooks implements Books {
     this.#reader = reader;
     this.#storage = storage;
     this.#index = reader.index();
+    this.#transferCount = reader.transferCount();
+  }
+
+  /** The file holds this many rows of transfers. */
+  get transferCount(): number {
+    return this.#transferCount;
   }
 
   get file(): string {
@@ -70,9 +78,13 @@ export class SqliteBooks implements Books {
       throw new Error(`the books of unit ${this.#unit} are ${this.#state}`);
     this.#state = 'committing';
     const { throughIndex } = fold;
+    const transferCount = this.#transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
     this.#storage.commit(fold, (error) => {
       if (this.#state === 'committing') this.#state = 'idle';
-      if (error === null) this.#index = throughIndex;
+      if (error === null) {
+        this.#index = throughIndex;
+        this.#transferCount = transferCount;
+      }
       done(error);
     });
   }
@@ -154,6 +166,7 @@ export class SqliteBooks implements Books {
         this.#reader.close();
         this.#reader = new BooksReader(file);
         this.#index = this.#reader.index();
+        this.#transferCount = this.#reader.transferCount();
         this.#build = null;
         dropOtherGenerations(file);
       } catch (cause) {

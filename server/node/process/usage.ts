@@ -1,0 +1,32 @@
+import { existsSync, realpathSync, statfsSync, statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { create } from '@bufbuild/protobuf';
+import { type Unit, type Usage, UsageSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { Server } from '../../core/server/server.ts';
+import { storeFile } from '../audit/log/store.ts';
+import { SqliteBooks } from '../books/storage/sqlite-books.ts';
+
+/** Measures what this server has and has used. `views` tell the sizes of its books. */
+export function usageOf(dataFolder: string, core: Server, views: readonly Unit[]): Usage {
+  const { user, system } = process.cpuUsage();
+  const { blocks, bsize } = statfsSync(dataFolder);
+  const kept = { rows: 0n, keptBytes: 0n };
+  for (const { id, booksBytes } of views) {
+    const unit = core.unit(id);
+    if (!(unit?.books instanceof SqliteBooks)) continue;
+    kept.rows += BigInt(unit.machine.accountCount + unit.books.transferCount);
+    kept.keptBytes += booksBytes + BigInt(databaseBytes(storeFile(dataFolder, id)));
+  }
+  return create(UsageSchema, {
+    cpuUs: BigInt(user + system),
+    cores: availableParallelism(),
+    diskBytes: BigInt(blocks) * BigInt(bsize),
+    ...kept,
+  });
+}
+
+/** Gives the size of an SQLite file with its write-ahead file, or 0 if there is none. */
+export function databaseBytes(file: string): number {
+  const sizeOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return sizeOf(file) + sizeOf(`${existsSync(file) ? realpathSync(file) : file}-wal`);
+}
