@@ -8,6 +8,9 @@ const U128_MAX = 2n ** 128n - 1n;
 
 export { formatId } from '../../client/index.ts';
 
+/** A cluster may have thousands of ledgers, which no message can list. */
+const LEDGERS_NAMED_MAX = 12;
+
 /** Reads a u128, or a number up to `max`, in decimal or as hex with 0x. */
 export function parseId(what: string, text: string, max = U128_MAX): bigint {
   try {
@@ -63,7 +66,9 @@ export function parseLedger(ledgers: readonly Ledger[], text: string): Ledger {
   if (found.length > 1) {
     throw new MisuseError(`'${text}' may be any of ${names(found)}: give the number`);
   }
-  throw new MisuseError(`there is no ledger ${text}; known are ${names(ledgers)}`);
+  const more = ledgers.length - LEDGERS_NAMED_MAX;
+  const known = `${names(ledgers.slice(0, LEDGERS_NAMED_MAX))}${more > 0 ? ` and ${more} more` : ''}`;
+  throw new MisuseError(`there is no ledger ${text}; known are ${known}`);
 }
 
 /** Reads an amount in the ledger's form, which may not be below 0. */
