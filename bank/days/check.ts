@@ -1,4 +1,4 @@
-import { formatAmount } from '../../client/index.ts';
+import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
 import { debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Institution, Present } from '../institution/institution.ts';
@@ -37,6 +37,7 @@ export async function checkDay(
   const present = await institution.present();
   const accrued = await accruedAt(institution, present, day);
   const sums = new Map<number, bigint>();
+  const spread = new Set<bigint>();
   const seen = { accounts: 0, loans: 0, owedParts: 0n };
   await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
@@ -47,7 +48,10 @@ export async function checkDay(
       seen.owedParts += parts;
     }
     seen.loans += loans.length;
-    seen.accounts += accounts.length;
+    // Every unit lists its part of a spread account.
+    const isFirstSight = ({ id, flags }: Account) =>
+      (flags & AccountFlag.spread) === 0 || (!spread.has(id) && spread.add(id));
+    seen.accounts += accounts.filter(isFirstSight).length;
     tell(seen.accounts);
   });
   const amount = (minor: bigint) => formatAmount(minor, institution.ledger.scale);

@@ -58,7 +58,7 @@ async function workDay(
       if (!(error instanceof BankError) || error.code !== 'refused') throw error;
       done.refusals = {
         count: done.refusals.count + 1,
-        first: done.refusals.first || error.message,
+        first: done.refusals.first || `borrower ${uncharged.loan.party}: ${error.message}`,
       };
     }
   };
