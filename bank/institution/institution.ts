@@ -130,7 +130,7 @@ export async function assertClusterFits(
       throw error;
     throw new BankError(
       'release_too_old',
-      `a server is too old to keep business days; upgrade all of them first (${error.message})`,
+      'a server is too old to keep business days; upgrade all of them first',
     );
   }
 }
