@@ -1,6 +1,15 @@
 export { BorrowerCode, OwnCode, TransferCode } from './basics/chart.ts';
 export { type Day, formatDay, parseDay } from './basics/dates.ts';
 export { BankError, type BankErrorCode } from './basics/error.ts';
+export {
+  type Bill,
+  estimate,
+  type Footprint,
+  type Measured,
+  type Prices,
+} from './cost/estimate.ts';
+export { footprintOf } from './cost/footprint.ts';
+export { measure } from './cost/measure.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay } from './days/close.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';

@@ -15,6 +15,7 @@ export type BankErrorCode =
   | 'insufficient_funds'
   | 'id_used'
   | 'release_too_old'
+  | 'nothing_measured'
   | 'refused';
 
 /** The code is stable, and the message names the field and what to do. Nothing is half done. */

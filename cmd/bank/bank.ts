@@ -7,7 +7,7 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { MisuseError } from '../terminal/exit.ts';
 import { toJson } from '../terminal/show.ts';
 import { register as demo } from './demo.ts';
-import { namesOf } from './institutions.ts';
+import { counted, namesOf } from './institutions.ts';
 
 export function register(program: Command): void {
   const bank = program.command('bank').description("open an institution, or see a bank's year");
@@ -50,6 +50,6 @@ async function open(
   console.log(
     flags.json
       ? toJson({ ...namesOf(institution), status, addedTerms, today, ok: true })
-      : `${institution.ledger.currency}: ${status}, ${addedTerms} terms added, the open day is ${today}`,
+      : `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
 }

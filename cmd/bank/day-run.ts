@@ -1,32 +1,25 @@
 import { BankError, formatDay, type Institution, workDays } from '../../bank/index.ts';
 import { Progress } from '../terminal/progress.ts';
 import { toJson } from '../terminal/show.ts';
-import { type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';
+import { counted, forEach, type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';
 
-/** A fault in the books of one institution does not keep the others from their work. */
-export async function runDays(
+export function runDays(
   institutions: readonly Institution[],
   flags: InstitutionsFlags,
 ): Promise<void> {
-  const faults: BankError[] = [];
-  for (const institution of institutions) {
-    await run(institution, flags).catch((error: unknown) => {
-      if (!(error instanceof BankError)) throw error;
-      faults.push(error);
-    });
-  }
-  const [first, ...others] = faults;
-  if (first === undefined) return;
-  for (const { message } of others) console.error(message);
-  throw first;
+  const progress = new Progress({ plain: true });
+  progress.step('working out interest');
+  return forEach(institutions, flags, (institution) => run(institution, flags, progress));
 }
 
-async function run(institution: Institution, { json }: InstitutionsFlags): Promise<void> {
+async function run(
+  institution: Institution,
+  { json }: InstitutionsFlags,
+  progress: Progress,
+): Promise<void> {
   const name = institution.ledger.currency;
-  const progress = new Progress({ plain: true });
   const refused = { count: 0, first: '' };
   let days = 0;
-  progress.step(`${name}: working out interest`);
   for await (const worked of workDays(institution, (day, loans) =>
     progress.update(`${name} ${formatDay(day)}: ${loans} loans are done`),
   )) {
@@ -36,7 +29,7 @@ async function run(institution: Institution, { json }: InstitutionsFlags): Promi
     console.log(
       json
         ? toJson({ ...namesOf(institution), ...worked, day, interest, ok: refusals.count === 0 })
-        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${loans} loans, ${charges} charges`,
+        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${counted(charges, 'charge')}`,
     );
     days += 1;
     refused.count += refusals.count;
@@ -46,6 +39,6 @@ async function run(institution: Institution, { json }: InstitutionsFlags): Promi
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${refused.count} charges were refused, and their loans' next charges will have those days too; first, ${refused.first}`,
+    `${name}: ${counted(refused.count, 'charge')} refused; a loan's next charge makes up for it. The first was of ${refused.first}`,
   );
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   checkDay,
   closeDay,
@@ -15,8 +16,11 @@ import { Progress } from '../terminal/progress.ts';
 import { table, timeText, toJson } from '../terminal/show.ts';
 import { runDays } from './day-run.ts';
 import {
+  counted,
+  forEach,
   type InstitutionsFlags,
   institutionsOf,
+  LEDGERS_AT_ONCE,
   namesOf,
   withInstitutions,
 } from './institutions.ts';
@@ -54,8 +58,10 @@ export function register(program: Command): void {
       .description("compare a closed day's balances with its single accounts (default: the last)"),
   ).action((date: string | undefined, flags: InstitutionsFlags) => {
     const asked = date === undefined ? undefined : parseDay('date', date);
-    return forInstitutions(flags, async (all) => {
-      for (const institution of all) await check(institution, asked, flags);
+    return forInstitutions(flags, (all) => {
+      const progress = new Progress({ plain: true });
+      progress.step('checking the books');
+      return forEach(all, flags, (institution) => check(institution, asked, flags, progress));
     });
   });
 }
@@ -89,38 +95,53 @@ async function close(all: readonly Institution[], day: Day, flags: CloseFlags): 
 }
 
 async function status(all: readonly Institution[], flags: InstitutionsFlags): Promise<void> {
-  const rows = [['institution', 'time zone', 'open day', 'last closed', 'days that lack work']];
-  for (const institution of all) {
-    const { ledger, timeZone, firstDay } = institution;
-    // The work never passes the open day, which is therefore read last.
-    const unworked = await firstUnworkedDay(institution);
-    const open = await institution.today();
-    const today = formatDay(open);
-    const lastClosed = open > firstDay ? formatDay(open - 1) : null;
-    const unworkedDays = open - unworked;
-    if (flags.json)
-      console.log(toJson({ ...namesOf(institution), timeZone, today, lastClosed, unworkedDays }));
-    else rows.push([ledger.currency, timeZone, today, lastClosed ?? 'none', `${unworkedDays}`]);
-  }
-  if (!flags.json) console.log(table(rows));
+  const found = new Map<Institution, Awaited<ReturnType<typeof statusOf>>>();
+  await inParallel(all, LEDGERS_AT_ONCE, async (one) => void found.set(one, await statusOf(one)));
+  const rows = all.map((one) => found.get(one)!);
+  console.log(
+    flags.json
+      ? rows.map(toJson).join('\n')
+      : table([
+          ['institution', 'time zone', 'open day', 'last closed', 'days that lack work'],
+          ...rows.map(({ institution, timeZone, today, lastClosed, unworkedDays }) => [
+            institution,
+            timeZone,
+            today,
+            lastClosed ?? 'none',
+            `${unworkedDays}`,
+          ]),
+        ]),
+  );
+}
+
+async function statusOf(institution: Institution) {
+  const { timeZone, firstDay } = institution;
+  // The work never passes the open day, which is therefore read last.
+  const unworked = await firstUnworkedDay(institution);
+  const open = await institution.today();
+  return {
+    ...namesOf(institution),
+    timeZone,
+    today: formatDay(open),
+    lastClosed: open > firstDay ? formatDay(open - 1) : null,
+    unworkedDays: open - unworked,
+  };
 }
 
 async function check(
   institution: Institution,
   asked: Day | undefined,
   flags: InstitutionsFlags,
+  progress: Progress,
 ): Promise<void> {
   const day = asked ?? Math.max((await institution.today()) - 1, institution.firstDay);
-  await institution.diary.closed(day);
   const name = `${institution.ledger.currency} ${formatDay(day)}`;
-  const progress = new Progress();
-  progress.step(`checking ${name}`);
   const found = await checkDay(institution, day, (accounts) =>
     progress.update(`checking ${name}: ${accounts} accounts`),
-  ).finally(() => progress.stop());
+  );
   const { accounts, loans, wrong } = found;
   const ok = wrong.length === 0;
-  const verdict = `${name}: ${accounts} accounts and ${loans} loans ${ok ? 'add up' : 'do not add up'}`;
+  const verdict = `${name}: ${accounts} accounts and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
   console.log(
     flags.json
       ? toJson({ ...namesOf(institution), ...found, day: formatDay(day), ok })

@@ -4,6 +4,7 @@ import { BankError, Institution } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
+import { exitWith } from '../terminal/exit-with.ts';
 import { addValue, parseLedger } from '../terminal/parse.ts';
 import { amountText } from '../terminal/show.ts';
 
@@ -16,7 +17,10 @@ export interface InstitutionsFlags extends ConnectionFlags {
   readonly all?: true;
 }
 
-const LEDGERS_AT_ONCE = 32;
+/** A short read is under way for this many institutions. */
+export const LEDGERS_AT_ONCE = 32;
+/** Each of these reads all its units at once, so more would keep customers waiting. */
+const JOBS_AT_ONCE = 16;
 
 export function withInstitution(command: Command): Command {
   return withConnection(
@@ -58,8 +62,32 @@ export async function institutionsOf(
   return Promise.all([...named].map((ledger) => Institution.load(client, ledger)));
 }
 
+/** Does a job for each institution. A fault in the books of one does not keep the others from theirs. */
+export async function forEach(
+  institutions: readonly Institution[],
+  flags: InstitutionsFlags,
+  job: (institution: Institution) => Promise<void>,
+): Promise<void> {
+  const faults: BankError[] = [];
+  await inParallel(institutions, JOBS_AT_ONCE, (institution) =>
+    job(institution).catch((error: unknown) => {
+      if (!(error instanceof BankError)) throw error;
+      const name = institution.ledger.currency;
+      const isClear = institutions.length === 1 || error.message.startsWith(name);
+      faults.push(isClear ? error : new BankError(error.code, `${name}: ${error.message}`));
+    }),
+  );
+  const last = faults.pop();
+  for (const fault of faults) exitWith(fault, flags.json === true);
+  if (last !== undefined) throw last;
+}
+
 export function moneyText({ ledger }: Institution, minor: bigint): string {
   return amountText({ ledgers: [ledger] }, ledger.number, minor);
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Every line of JSON about an institution begins with these fields. */

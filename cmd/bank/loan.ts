@@ -21,6 +21,7 @@ import {
   namesOf,
   withInstitution,
 } from './institutions.ts';
+import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';
 import { showLoan } from './loan-show.ts';
 
 interface OpenFlags extends InstitutionFlags {
@@ -48,7 +49,7 @@ type Booking = (loan: Loan, order: Order) => Promise<Record<string, bigint>> | P
 const PAY_IN = "pay the amount in from the institution's cash first";
 
 export function register(program: Command): void {
-  const loan = program.command('loan').description('open a loan, draw, repay, show, correct');
+  const loan = program.command('loan').description('open a loan, draw, repay, show, correct, cost');
   withInstitution(
     loan
       .command('open [borrower]')
@@ -89,6 +90,16 @@ export function register(program: Command): void {
       .requiredOption('--day <date>', 'the business day from which it counts')
       .option('--pay-in', `with --repay: ${PAY_IN}`),
   ).action(bookCorrection);
+  withInstitution(
+    withPrices(
+      loan
+        .command('cost <borrower>')
+        .description('what a loan has used of CPU and disk, and its share of the whole cluster'),
+    ),
+  ).action((borrower: string, flags: CostFlags) => {
+    const prices = pricesOf(flags);
+    return withLoan(borrower, flags, (found) => showCost(found, prices, flags));
+  });
 }
 
 function withOrder(command: Command): Command {

@@ -71,6 +71,10 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
     [{ change: '-10700', balance: '-10700' }],
   ]);
 
+  const [cost] = await ok('loan cost 7 --core-hour 0.04 --gb-month 0.08 --years 10');
+  expect(cost).toMatchObject({ closedDays: 3, accounts: 5, transfers: 15, clusterLoans: 1 });
+  for (const figure of Object.values(cost!.measured as object)) expect(figure).toBeGreaterThan(0);
+
   const refusals = {
     'day close 2024-01-09': '1 day_not_next',
     'day close 2024-02-30': '2 bad_input',

@@ -1,0 +1,83 @@
+import type { Account, Page, Topology } from '../../client/index.ts';
+import { BorrowerCode } from '../basics/chart.ts';
+import { BankError } from '../basics/error.ts';
+import type { Loan } from '../loans/loan.ts';
+import type { Measured } from './estimate.ts';
+
+/** Gives the view of each server of the cluster, once. It rejects if one is silent. */
+export type AskServers = () => Promise<readonly Topology[]>;
+
+const READING_MS = 1_000;
+const PAGE_ROWS = 2_048;
+
+/**
+ * Measures what the servers take for a row of the books, and for reading a loan as a day's work does.
+ * A server can't tell whom it works for, so both figures include all else that it does.
+ */
+export async function measure(loan: Loan, ask: AskServers): Promise<Measured> {
+  const before = await ask();
+  const rates = ratesOf(before, loan.unit);
+  const readings = await readLoans(loan);
+  const cpuUs = sum(await ask(), 'cpuUs') - sum(before, 'cpuUs');
+  // A server that has restarted meanwhile counts from 0 again.
+  if (cpuUs < 0) return measure(loan, ask);
+  return { ...rates, cpuSecondsPerReading: cpuUs / 1e6 / readings };
+}
+
+/** Works out the figures of the whole cluster for the rows of one unit. */
+export function ratesOf(
+  views: readonly Topology[],
+  unit: number,
+): Omit<Measured, 'cpuSecondsPerReading'> {
+  const units = views.flatMap((view) => view.units);
+  const copies = units.filter(({ id, hasCopy }) => id === unit && hasCopy).length;
+  const booked = units.reduce((all, { transfersLed }) => all + transfersLed, 0);
+  if (booked === 0)
+    throw new BankError(
+      'nothing_measured',
+      'the servers have booked no transfer since they started, so none has a price yet; ask again after some',
+    );
+  // Servers with one host share its cores and its disk.
+  const machines = [...new Map(views.map((view) => [hostOf(view), view])).values()];
+  return {
+    cpuSecondsPerRow: sum(views, 'cpuUs') / 1e6 / booked,
+    bytesPerRow: (copies * sum(views, 'keptBytes')) / sum(views, 'rows'),
+    cores: sum(machines, 'cores'),
+    diskBytes: sum(machines, 'diskBytes'),
+  };
+}
+
+/** Reads the institution's loans in the loan's unit round and round, and counts the readings. */
+async function readLoans({ institution, unit, contract }: Loan): Promise<number> {
+  const { client, diary, ledger } = institution;
+  const lastClosed = (await institution.today()) - 1;
+  const at = lastClosed < contract.firstDay ? 0n : await diary.cutOf(lastClosed, unit);
+  const query = { unit, at, ledger: ledger.number, code: BorrowerCode.principal, limit: PAGE_ROWS };
+  const endMs = performance.now() + READING_MS;
+  let loans = 0;
+  for (let pageToken: Uint8Array | null = null; performance.now() < endMs; ) {
+    const page: Page<Account> = await client.accountPage({
+      ...query,
+      ...(pageToken && { pageToken }),
+    });
+    loans += page.rows.length;
+    pageToken = page.nextPageToken;
+  }
+  return Math.max(1, loans);
+}
+
+function sum(views: readonly Topology[], field: keyof NonNullable<Topology['usage']>): number {
+  return views.reduce((all, { serverId, usage }) => {
+    if (usage !== undefined) return all + usage[field];
+    throw new BankError(
+      'release_too_old',
+      `server ${serverId} is too old to tell what it uses; upgrade it first`,
+    );
+  }, 0);
+}
+
+function hostOf({ serverId, servers }: Topology): string {
+  return (
+    servers.find(({ id }) => id === serverId)?.peerAddress.replace(/:\d+$/, '') ?? `${serverId}`
+  );
+}

@@ -1,0 +1,116 @@
+import type { Command } from 'commander';
+import {
+  type Bill,
+  estimate,
+  type Footprint,
+  footprintOf,
+  type Loan,
+  type Measured,
+  measure,
+  type Prices,
+} from '../../bank/index.ts';
+import type { Topology } from '../../client/index.ts';
+import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
+import { FailedError, MisuseError } from '../terminal/exit.ts';
+import { Progress } from '../terminal/progress.ts';
+import { table, toJson } from '../terminal/show.ts';
+import { counted, type InstitutionFlags, namesOf } from './institutions.ts';
+
+export interface CostFlags extends InstitutionFlags {
+  readonly coreHour: string;
+  readonly gbMonth: string;
+  readonly years: string;
+}
+
+export function withPrices(command: Command): Command {
+  return command
+    .requiredOption('--core-hour <price>', 'the price of one core for an hour, in any currency')
+    .requiredOption('--gb-month <price>', 'the price of one GB of disk for a month')
+    .requiredOption('--years <n>', 'for how long accounts and transfers are kept');
+}
+
+export function pricesOf({ coreHour, gbMonth, years }: CostFlags): Prices {
+  return {
+    coreHour: parseDecimal('--core-hour', coreHour, '0.04'),
+    gbMonth: parseDecimal('--gb-month', gbMonth, '0.08'),
+    years: parseDecimal('--years', years, '10'),
+  };
+}
+
+function parseDecimal(flag: string, text: string, example: string): number {
+  if (/^\d{1,12}(\.\d{1,12})?$/.test(text)) return Number(text);
+  throw new MisuseError(`${flag} takes a number from 0 on, such as ${example}, got '${text}'`);
+}
+
+export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Promise<void> {
+  const progress = new Progress();
+  try {
+    progress.step('measuring the servers');
+    const measured = await measure(loan, () => askEach(flags));
+    progress.step("counting the loan's transfers");
+    const footprint = await footprintOf(loan);
+    progress.done();
+    const { used, share } = estimate(footprint, measured, prices);
+    const names = { ...namesOf(loan.institution), borrower: loan.party };
+    console.log(
+      flags.json
+        ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
+        : [
+            `borrower ${names.borrower} of ${names.institution}, in the currency of your prices`,
+            billsText(used, share, footprint, prices),
+            ...methodLines(footprint, measured),
+          ].join('\n'),
+    );
+  } finally {
+    progress.stop();
+  }
+}
+
+/** A sum without one of the servers would be too low, so there is none. */
+async function askEach(flags: CostFlags): Promise<Topology[]> {
+  const answers = await askAll(flags);
+  // Two addresses may lead to one server.
+  const views = new Map(topologiesOf(answers).map((view) => [view.serverId, view]));
+  const members = [...views.values()].flatMap(({ servers }) => servers);
+  if (views.size > 0 && members.every(({ id }) => views.has(id))) return [...views.values()];
+  throw new FailedError(
+    `the cost is measured on every server, and ${silentTexts(answers)[0] ?? 'one is missing'}; ask again once all answer`,
+    { code: 'server_silent' },
+  );
+}
+
+function billsText(used: Bill, share: Bill, loan: Footprint, { years }: Prices): string {
+  const row = (name: string, bill: Bill, time: string) => [
+    `  ${name}`,
+    figure(bill.cost),
+    `${figure(bill.cpuCost)} for ${figure(bill.cpuSeconds)} s`,
+    `${figure(bill.diskCost)} for ${bytesText(bill.bytes)} over ${time}`,
+  ];
+  return table([
+    ['', 'cost', 'CPU', 'disk'],
+    row('what it used', used, counted(years, 'year')),
+    row('its share of the cluster', share, counted(loan.closedDays + 1, 'day')),
+  ]);
+}
+
+function methodLines(loan: Footprint, measured: Measured): string[] {
+  return [
+    `used: ${loan.accounts} accounts, ${counted(loan.transfers, 'transfer')}, ${counted(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and diary entries`,
+    `  an account or transfer takes ${figure(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} in all copies, a reading ${figure(measured.cpuSecondsPerReading * 1e3)} ms`,
+    '  these include idle time, other work and write-ahead files, so they are high on a small or quiet cluster',
+    `share: 1/${loan.clusterLoans} of ${counted(measured.cores, 'core')} and ${bytesText(measured.diskBytes)} of disk, used or not`,
+  ];
+}
+
+function figure(value: number): string {
+  return value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
+}
+
+function bytesText(bytes: number): string {
+  const units = ['bytes', 'kB', 'MB', 'GB', 'TB'];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, i) => bytes >= 1_000 ** i),
+  );
+  return `${figure(bytes / 1_000 ** power)} ${units[power]}`;
+}
