@@ -13,6 +13,7 @@ import { register as registerDisbursements } from './disbursements.ts';
 import { register as registerExport } from './export.ts';
 import { register as registerFailover } from './failover.ts';
 import { register as registerGrowth } from './growth.ts';
+import { register as registerInstitutions } from './institutions.ts';
 import { register as registerMachine } from './machine.ts';
 import { register as registerOverload } from './overload.ts';
 import { register as registerPeers } from './peers.ts';
@@ -70,6 +71,7 @@ export function register(program: Command): void {
   registerExport(command);
   registerFailover(command);
   registerGrowth(command);
+  registerInstitutions(command);
   registerMachine(command);
   registerOverload(command);
   registerPeers(command);

@@ -1,0 +1,147 @@
+import { hash } from 'node:crypto';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
+import {
+  checkDay,
+  closeDay,
+  draw,
+  type Institution,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  workDays,
+} from '../../bank/index.ts';
+import { type EvenkeelClient, id, jsonReplacer } from '../../client/index.ts';
+import { clientsOf } from '../../live/cluster/clients.ts';
+import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { charterOf, contractOf, FIRST_DAY, LIMIT } from './plan.ts';
+
+export interface InstitutionsOptions extends OnClusterOptions {
+  readonly institutions: number;
+}
+
+export interface InstitutionsReport {
+  readonly institutions: number;
+  readonly loans: number;
+  /** The last institutions are opened one after the other, and these are the times of one. */
+  readonly open_ms: { readonly median: number; readonly max: number };
+  /** The first institution closes its day alone, and does the day's work. */
+  readonly close_one_seconds: number;
+  /** This many accounts and transfers of the others were compared before and after that. */
+  readonly rows_compared: number;
+  /** All others then close that day together. */
+  readonly close_all_seconds: number;
+  readonly work_all_seconds: number;
+  readonly check_all_seconds: number;
+  readonly wrong: readonly string[];
+  readonly ok: boolean;
+}
+
+/** The commands work for as many institutions at once. */
+const AT_ONCE = 16;
+const OPENINGS_TIMED = 20;
+const LOANS_EACH = 2;
+const DRAWN = 1_000_000n;
+const WRONG_SHOWN_MAX = 20;
+const PATIENCE = { retryWindowMs: 120_000 };
+
+/** Opens many institutions on a cluster of its own, closes a day of one, and then of all. */
+export function benchInstitutions(options: InstitutionsOptions): Promise<InstitutionsReport> {
+  return onCluster(options, { zones: 3 }, (cluster) =>
+    run(clientsOf(cluster, PATIENCE)[0]!, options),
+  );
+}
+
+async function run(client: EvenkeelClient, options: InstitutionsOptions) {
+  const { institutions, progress } = options;
+  const timed = async <T>(step: string, work: () => Promise<T>) => {
+    progress(step);
+    const began = performance.now();
+    const result = await work();
+    return { result, seconds: Math.round((performance.now() - began) / 10) / 100 };
+  };
+  const { all, openMs } = await openAll(client, options);
+  const [first, ...others] = all as [Institution, ...Institution[]];
+  progress('opening loans');
+  await inParallel(all, AT_ONCE, openLoans);
+
+  const closing = { day: FIRST_DAY, withMissed: false, nowMs: Date.now() };
+  const work = async (one: Institution) => void (await Array.fromAsync(workDays(one)));
+  const before = await digestsOf(client);
+  const closeOne = await timed('closing a day of one', async () => {
+    await closeDay([first], closing);
+    await work(first);
+  });
+  const after = await digestsOf(client);
+  const hasChanged = ({ ledger }: Institution) =>
+    before.get(ledger.number)!.digest !== after.get(ledger.number)!.digest;
+  const wrong = others.filter(hasChanged).map(({ ledger }) => `${ledger.currency} has changed`);
+  if (!hasChanged(first)) wrong.push('the close of the first left no trace in its own books');
+
+  const closeAll = await timed('closing that day of all', () => closeDay(others, closing));
+  const cuts = new Set(closeAll.result.map(({ closed }) => closed.epoch)).size;
+  if (cuts !== 1) wrong.push(`the others were closed by ${cuts} cuts`);
+  const workAll = await timed("doing the day's work", () => inParallel(others, AT_ONCE, work));
+  const checkAll = await timed('checking the day', () =>
+    inParallel(all, AT_ONCE, async (one) => {
+      const found = await checkDay(one, FIRST_DAY);
+      wrong.push(...found.wrong.map((line) => `${one.ledger.currency}: ${line}`));
+    }),
+  );
+  return {
+    institutions,
+    loans: institutions * LOANS_EACH,
+    open_ms: { median: openMs[openMs.length >> 1]!, max: openMs.at(-1)! },
+    close_one_seconds: closeOne.seconds,
+    rows_compared: others.reduce((sum, { ledger }) => sum + before.get(ledger.number)!.rows, 0),
+    close_all_seconds: closeAll.seconds,
+    work_all_seconds: workAll.seconds,
+    check_all_seconds: checkAll.seconds,
+    wrong: wrong.slice(0, WRONG_SHOWN_MAX),
+    ok: wrong.length === 0,
+  };
+}
+
+/** The times of the openings ascend. */
+async function openAll(
+  client: EvenkeelClient,
+  { institutions, progress, onWait }: InstitutionsOptions,
+): Promise<{ all: Institution[]; openMs: number[] }> {
+  progress(`opening ${institutions} institutions`);
+  const all: Institution[] = [];
+  const open = async (n: number) => {
+    onWait?.(`opening institution ${n} of ${institutions}`);
+    const charter = parseCharter({ ...charterOf(365), name: `bank-${n}`, ledger: 10_000 + n });
+    all[n - 1] = (await openInstitution(client, charter)).institution;
+  };
+  const numbers = Array.from({ length: institutions }, (_, i) => i + 1);
+  await inParallel(numbers.slice(0, -OPENINGS_TIMED), AT_ONCE, open);
+  const openMs: number[] = [];
+  for (const n of numbers.slice(-OPENINGS_TIMED)) {
+    const began = performance.now();
+    await open(n);
+    openMs.push(Math.round(performance.now() - began));
+  }
+  return { all, openMs: openMs.sort((a, b) => a - b) };
+}
+
+/** Every institution has the same borrowers, so only the ledger keeps their accounts apart. */
+async function openLoans(institution: Institution): Promise<void> {
+  await Promise.all(
+    Array.from({ length: LOANS_EACH }, async (_, borrower) => {
+      const { loan } = await openLoan(institution, { ...contractOf(borrower), limit: LIMIT });
+      await draw(loan, { id: id(), amount: DRAWN });
+    }),
+  );
+}
+
+/** Hashes every field of each ledger's accounts and transfers, among which is its diary. */
+async function digestsOf(client: EvenkeelClient) {
+  const ledgers = new Map<number, { digest: string; rows: number }>();
+  for (const table of [client.queryAccounts(), client.queryTransfers()])
+    for await (const row of table) {
+      const { digest = '', rows = 0 } = ledgers.get(row.ledger) ?? {};
+      const next = hash('sha256', digest + JSON.stringify(row, jsonReplacer));
+      ledgers.set(row.ledger, { digest: next, rows: rows + 1 });
+    }
+  return ledgers;
+}
