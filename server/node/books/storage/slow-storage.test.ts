@@ -197,6 +197,7 @@ testIfExhaustive(
     expect(failed).toBe(0);
     expect(unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
     expect(books.load().transferCount).toBe(BATCHES * BATCH);
+    expect(books).toHaveProperty('transferCount', BATCHES * BATCH);
     const verified = verifyBooks(join(folder, 'unit-1.sqlite'), () => {});
     expect(verified).toMatchObject({ rows: BATCHES * BATCH, difference: null });
   },
