@@ -35,7 +35,7 @@ export class Operator {
     return this.#next() === null && !this.#isAsking;
   }
 
-  /** So many tries in a row have made no change. */
+  /** Counts the tries in a row that have made no change. */
   get refusals(): number {
     return this.#refusals;
   }
