@@ -13,8 +13,8 @@ export interface Uncharged {
   readonly principal: Principal;
 }
 
-/** More loans in one request would keep their unit from its customers for longer. */
-const BATCH_LOANS = 64;
+/** One call takes no more accounts. */
+const BATCH_LOANS = 256;
 
 /** Loans are read together in these batches. */
 export function inBatches(loans: readonly Loan[]): Loan[][] {

@@ -24,10 +24,12 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
   const wantsBalances = isPart || hasBit(filter, FilterBit.balances);
   const balances = wantsBalances ? new PageBalances(history, reversed) : null;
   let { from, to } = boundsOf(filter);
+  let isOver = false;
   const page = collectPage({
     limit: filter[FilterWord.limit]!,
     next: (max) => {
-      const rows = from > to ? [] : history.rows(from, to, reversed, max);
+      const rows = isOver || from > to ? [] : history.rows(from, to, reversed, max);
+      isOver = rows.length < max;
       const last = rows.at(-1);
       if (last !== undefined && reversed) to = rowTimestampOf(last) - 1n;
       else if (last !== undefined) from = rowTimestampOf(last) + 1n;

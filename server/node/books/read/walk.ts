@@ -65,6 +65,7 @@ function startAtOrAfter(
   rows: number,
   timestamp: bigint,
 ): bigint {
+  if (timestamp >= query.newestRowTimestamp) return query.newestRowTimestamp;
   const entry = history.historyTimestamp(query.accountId, timestamp, rows);
   return entry !== null && entry < query.newestRowTimestamp ? entry : query.newestRowTimestamp;
 }
