@@ -1,91 +1,23 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { daysFrom } from '../bank/basics/dates.ts';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import { totalsOf } from '../bank/days/totals.ts';
 import {
   chargeFee,
-  checkDay,
   closeDay,
   correct,
   draw,
   Institution,
-  type Loan,
   openInstitution,
-  openLoan,
   parseCharter,
-  parseDay,
   repay,
   standingOf,
   TransferCode,
-  workDays,
 } from '../bank/index.ts';
-import { EvenkeelClient, id } from '../client/index.ts';
-import { until } from '../live/until.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { id } from '../client/index.ts';
+import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
-const FIRST = parseDay('day', '2024-01-01');
-/** At this rate 1,000.00 cost 1.00 a day. */
-const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
-
-let cluster: GuardedCluster;
-let client: EvenkeelClient;
-let ledgers = 10_000;
-
-beforeAll(async () => {
-  cluster = await GuardedCluster.start(1, { administrators: [] });
-  client = new EvenkeelClient({ addresses: cluster.addresses });
-  const hasRules = async () => {
-    const { units, ruleVersion } = await client.topology();
-    return units.every((unit) => unit.ruleVersion === ruleVersion);
-  };
-  await until('the newest rules', 10_000, hasRules);
-});
-
-afterAll(async () => {
-  client.close();
-  await cluster.remove();
-});
-
-async function newBank(terms: object[] = [TERMS]) {
-  ledgers += 1;
-  const file = {
-    name: `bank-${ledgers}`,
-    ledger: ledgers,
-    scale: 2,
-    timeZone: 'America/Argentina/Buenos_Aires',
-    firstDay: '2024-01-01',
-    terms,
-  };
-  const { institution } = await openInstitution(client, parseCharter(file));
-  const close = (day: number, withMissed = true) =>
-    closeDay([institution], { day: FIRST + day, withMissed, nowMs: Date.now() });
-  const work = (by = institution) => Array.fromAsync(workDays(by));
-  const lend = async (amount: bigint, unit = 1, dueDate = 6) => {
-    const party = await client.partyIn(unit);
-    const { loan } = await openLoan(institution, {
-      party,
-      product: 1,
-      margin: 0,
-      dueDate,
-      limit: 5_000_00n,
-    });
-    await draw(loan, { id: id(), amount });
-    return loan;
-  };
-  const wrong = async () => (await checkDay(institution, (await institution.today()) - 1)).wrong;
-  return { file, institution, close, work, lend, wrong };
-}
-
-async function chargesOf(loan: Loan): Promise<bigint[]> {
-  const rows = client.statement(loan.account('interestDue'), { code: TransferCode.charge });
-  return (await Array.fromAsync(rows)).map(({ amount }) => amount);
-}
-
-const refusal = (asked: Promise<unknown>) =>
-  asked.then(
-    () => 'done',
-    (error: { code: string }) => error.code,
-  );
+const { client, newBank } = await startBanks();
 
 describe('an institution', () => {
   it('is opened once, takes later terms, and refuses to change what holds', async () => {

@@ -1,0 +1,71 @@
+import { afterAll } from 'vitest';
+import {
+  checkDay,
+  closeDay,
+  draw,
+  type Loan,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  parseDay,
+  TransferCode,
+  workDays,
+} from '../bank/index.ts';
+import { EvenkeelClient, id } from '../client/index.ts';
+import { until } from '../live/until.ts';
+import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+
+export const FIRST = parseDay('day', '2024-01-01');
+/** At this rate 1,000.00 cost 1.00 a day. */
+export const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
+
+/** Starts a server with two units in this process, for the tests of one file. */
+export async function startBanks() {
+  const cluster = await GuardedCluster.start(1, { administrators: [] });
+  const client = new EvenkeelClient({ addresses: cluster.addresses });
+  afterAll(async () => {
+    client.close();
+    await cluster.remove();
+  });
+  await until('the newest rules', 10_000, async () => {
+    const { units, ruleVersion } = await client.topology();
+    return units.every((unit) => unit.ruleVersion === ruleVersion);
+  });
+  let ledgers = 10_000;
+  return { client, newBank: (terms: object[] = [TERMS]) => newBank(client, ++ledgers, terms) };
+}
+
+async function newBank(client: EvenkeelClient, ledger: number, terms: object[]) {
+  const file = {
+    name: `bank-${ledger}`,
+    ledger,
+    scale: 2,
+    timeZone: 'America/Argentina/Buenos_Aires',
+    firstDay: '2024-01-01',
+    terms,
+  };
+  const { institution } = await openInstitution(client, parseCharter(file));
+  const close = (day: number, withMissed = true) =>
+    closeDay([institution], { day: FIRST + day, withMissed, nowMs: Date.UTC(2100, 0) });
+  const work = (by = institution) => Array.fromAsync(workDays(by));
+  const lend = async (amount: bigint, unit = 1, dueDate = 6, limit = 5_000_00n) => {
+    const party = await client.partyIn(unit);
+    const { loan } = await openLoan(institution, { party, product: 1, margin: 0, dueDate, limit });
+    await draw(loan, { id: id(), amount });
+    return loan;
+  };
+  const wrong = async () => (await checkDay(institution, (await institution.today()) - 1)).wrong;
+  return { file, institution, close, work, lend, wrong };
+}
+
+export async function chargesOf(loan: Loan): Promise<bigint[]> {
+  const { client } = loan.institution;
+  const rows = client.statement(loan.account('interestDue'), { code: TransferCode.charge });
+  return (await Array.fromAsync(rows)).map(({ amount }) => amount);
+}
+
+export const refusal = (asked: Promise<unknown>) =>
+  asked.then(
+    () => 'done',
+    (error: { code: string }) => error.code,
+  );
