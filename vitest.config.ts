@@ -20,7 +20,7 @@ const SLOW = [
   'sim/run/swarm.test.ts',
   'sim/scenarios/log-cuts.test.ts',
   'sim/scenarios/members.test.ts',
-  'test/bank.test.ts',
+  'test/bank*.test.ts',
   'test/mutants/test-runs.test.ts',
 ];
 
