@@ -81,7 +81,7 @@ export async function bookAfterCharging(
     const [uncharged] = await unchargedOf([loan], present.today);
     await chargeThrough(uncharged!, present.today - 1, present);
     const owed = await loan.balances();
-    const stopped = await loan.book(what, await chainFor(owed, present));
+    const stopped = await loan.book(what, neverAlone(loan, await chainFor(owed, present)));
     if (stopped === null) return;
     const now = await loan.balances();
     if (DEBTS.some((debt) => now[debt] !== owed[debt])) continue;
@@ -96,6 +96,16 @@ export async function bookAfterCharging(
     'refused',
     `others kept changing the loan, so ${what} was not booked; ask again`,
   );
+}
+
+/**
+ * An order's first transfer must be the same in every try, and the flag `linked` is a part of it.
+ * Without that a repeated order would be refused as another one once the debts have come or gone.
+ */
+function neverAlone(loan: Loan, transfers: NewTransfer[]): NewTransfer[] {
+  if (transfers.length > 1) return transfers;
+  const granted = loan.institution.own('granted');
+  return [...transfers, loan.transfer(TransferCode.limit, granted, loan.account('undrawn'), 0n)];
 }
 
 /** The books tell what was paid, since an earlier try may have booked it. */

@@ -1,0 +1,43 @@
+import { describe, expect, it } from 'vitest';
+import { derivedId } from '../bank/basics/derived-id.ts';
+import {
+  correct,
+  draw,
+  type Loan,
+  openLoan,
+  repay,
+  standingOf,
+  TransferCode,
+} from '../bank/index.ts';
+import { id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
+import { chargesOf, FIRST, refusal, startBanks } from './bank-setup.ts';
+
+const { client, newBank } = await startBanks();
+
+/** Books a transfer that is none of the bank's. */
+async function book(...transfers: NewTransfer[]): Promise<void> {
+  for (const one of transfers) expect((await client.transfer(one)).status).toBe('created');
+}
+
+function closing(loan: Loan) {
+  const transfer = loan.transfer(77, loan.account('interestDue'), loan.account('current'), 0n);
+  return pending({ ...transfer, flags: TransferFlag.closingDebit });
+}
+
+describe('an order that is sent again', () => {
+  it.each(['repay', 'correct'] as const)(
+    'is known by %s, though it has left no debt',
+    async (by) => {
+      const loan = await (await newBank()).lend(1_000_00n);
+      const send = (order: { id: bigint; amount: bigint }) =>
+        by === 'repay'
+          ? repay(loan, { ...order, paysIn: true })
+          : correct(loan, { ...order, paysIn: true, kind: 'repayment', day: FIRST });
+      const [all, spare] = [id(), id()].map((one) => ({ id: one, amount: 1_000_00n }));
+      for (const order of [all, all, spare]) await send(order!);
+      await draw(loan, { id: id(), amount: 1_00n });
+      await send(spare!);
+      expect(await loan.balances()).toMatchObject({ principal: 1_00n, current: 2_001_00n });
+    },
+  );
+});
