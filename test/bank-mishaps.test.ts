@@ -41,3 +41,25 @@ describe('an order that is sent again', () => {
     },
   );
 });
+
+describe('transfers of other programs', () => {
+  it("are not taken for a charge or a correction, though they have such a one's code", async () => {
+    const { institution, close, work, lend, wrong } = await newBank();
+    await close(1);
+    const [a, b] = [await lend(1_000_00n), await lend(1_000_00n)];
+    const stranger = 1110n;
+    await client.createAccounts([{ id: stranger, ledger: institution.ledger.number, code: 1 }]);
+    await close(2);
+    const { charge, correction } = TransferCode;
+    await book(
+      { ...a.transfer(charge, a.account('interestDue'), stranger, 7n), userData32: FIRST + 3 },
+      b.transfer(correction, b.account('principal'), stranger, 1_000_00n),
+      b.transfer(correction, stranger, institution.own('corrections'), 1n),
+    );
+    await close(4);
+    await work();
+    expect([await chargesOf(a), await chargesOf(b)]).toEqual([[7n, 3_00n], [5_00n]]);
+    await close(5);
+    expect(await wrong()).toEqual([]);
+  });
+});

@@ -21,6 +21,10 @@ export function derivedId(day: Day, name: string, attempt: number): bigint {
   return (BigInt(day * DAY_MS) << 80n) | hashed;
 }
 
+export function isDerivedFrom(id: bigint, day: Day): boolean {
+  return id >> 80n === BigInt(day * DAY_MS);
+}
+
 /** Says who has booked a thing: this call, or another one with the same or with other content. */
 export type Booked = 'created' | 'exists' | 'differs';
 

@@ -1,5 +1,5 @@
 import { formatAmount, type Transfer } from '../../client/index.ts';
-import { BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, borrowerAccountId, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
@@ -57,9 +57,12 @@ export class DayInterest {
       const isOfDay =
         row.bookedTimestamp > (await institution.startOf(day, unit)) &&
         row.bookedTimestamp <= (await diary.cutOf(day, unit));
-      if (!isOfDay || Number(BigInt.asUintN(16, accountId)) !== BorrowerCode.principal) continue;
-      const { contract } = await Loan.load(institution, accountId >> 64n);
-      const { amount, countsFrom } = movementOf(accountId, row, day);
+      const party = accountId >> 64n;
+      const principal = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal);
+      if (!isOfDay || accountId !== principal) continue;
+      const loan = await Loan.load(institution, party);
+      const { contract } = loan;
+      const { amount, countsFrom } = movementOf(loan, row, day);
       const parts = amount * costOfDays(this.#terms, contract, countsFrom, day - 1);
       this.#corrections.set(
         contract.product,

@@ -1,6 +1,7 @@
 import type { AccountTransfers, Transfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
 import type { Loan } from './loan.ts';
 
 /** A loan is charged through this day. The numbers are parts of a minor unit. */
@@ -29,6 +30,12 @@ function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
   };
 }
 
+/** Another program may use the same code, but its ids do not follow from a first day. */
+function isCharge({ id, userData128 }: Transfer): boolean {
+  const first = Number(BigInt.asUintN(32, userData128));
+  return first > 0 && isDerivedFrom(id, first);
+}
+
 /** Says how far each loan is charged, by what was booked up to the time `to`, or up to now. */
 export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Charged[]> {
   const query = {
@@ -44,9 +51,9 @@ export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Cha
   const charges: Charged[] = [];
   for (const [i, { contract }] of loans.entries()) {
     let page = pages.get(ids[i]!);
-    while (page?.transfers.length === 0 && page.nextPageToken !== null)
+    while (page !== undefined && !page.transfers.some(isCharge) && page.nextPageToken !== null)
       page = await client.accountTransfers(ids[i]!, { ...query, pageToken: page.nextPageToken });
-    const last = page?.transfers[0];
+    const last = page?.transfers.find(isCharge);
     const never = { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
     charges.push(last === undefined ? never : chargedOf(last));
   }

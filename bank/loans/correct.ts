@@ -3,7 +3,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { type Course, courseOf, type LoanEvent } from '../interest/as-if.ts';
-import { type Loan, type LoanBalances, movementOf } from './loan.ts';
+import { isCorrection, type Loan, type LoanBalances, movementOf } from './loan.ts';
 import { bookAfterCharging, offerOf, type Repayment } from './repay.ts';
 
 export interface Correction extends Repayment {
@@ -65,23 +65,25 @@ async function eventsOf(loan: Loan, today: Day): Promise<LoanEvent[]> {
   return events;
 }
 
+/** Other programs may use the bank's codes, so the accounts of a transfer must fit too. */
 function eventOf(loan: Loan, row: AccountTransfer, day: Day): LoanEvent | null {
-  switch (row.code) {
-    case TransferCode.repayment:
-      return { day, kind: 'repayment', amount: row.userData128 };
-    case TransferCode.backdatedRepayment:
-      return { day: row.userData32, kind: 'repayment', amount: row.userData128 };
-    case TransferCode.backdatedDraw:
-      return { day: row.userData32, kind: 'draw', amount: row.userData128 };
-    case TransferCode.fee:
-      return { day, kind: 'fee', amount: row.amount };
-    // These follow from the repayments and corrections above.
-    case TransferCode.payment:
-    case TransferCode.correction:
-      return null;
-    default:
-      return { day, kind: 'draw', amount: movementOf(loan.account('principal'), row, day).amount };
+  const { code, debitAccountId, creditAccountId, amount, userData32, userData128 } = row;
+  if ([debitAccountId, creditAccountId].includes(loan.account('principal'))) {
+    // Payments and corrections follow from the offers below.
+    const isPayment = code === TransferCode.payment && debitAccountId === loan.account('current');
+    if (isPayment || isCorrection(loan, row)) return null;
+    return { day, kind: 'draw', amount: movementOf(loan, row, day).amount };
   }
+  if (code === TransferCode.fee)
+    return debitAccountId === loan.account('feesDue') ? { day, kind: 'fee', amount } : null;
+  const isOffer =
+    debitAccountId === loan.institution.own('cash') && (amount === 0n || amount === userData128);
+  if (!isOffer) return null;
+  return {
+    day: code === TransferCode.repayment ? day : userData32,
+    kind: code === TransferCode.backdatedDraw ? 'draw' : 'repayment',
+    amount: userData128,
+  };
 }
 
 /** The current account settles the rest, so nothing stays on the account for corrections. */

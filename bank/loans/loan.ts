@@ -134,11 +134,21 @@ export class Loan {
 }
 
 /** `row` is a transfer of the account for the principal, which was booked on `day`. */
-export function movementOf(accountId: bigint, row: AccountTransfer, day: Day): Movement {
+export function movementOf(loan: Loan, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
-  const amount = row.debitAccountId === accountId ? row.amount : -row.amount;
-  const countsFrom = row.code === TransferCode.correction ? Math.min(row.userData32, day) : day;
+  const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
+  const countsFrom = isCorrection(loan, row)
+    ? Math.min(Math.max(row.userData32, loan.contract.firstDay), day)
+    : day;
   return { day, countsFrom, amount: isPosted ? amount : 0n };
+}
+
+/** Another program may use the same code, so a correction is known by the account that it passes. */
+export function isCorrection({ institution }: Loan, row: AccountTransfer): boolean {
+  return (
+    row.code === TransferCode.correction &&
+    [row.debitAccountId, row.creditAccountId].includes(institution.own('corrections'))
+  );
 }
 
 export function assertPositive(field: string, amount: bigint): void {

@@ -48,7 +48,7 @@ export async function principalsSince(
   const ids = loans.map((loan) => loan.account('principal'));
   const pages = byAccount(await client.statementPages(ids, query));
   const principals: Principal[] = [];
-  for (const id of ids) {
+  for (const [i, id] of ids.entries()) {
     let page: AccountTransfers = pages.get(id)!;
     let opening = debitBalance(page.account);
     const rows = [...page.transfers];
@@ -60,7 +60,7 @@ export async function principalsSince(
     for (const row of rows.reverse()) {
       const since = movements.at(-1)?.day ?? first;
       const day = await institution.diary.dayOf(unit, row.bookedTimestamp, since, today);
-      movements.push(movementOf(id, row, day));
+      movements.push(movementOf(loans[i]!, row, day));
       opening -= movements.at(-1)!.amount;
     }
     principals.push({ opening, movements });
