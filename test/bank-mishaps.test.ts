@@ -62,4 +62,21 @@ describe('transfers of other programs', () => {
     await close(5);
     expect(await wrong()).toEqual([]);
   });
+
+  it('that have paid the principal earn no interest after a backdated repayment', async () => {
+    const { institution, close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    const [cash, { repayment, payment }] = [institution.own('cash'), TransferCode];
+    await book({
+      ...loan.transfer(repayment, loan.account('current'), cash, 1n),
+      userData128: id(),
+    });
+    await close(1);
+    await book(loan.transfer(payment, cash, loan.account('principal'), 1_000_00n));
+    await close(9);
+    await correct(loan, { id: id(), kind: 'repayment', amount: 501_00n, day: FIRST + 1 });
+    await close(10);
+    // The first day has cost 1.00 and the second one 0.50, and 2.00 were charged.
+    expect((await standingOf(loan)).uncharged).toBe(-50n);
+  });
 });

@@ -40,6 +40,8 @@ export function courseOf(
     for (const { kind, amount } of today) {
       if (kind !== 'repayment') {
         owed[kind === 'fee' ? 'fees' : 'principal'] += amount;
+        // Another program may have paid a principal that is lower in this course.
+        if (owed.principal < 0n) owed.principal = 0n;
         continue;
       }
       const parts = allocate(
