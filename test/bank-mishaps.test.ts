@@ -79,4 +79,17 @@ describe('transfers of other programs', () => {
     // The first day has cost 1.00 and the second one 0.50, and 2.00 were charged.
     expect((await standingOf(loan)).uncharged).toBe(-50n);
   });
+
+  it('that reserve money are left out of what can be paid', async () => {
+    const { institution, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    const cash = institution.own('cash');
+    await book(
+      pending(loan.transfer(77, loan.account('current'), cash, 600_00n)),
+      pending(loan.transfer(77, cash, loan.account('principal'), 100_00n)),
+    );
+    await expect(repay(loan, { id: id(), amount: 500_00n })).rejects.toThrow('the 400.00 that');
+    const paid = await repay(loan, { id: id(), amount: 1_000_00n, paysIn: true });
+    expect(paid.principal).toBe(900_00n);
+  });
 });

@@ -44,7 +44,7 @@ export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void
 }
 
 export async function overLimit(loan: Loan): Promise<BankError> {
-  const left = formatAmount((await loan.balances()).undrawn, loan.institution.ledger.scale);
+  const left = formatAmount((await loan.unreserved()).undrawn, loan.institution.ledger.scale);
   return new BankError(
     'over_limit',
     `amount: more than the ${left} of credit that are left; draw less, or repay first`,

@@ -1,5 +1,6 @@
 import {
   type Account,
+  AccountFlag,
   type AccountTransfer,
   chain,
   formatId,
@@ -117,12 +118,25 @@ export class Loan {
   }
 
   /** All balances are of one moment, since the accounts live in one unit. */
-  async balances(): Promise<LoanBalances> {
+  balances(): Promise<LoanBalances> {
+    return this.#read(debitBalance);
+  }
+
+  /** Gives the balances less what pending transfers have reserved: so much can be paid or taken. */
+  unreserved(): Promise<LoanBalances> {
+    return this.#read((account) =>
+      (account.flags & AccountFlag.debitsMustNotExceedCredits) === 0
+        ? debitBalance(account) - account.creditsPending
+        : debitBalance(account) + account.debitsPending,
+    );
+  }
+
+  async #read(balanceOf: (account: Account) => bigint): Promise<LoanBalances> {
     const names = ['current', 'undrawn', 'feesDue', 'interestDue', 'principal'] as const;
     const accounts = await this.institution.client.lookupAccounts(
       names.map((name) => this.account(name)),
     );
-    const [current, undrawn, fees, interest, principal] = accounts.map(debitBalance) as [
+    const [current, undrawn, fees, interest, principal] = accounts.map(balanceOf) as [
       bigint,
       bigint,
       bigint,

@@ -80,10 +80,10 @@ export async function bookAfterCharging(
     const present = await loan.institution.present({ isFresh: true });
     const [uncharged] = await unchargedOf([loan], present.today);
     await chargeThrough(uncharged!, present.today - 1, present);
-    const owed = await loan.balances();
+    const owed = await loan.unreserved();
     const stopped = await loan.book(what, neverAlone(loan, await chainFor(owed, present)));
     if (stopped === null) return;
-    const now = await loan.balances();
+    const now = await loan.unreserved();
     if (DEBTS.some((debt) => now[debt] !== owed[debt])) continue;
     if (stopped.debitAccountId === loan.account('undrawn')) throw await overLimit(loan);
     const there = formatAmount(now.current, loan.institution.ledger.scale);
