@@ -93,3 +93,17 @@ describe('transfers of other programs', () => {
     expect(paid.principal).toBe(900_00n);
   });
 });
+
+describe('a charge', () => {
+  it('is booked however many of its ids were burnt', async () => {
+    const { institution, close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    const overdraft = loan.transfer(1, loan.account('current'), institution.own('cash'), 9_999_00n);
+    const name = `the charge of account ${loan.account('principal')}`;
+    await client.createTransfers(
+      Array.from({ length: 1_000 }, (_, i) => ({ ...overdraft, id: derivedId(FIRST, name, i) })),
+    );
+    await close(0);
+    expect((await repay(loan, { id: id(), amount: 1_00n })).interest).toBe(1_00n);
+  });
+});

@@ -1,16 +1,7 @@
 import { hash } from 'node:crypto';
-import {
-  chain,
-  type EvenkeelClient,
-  isChainDone,
-  type NewTransfer,
-  type TransferResult,
-} from '../../client/index.ts';
+import { chain, type EvenkeelClient, isChainDone, type NewTransfer } from '../../client/index.ts';
 import { DAY_MS, type Day } from './dates.ts';
-import { reasonOf, refused } from './error.ts';
-
-/** What has failed this often does not fail for a passing reason. */
-const ATTEMPTS_MAX = 1_000;
+import { refused } from './error.ts';
 
 /**
  * The id has 48 bits of the day's milliseconds, so that it sorts among the ids of its time, and then
@@ -39,17 +30,16 @@ export async function bookOnce(
   first: Omit<NewTransfer, 'id'>,
   others: readonly NewTransfer[] = [],
 ): Promise<Booked> {
-  let results: TransferResult[] = [];
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+  // Each refusal burns one id and ends its call, so there is always a next one that is free.
+  for (let attempt = 0; ; attempt += 1) {
     const head = { ...first, id: derivedId(day, name, attempt) };
-    results =
+    const results =
       others.length === 0
         ? [await client.transfer(head)]
         : await client.createTransfers(chain([head, ...others]));
     const { status } = results[0]!;
     if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
     if (status.startsWith('exists_with_different_')) return 'differs';
-    if (reasonOf(results) !== 'id_already_failed') break;
+    if (status !== 'id_already_failed') throw refused(name, results);
   }
-  throw refused(name, results);
 }
