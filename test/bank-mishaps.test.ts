@@ -106,4 +106,13 @@ describe('a charge', () => {
     await close(0);
     expect((await repay(loan, { id: id(), amount: 1_00n })).interest).toBe(1_00n);
   });
+
+  it('to a closed account is a refusal only if there is interest', async () => {
+    const { close, work, lend } = await newBank();
+    const [owing, repaid] = [await lend(1_000_00n), await lend(1_000_00n)];
+    await repay(repaid, { id: id(), amount: 1_000_00n });
+    await book(closing(owing), closing(repaid));
+    await close(4);
+    expect((await work()).at(-1)!.refusals.count).toBe(1);
+  });
 });

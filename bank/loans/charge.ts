@@ -47,7 +47,14 @@ export async function chargeThrough(
       once,
       { ...charge, ...userDataOf(first, next) },
       refund,
-    );
+    ).catch((error: unknown) => {
+      // A loan that was repaid may have had its accounts closed, and nothing is lost then.
+      const isRefused = error instanceof BankError && error.code === 'refused';
+      const later = interestOf(terms, contract, principal, through + 1, last);
+      if (isRefused && amount === 0n && later === 0n) return null;
+      throw error;
+    });
+    if (booked === null) break;
     if (booked === 'created') count += 1;
     charged = booked === 'differs' ? (await chargedSoFar([loan]))[0]! : next;
     if (charged.through < first)
