@@ -115,4 +115,20 @@ describe('a charge', () => {
     await close(4);
     expect((await work()).at(-1)!.refusals.count).toBe(1);
   });
+
+  it('below 0 leaves no debt on a loan that was repaid in full', async () => {
+    const { close, lend, work, wrong } = await newBank();
+    const [inTime, late] = [await lend(1_000_00n), await lend(1_000_00n)];
+    await close(0);
+    await repay(inTime, { id: id(), amount: 901_00n });
+    await close(3);
+    for (const loan of [inTime, late])
+      await repay(loan, { id: id(), amount: 1_004_00n, paysIn: true });
+    await correct(late, { id: id(), kind: 'repayment', amount: 901_00n, day: FIRST + 1 });
+    await close(4);
+    await work();
+    expect(await late.balances()).toEqual(await inTime.balances());
+    await close(5);
+    expect(await wrong()).toEqual([]);
+  });
 });

@@ -1,3 +1,4 @@
+import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
@@ -6,6 +7,7 @@ import type { Present } from '../institution/institution.ts';
 import { endOfCharge, interestOf, rounded } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 import { chargedSoFar, userDataOf } from './charged.ts';
+import type { Loan } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
 
 /**
@@ -37,10 +39,7 @@ export async function chargeThrough(
       accrued,
       amount < 0n ? 0n : amount,
     );
-    const refund =
-      amount < 0n
-        ? [loan.transfer(TransferCode.refund, accrued, loan.account('current'), -amount)]
-        : [];
+    const refund = amount < 0n ? refundOf(loan, -amount) : [];
     const once = { day: first, name: `the charge of account ${loan.account('principal')}` };
     const booked = await bookOnce(
       institution.client,
@@ -61,4 +60,16 @@ export async function chargeThrough(
       throw new BankError('refused', `something else has the id of ${once.name}`);
   }
   return count;
+}
+
+/** What was charged too much goes back to the current account, and pays the interest that is due. */
+function refundOf(loan: Loan, amount: bigint): NewTransfer[] {
+  const current = loan.account('current');
+  return [
+    loan.transfer(TransferCode.refund, loan.institution.own('accrued'), current, amount),
+    {
+      ...loan.transfer(TransferCode.payment, current, loan.account('interestDue'), amount),
+      flags: TransferFlag.balancingCredit,
+    },
+  ];
 }
