@@ -132,3 +132,11 @@ describe('a charge', () => {
     expect(await wrong()).toEqual([]);
   });
 });
+
+it('a limit that would fill the account for credit granted is refused', async () => {
+  const { institution, lend } = await newBank();
+  const party = await client.partyIn(1);
+  const asked = { party, product: 1, margin: 0, dueDate: 1, limit: 2n ** 128n - 1n };
+  const outcome = await refusal(openLoan(institution, asked));
+  expect([outcome, await refusal(lend(1n))]).toEqual(['bad_input', 'done']);
+});

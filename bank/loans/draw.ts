@@ -1,7 +1,7 @@
 import { formatAmount, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { assertPositive, type Loan } from './loan.ts';
+import { assertAmount, type Loan } from './loan.ts';
 
 /** The id is chosen before the first try and kept for every retry: what has it is booked once. */
 export interface Order {
@@ -11,7 +11,7 @@ export interface Order {
 
 /** Pays the amount into the current account. The ledger itself keeps the limit. */
 export async function draw(loan: Loan, order: Order): Promise<void> {
-  assertPositive('amount', order.amount);
+  assertAmount('amount', order.amount);
   const stopped = await loan.book('the draw', transfersOfDraw(loan, order));
   if (stopped !== null) throw await overLimit(loan);
 }
@@ -33,7 +33,7 @@ export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[
 }
 
 export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void> {
-  assertPositive('amount', amount);
+  assertAmount('amount', amount);
   const fee = loan.transfer(
     TransferCode.fee,
     loan.account('feesDue'),

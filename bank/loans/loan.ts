@@ -33,6 +33,9 @@ export const ACCOUNT_OF_DEBT = {
   principal: 'principal',
 } as const;
 
+/** All borrowers add to the institution's accounts, whose sums end at 2^128, so none may fill them. */
+const AMOUNT_MAX = 10n ** 30n;
+
 /** A borrower's credit with one institution. A party has at most one there. */
 export class Loan {
   readonly institution: Institution;
@@ -165,6 +168,8 @@ export function isCorrection({ institution }: Loan, row: AccountTransfer): boole
   );
 }
 
-export function assertPositive(field: string, amount: bigint): void {
+export function assertAmount(field: string, amount: bigint): void {
   if (amount <= 0n) throw new BankError('bad_input', `${field}: must be more than 0`);
+  if (amount > AMOUNT_MAX)
+    throw new BankError('bad_input', `${field}: must be at most 10^30 minor units`);
 }

@@ -6,7 +6,7 @@ import { BankError, reasonOf, refused } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
-import { assertPositive, Loan } from './loan.ts';
+import { assertAmount, Loan } from './loan.ts';
 
 export interface NewLoan extends Pricing {
   readonly party: bigint;
@@ -72,7 +72,7 @@ export function grantOf(loan: Loan, limit: bigint) {
 }
 
 function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
-  assertPositive('limit', limit);
+  assertAmount('limit', limit);
   if (party < 1n || party > PARTY_MAX)
     throw new BankError('bad_input', 'borrower: must be a party, 1 to 2^64-3');
   if (!Number.isInteger(margin) || margin < 0 || margin > RATE_MAX)

@@ -5,7 +5,7 @@ import type { Present } from '../institution/institution.ts';
 import { allocate, DEBTS, type Debt, termsOn } from '../interest/terms.ts';
 import { chargeThrough } from './charge.ts';
 import { type Order, overLimit } from './draw.ts';
-import { ACCOUNT_OF_DEBT, assertPositive, type Loan, type LoanBalances } from './loan.ts';
+import { ACCOUNT_OF_DEBT, assertAmount, type Loan, type LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
 
 export interface Repayment extends Order {
@@ -75,7 +75,7 @@ export async function bookAfterCharging(
   amount: bigint,
   chainFor: (owed: LoanBalances, present: Present) => NewTransfer[] | Promise<NewTransfer[]>,
 ): Promise<void> {
-  assertPositive('amount', amount);
+  assertAmount('amount', amount);
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const present = await loan.institution.present({ isFresh: true });
     const [uncharged] = await unchargedOf([loan], present.today);
