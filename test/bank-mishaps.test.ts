@@ -140,3 +140,16 @@ it('a limit that would fill the account for credit granted is refused', async ()
   const outcome = await refusal(openLoan(institution, asked));
   expect([outcome, await refusal(lend(1n))]).toEqual(['bad_input', 'done']);
 });
+
+it('a closer is told its result, though later days were closed meanwhile', async () => {
+  const { institution, close } = await newBank();
+  const { diary } = institution;
+  const enter = diary.enter.bind(diary);
+  diary.enter = async (...entries) => {
+    diary.enter = enter;
+    const booked = await enter(...entries);
+    await close(2);
+    return booked;
+  };
+  expect(await close(0)).toMatchObject([{ isNew: true, closed: { day: FIRST } }]);
+});

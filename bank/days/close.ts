@@ -39,7 +39,7 @@ export async function closeDay(
   for (
     let open = await openDays(institutions, closing);
     open.size > 0;
-    open = await openDays(institutions, closing)
+    open = await stillOpen([...open.keys()], closing.day)
   ) {
     // The cut is taken after the day before was seen closed, so cuts ascend with their days.
     const balance = await takeCut([...open.keys()]);
@@ -80,6 +80,19 @@ async function openDays(
         `day: ${asked} is not the next to close; take ${next}${advice}`,
       );
     }
+    if (day >= today) open.set(institution, today);
+  });
+  return open;
+}
+
+/** Others may have closed later days too by now, which is no fault of this call. */
+async function stillOpen(
+  institutions: readonly Institution[],
+  day: Day,
+): Promise<Map<Institution, Day>> {
+  const open = new Map<Institution, Day>();
+  await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
+    const today = await institution.today();
     if (day >= today) open.set(institution, today);
   });
   return open;
