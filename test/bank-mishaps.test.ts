@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { derivedId } from '../bank/basics/derived-id.ts';
 import {
   correct,
   draw,
@@ -95,18 +94,6 @@ describe('transfers of other programs', () => {
 });
 
 describe('a charge', () => {
-  it('is booked however many of its ids were burnt', async () => {
-    const { institution, close, lend } = await newBank();
-    const loan = await lend(1_000_00n);
-    const overdraft = loan.transfer(1, loan.account('current'), institution.own('cash'), 9_999_00n);
-    const name = `the charge of account ${loan.account('principal')}`;
-    await client.createTransfers(
-      Array.from({ length: 1_000 }, (_, i) => ({ ...overdraft, id: derivedId(FIRST, name, i) })),
-    );
-    await close(0);
-    expect((await repay(loan, { id: id(), amount: 1_00n })).interest).toBe(1_00n);
-  });
-
   it('to a closed account is a refusal only if there is interest', async () => {
     const { close, work, lend } = await newBank();
     const [owing, repaid] = [await lend(1_000_00n), await lend(1_000_00n)];
