@@ -120,6 +120,19 @@ describe('a charge', () => {
   });
 });
 
+it('a repayment on the day of a correction pays no interest that is to go back', async () => {
+  const { close, lend } = await newBank();
+  const [inTime, late] = [await lend(1_000_00n), await lend(1_000_00n)];
+  await repay(inTime, { id: id(), amount: 333_33n });
+  await close(29);
+  await correct(late, { id: id(), kind: 'repayment', amount: 333_33n, day: FIRST });
+  const paid = (loan: Loan) => repay(loan, { id: id(), amount: 100_00n });
+  expect(await paid(late)).toEqual(await paid(inTime));
+  await close(35);
+  for (const loan of [inTime, late]) await repay(loan, { id: id(), amount: 999_00n, paysIn: true });
+  expect(await late.balances()).toEqual(await inTime.balances());
+});
+
 it('a limit that would fill the account for credit granted is refused', async () => {
   const { institution, lend } = await newBank();
   const party = await client.partyIn(1);

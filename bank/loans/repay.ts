@@ -2,8 +2,10 @@ import { formatAmount, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
+import { costOfDays, type Principal, rounded } from '../interest/accrual.ts';
 import { allocate, DEBTS, type Debt, termsOn } from '../interest/terms.ts';
 import { chargeThrough } from './charge.ts';
+import { chargedSoFar } from './charged.ts';
 import { type Order, overLimit } from './draw.ts';
 import { ACCOUNT_OF_DEBT, assertAmount, type Loan, type LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
@@ -23,9 +25,11 @@ const TRIES_MAX = 16;
 export async function repay(loan: Loan, repayment: Repayment): Promise<Record<Debt, bigint>> {
   const { institution } = loan;
   const { id, amount } = repayment;
-  await bookAfterCharging(loan, 'the repayment', amount, (owed, { terms, today }) => {
+  await bookAfterCharging(loan, 'the repayment', amount, async (owed, present, principal) => {
+    const { terms, today } = present;
     const order = termsOn(terms, loan.contract.product, today)?.repayment ?? DEBTS;
-    const paid = allocate(amount, owed, order);
+    const interest = owed.interest - (await chargedTooMuch(loan, principal, present));
+    const paid = allocate(amount, { ...owed, interest: interest < 0n ? 0n : interest }, order);
     const payments = [
       ...order.map((debt) =>
         loan.transfer(
@@ -48,6 +52,29 @@ export async function repay(loan: Loan, repayment: Repayment): Promise<Record<De
     ];
   });
   return paidBy(loan, id);
+}
+
+/**
+ * Today's corrections have made so much of the charged interest undue, which only a later charge takes
+ * off. A repayment that paid it would leave as much more principal to cost interest.
+ */
+async function chargedTooMuch(
+  loan: Loan,
+  { movements }: Principal,
+  { terms, today }: Present,
+): Promise<bigint> {
+  const { contract } = loan;
+  const parts = movements
+    .filter(({ day }) => day === today)
+    .reduce(
+      (sum, { amount, countsFrom }) =>
+        sum + amount * costOfDays(terms, contract, countsFrom, today - 1),
+      0n,
+    );
+  if (parts >= 0n) return 0n;
+  const [charged] = await chargedSoFar([loan]);
+  const rounding = termsOn(terms, contract.product, today)?.rounding ?? 'carry';
+  return -rounded(parts + charged!.carried, rounding).amount;
 }
 
 /** This transfer begins a chain with the caller's id, and says what the borrower has offered. */
@@ -73,7 +100,7 @@ export async function bookAfterCharging(
   loan: Loan,
   what: string,
   amount: bigint,
-  chainFor: (owed: LoanBalances, present: Present) => NewTransfer[] | Promise<NewTransfer[]>,
+  chainFor: (owed: LoanBalances, present: Present, principal: Principal) => Promise<NewTransfer[]>,
 ): Promise<void> {
   assertAmount('amount', amount);
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
@@ -81,7 +108,10 @@ export async function bookAfterCharging(
     const [uncharged] = await unchargedOf([loan], present.today);
     await chargeThrough(uncharged!, present.today - 1, present);
     const owed = await loan.unreserved();
-    const stopped = await loan.book(what, neverAlone(loan, await chainFor(owed, present)));
+    const stopped = await loan.book(
+      what,
+      neverAlone(loan, await chainFor(owed, present, uncharged!.principal)),
+    );
     if (stopped === null) return;
     const now = await loan.unreserved();
     if (DEBTS.some((debt) => now[debt] !== owed[debt])) continue;
