@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { daysFrom } from '../bank/basics/dates.ts';
+import { daysFrom, partsOf } from '../bank/basics/dates.ts';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import { totalsOf } from '../bank/days/totals.ts';
 import {
@@ -15,6 +15,7 @@ import {
   TransferCode,
 } from '../bank/index.ts';
 import { id } from '../client/index.ts';
+import { statementOn } from '../cmd/ledger/by-day.ts';
 import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
@@ -168,6 +169,63 @@ describe('a loan', () => {
       expect(await wrong()).toEqual([]);
     },
   );
+});
+
+// The figures are those of example 17.3 of the LOAN procedure in the SAS/ETS User's Guide.
+it('a published loan costs 183,650.70 in 184 payments', { timeout: 240_000 }, async () => {
+  const terms = { ...TERMS, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' };
+  const { close, lend } = await newBank([terms]);
+  const loan = await lend(240_000_00n, 1, 1, 240_000_00n);
+  const dueDays = daysFrom(1, 31 * 190).filter((day) => partsOf(FIRST + day).date === 1);
+  const paid = { payments: 0, interest: 0n, principal: 0n };
+  while (paid.principal < 240_000_00n) {
+    await close(dueDays[paid.payments]! - 1);
+    const { interest, principal } = await repay(loan, {
+      id: id(),
+      amount: 2_303_04n,
+      paysIn: true,
+    });
+    paid.payments += 1;
+    paid.interest += interest;
+    paid.principal += principal;
+  }
+  expect(paid).toEqual({ payments: 184, interest: 183_650_70n, principal: 240_000_00n });
+});
+
+it('customers draw, repay and pay each other while days close, and each entry lies in one day', async () => {
+  const { institution, close, work, lend, wrong } = await newBank();
+  const loans = await Promise.all([1, 2, 1, 2].map((unit) => lend(1_000_00n, unit, 3)));
+  let isClosing = true;
+  const customers = loans.map(async (loan, i) => {
+    const other = loans[i ^ 1]!.account('current');
+    do {
+      await draw(loan, { id: id(), amount: 7_77n });
+      const payment = loan.transfer(77, loan.account('current'), other, 1n);
+      expect((await client.transfer(payment)).status).toBe('created');
+      await repay(loan, { id: id(), amount: 7_00n, paysIn: true });
+    } while (isClosing);
+  });
+  const closer = async () => {
+    for (const day of daysFrom(0, 3)) {
+      await close(day);
+      await work();
+      expect(await wrong()).toEqual([]);
+    }
+  };
+  await Promise.all([...customers, closer().finally(() => (isClosing = false))]);
+  await close(4);
+  const accounts = loans.map((loan) => loan.account('current'));
+  for (const account of [...accounts, institution.own('cash')]) {
+    const whole = await Array.fromAsync(client.statement(account));
+    const [found] = await client.lookupAccounts([account]);
+    const days = await Promise.all(
+      daysFrom(FIRST, FIRST + 4).map(async (day) =>
+        Array.fromAsync(await statementOn(client, found!, day, {})),
+      ),
+    );
+    const idsOf = (rows: typeof whole) => rows.map((row) => String(row.id)).sort();
+    expect(idsOf(days.flat())).toEqual(idsOf(whole));
+  }
 });
 
 describe('books that somebody has meddled with', () => {
