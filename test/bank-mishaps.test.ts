@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
 import {
   correct,
   draw,
@@ -8,6 +9,8 @@ import {
   standingOf,
   TransferCode,
 } from '../bank/index.ts';
+import { chargeThrough } from '../bank/loans/charge.ts';
+import { unchargedOf } from '../bank/loans/uncharged.ts';
 import { id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
 import { chargesOf, FIRST, refusal, startBanks } from './bank-setup.ts';
 
@@ -39,6 +42,57 @@ describe('an order that is sent again', () => {
       expect(await loan.balances()).toMatchObject({ principal: 1_00n, current: 2_001_00n });
     },
   );
+});
+
+describe('what happens at the same time', () => {
+  it('leaves the rest of the days to a runner whose first day another has charged', async () => {
+    const { institution, close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    await close(4);
+    const present = await institution.present();
+    const [uncharged] = await unchargedOf([loan], present.today);
+    for (const last of [1, 4]) await chargeThrough(uncharged!, FIRST + last, present);
+    expect(await chargesOf(loan)).toEqual([2_00n, 3_00n]);
+  });
+
+  it('refuses no repayment, and pays the interest once', async () => {
+    const { close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    await close(0);
+    await Promise.all([1, 2, 3, 4].map(() => repay(loan, { id: id(), amount: 100_00n })));
+    expect(await loan.balances()).toMatchObject({ interest: 0n, principal: 601_00n });
+  });
+
+  it('gives terms that came after the close of their day to the next one', async () => {
+    const { institution, close, lend } = await newBank();
+    const loan = await lend(1_000_00n);
+    await close(1);
+    const [terms] = (await institution.present()).terms;
+    const doubled = termsEntry({ ...terms!, from: FIRST + 1, rate: 2 * terms!.rate });
+    await institution.diary.enter(0, 'terms after 1', [doubled]);
+    await close(2);
+    expect((await repay(loan, { id: id(), amount: 9_00n })).interest).toBe(4_00n);
+  });
+
+  it('counts a correction between the cuts of two units by its own unit', async () => {
+    const { institution, close, lend, work, wrong } = await newBank();
+    const loan = await lend(1_000_00n, 1);
+    await close(0);
+    const early = await client.trialBalance();
+    await correct(loan, { id: id(), kind: 'draw', amount: 1_000_00n, day: FIRST });
+    const cuts = [early.cuts[0]!, (await client.trialBalance()).cuts[1]!];
+    const day = FIRST + 1;
+    await institution.diary.enter(day, 'the close', [
+      closedEntry(day, day, early.epoch),
+      ...cuts.map((cut) => cutEntry(day, cut)),
+    ]);
+    // This close has kept no balances, which the check must notice.
+    expect(await wrong()).toContain(
+      'code 1110: the cut kept 0.00, and its accounts add up to 1000.00',
+    );
+    await close(2);
+    expect((await work()).map(({ totals }) => totals[0]!.amount)).toEqual([1_00n, 1_00n, 4_00n]);
+  });
 });
 
 describe('transfers of other programs', () => {
@@ -80,16 +134,18 @@ describe('transfers of other programs', () => {
   });
 
   it('that reserve money are left out of what can be paid', async () => {
-    const { institution, lend } = await newBank();
+    const { institution, close, lend } = await newBank();
     const loan = await lend(1_000_00n);
     const cash = institution.own('cash');
     await book(
       pending(loan.transfer(77, loan.account('current'), cash, 600_00n)),
       pending(loan.transfer(77, cash, loan.account('principal'), 100_00n)),
     );
+    await close(0);
+    await book(pending(loan.transfer(77, cash, loan.account('principal'), 100_00n)));
     await expect(repay(loan, { id: id(), amount: 500_00n })).rejects.toThrow('the 400.00 that');
     const paid = await repay(loan, { id: id(), amount: 1_000_00n, paysIn: true });
-    expect(paid.principal).toBe(900_00n);
+    expect(paid).toEqual({ fees: 0n, interest: 1_00n, principal: 800_00n });
   });
 });
 

@@ -9,6 +9,7 @@ import {
   draw,
   Institution,
   openInstitution,
+  openLoan,
   parseCharter,
   repay,
   standingOf,
@@ -120,6 +121,26 @@ describe('a loan', () => {
     await close(5);
     await work();
     expect([await chargesOf(loan), (await loan.balances()).current]).toEqual([[0n], 1_200_00n]);
+  });
+
+  it('goes by its margin, and by the rounding and order of its terms, though work is late', async () => {
+    const repayment = ['principal', 'fees', 'interest'];
+    const terms = { ...TERMS, rate: '30%', rounding: 'nearest', repayment };
+    const { institution, close, work, wrong } = await newBank([terms]);
+    const asked = { party: 7n, product: 1, margin: 60_000, dueDate: 3, limit: 100_00n };
+    const { loan } = await openLoan(institution, asked);
+    await draw(loan, { id: id(), amount: 13_00n });
+    await close(3);
+    expect(await repay(loan, { id: id(), amount: 13_01n, paysIn: true })).toEqual({
+      fees: 0n,
+      interest: 1n,
+      principal: 13_00n,
+    });
+    // Each half has cost 2.6 minor units.
+    expect(await chargesOf(loan)).toEqual([3n, 3n]);
+    await work();
+    await close(4);
+    expect(await wrong()).toEqual([]);
   });
 
   it('is not repaid with money that is not there', async () => {
