@@ -254,8 +254,8 @@ export class EvenkeelClient {
 
   /**
    * Gives the first page of `accountTransfers` for each of up to 256 accounts, in their order, at a
-   * fraction of the cost of single calls. Accounts that don't exist are left out. All pages together
-   * have at most 8,190 rows.
+   * fraction of the cost of single calls. Accounts that don't exist are left out, and spread ones are
+   * refused. All pages together have at most 8,190 rows, and a short one may still lead on.
    */
   statementPages(
     accountIds: readonly bigint[],

@@ -644,7 +644,7 @@ export const GetAccountTransfersResponseSchema: GenMessage<GetAccountTransfersRe
  */
 export type GetStatementsRequest = Message<"evenkeel.v1.GetStatementsRequest"> & {
   /**
-   * 1 .. 256 ids.
+   * 1 .. 256 ids, none of a spread account.
    *
    * @generated from field: repeated bytes account_ids = 1;
    */
@@ -652,7 +652,8 @@ export type GetStatementsRequest = Message<"evenkeel.v1.GetStatementsRequest"> &
 
   /**
    * This is asked of each account, and has neither account_id nor page_token. All pages together have at
-   * most 8,190 rows; a limit of 0 gives each account an even share of them.
+   * most 8,190 rows; a limit of 0 gives each account an even share of them. A page may end short, once
+   * as many rows as its limit, and at least 32, were looked at.
    *
    * @generated from field: evenkeel.v1.GetAccountTransfersRequest query = 2;
    */

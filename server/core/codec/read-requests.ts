@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { PendingState } from '../../../ledger/layout.ts';
+import { isSpreadId } from '../../../ledger/spread.ts';
 import type {
   GetAccountTransfersRequest,
   QueryAccountsRequest,
@@ -62,7 +63,13 @@ export function decodeStatements(bytes: Uint8Array): AccountTransfersRequest[] {
   if (query.limit > share)
     throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
   const shared = accountTransfersOf({ ...query, limit: query.limit || share });
-  return accountIds.map((id, i) => ({ ...shared, accountId: wordsOf(id, `account_ids[${i}]`) }));
+  return accountIds.map((id, i) => {
+    const accountId = wordsOf(id, `account_ids[${i}]`);
+    // Each of these would ask all units for hundreds of rows.
+    if (isSpreadId(accountId, 0))
+      throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
+    return { ...shared, accountId, isBrief: true };
+  });
 }
 
 export function decodeAccountBalance(bytes: Uint8Array): DecodedBalanceQuery {

@@ -1,8 +1,9 @@
 import { RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { READ_SCAN_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import { concat } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
 import { boundsOf, FilterBit, FilterWord, hasBit, isListed } from './filter.ts';
-import { collectPage, packPage } from './page.ts';
+import { type Candidates, collectPage, packPage } from './page.ts';
 import { rowTimestampOf } from './row.ts';
 import type { Source } from './source.ts';
 
@@ -25,8 +26,9 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
   const balances = wantsBalances ? new PageBalances(history, reversed) : null;
   let { from, to } = boundsOf(filter);
   let isOver = false;
-  const page = collectPage({
-    limit: filter[FilterWord.limit]!,
+  const limit = filter[FilterWord.limit]!;
+  const candidates: Candidates = {
+    limit,
     next: (max) => {
       const rows = isOver || from > to ? [] : history.rows(from, to, reversed, max);
       isOver = rows.length < max;
@@ -37,7 +39,9 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
     },
     pick: (row) => (isPart || isListed(filter, row) ? row : null),
     timestampOf: rowTimestampOf,
-  });
+  };
+  const briefRows = Math.max(limit, READ_SCAN_ROWS_MAX / STATEMENTS_MAX);
+  const page = collectPage(candidates, hasBit(filter, FilterBit.brief) ? briefRows : undefined);
   const account = new Uint32Array(RECORD_WORDS);
   source.machine.readAccount(handle, account, 0);
   if (!isPart) return packPage(page, account);

@@ -69,6 +69,8 @@ export const FilterBit = {
   scoped: 1 << 10,
   /** Releases before RuleVersion.layout would overlook this bit, so they must never get it. */
   oneUnit: 1 << 11,
+  /** This only ends a page sooner, so older releases may overlook it, and no token depends on it. */
+  brief: 1 << 12,
 } as const;
 const CONDITIONS =
   FilterBit.userData128 |
@@ -85,6 +87,7 @@ export function packAccountTransfers(query: AccountTransfersRequest): Uint32Arra
   if (query.side === 'debits') words[FilterWord.bits]! |= FilterBit.onlyDebits;
   if (query.side === 'credits') words[FilterWord.bits]! |= FilterBit.onlyCredits;
   if (query.balances === true) words[FilterWord.bits]! |= FilterBit.balances;
+  if (query.isBrief === true) words[FilterWord.bits]! |= FilterBit.brief;
   return words;
 }
 

@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../error.ts';
 import { CHECK_BYTES, isChecksumRight, putChecksum } from './checksum.ts';
-import { FilterWord } from './filter.ts';
+import { FilterBit, FilterWord } from './filter.ts';
 import { TIMESTAMP_MAX } from './source.ts';
 
 /** How far a read that pages has come in one unit. */
@@ -86,13 +86,14 @@ function refused(why: string): EvenkeelError {
 }
 
 /**
- * This is the 64-bit FNV-1a hash of the filter without its limit, which may change from page to
- * page.
+ * This is the 64-bit FNV-1a hash of the filter without what may change from page to page: its
+ * limit, and whether it is brief.
  */
 function hashOf(filter: Uint32Array): bigint {
   let hash = 0xcbf2_9ce4_8422_2325n;
   filter.forEach((word, i) => {
-    const value = i === FilterWord.limit ? 0n : BigInt(word);
+    const bound = i === FilterWord.bits ? word & ~FilterBit.brief : word;
+    const value = i === FilterWord.limit ? 0n : BigInt(bound);
     hash = ((hash ^ value) * 0x0000_0100_0000_01b3n) & 0xffff_ffff_ffff_ffffn;
   });
   return hash;
