@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
 import {
   correct,
   draw,
+  firstUnworkedDay,
   type Loan,
   openLoan,
   repay,
@@ -208,4 +209,35 @@ it('a closer is told its result, though later days were closed meanwhile', async
     return booked;
   };
   expect(await close(0)).toMatchObject([{ isNew: true, closed: { day: FIRST } }]);
+});
+
+it.each([
+  ['accountPage', { rows: [], nextPageToken: null }],
+  ['statementPages', []],
+] as const)('a runner whose %s hides accounts books nothing', async (method, nothing) => {
+  const { institution, close, work, lend } = await newBank();
+  const loan = await lend(1_000_00n, 1, 2);
+  await close(0);
+  const hiding = vi.spyOn(client, method).mockResolvedValue(nothing as never);
+  const outcome = await refusal(work());
+  hiding.mockRestore();
+  expect([outcome, await firstUnworkedDay(institution)]).toEqual(['refused', FIRST]);
+  expect(await work()).toMatchObject([{ totals: [{ amount: 1_00n }] }]);
+  expect(await chargesOf(loan)).toEqual([1_00n]);
+});
+
+it('the statements of many accounts look at few rows of each, and their tokens lead on', async () => {
+  const { lend } = await newBank();
+  const loan = await lend(1_00n);
+  const [current, principal] = [loan.account('current'), loan.account('principal')];
+  await client.createTransfers(
+    Array.from({ length: 40 }, () => loan.transfer(77, principal, current, 1n)),
+  );
+  const query = { code: TransferCode.draw, reversed: true, limit: 1 };
+  const [first] = await client.statementPages([principal], query);
+  expect(first!.transfers).toEqual([]);
+  const pageToken = first!.nextPageToken!;
+  expect(await client.accountTransfers(principal, { ...query, pageToken })).toMatchObject({
+    transfers: [{ amount: 1_00n }],
+  });
 });

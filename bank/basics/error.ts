@@ -34,6 +34,14 @@ export function refused(what: string, results: readonly { readonly status: strin
   return new BankError('refused', `the ledger refuses ${what}: ${reasonOf(results)}`);
 }
 
+/** Accounts that must be there are missing from an answer. */
+export function unseen(code: number): BankError {
+  return new BankError(
+    'refused',
+    `the accounts with code ${code} can't be read; take a reader whose grant is not limited by codes`,
+  );
+}
+
 /** Gives the status of the member for whose sake a chain has failed. */
 export function reasonOf(results: readonly { readonly status: string }[]): string {
   const isReason = ({ status }: { status: string }) =>

@@ -1,6 +1,6 @@
 import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
-import { BankError } from '../basics/error.ts';
+import { BankError, unseen } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
@@ -50,6 +50,7 @@ async function workDay(
   const interest = new DayInterest(present.terms, day);
   const dueDate = partsOf(day + 1).date;
   const done = { loans: 0, charges: 0, refusals: { count: 0, first: '' } };
+  let listed = 0;
   const charge = async (uncharged: Uncharged) => {
     try {
       const count = await chargeThrough(uncharged, day, present);
@@ -64,6 +65,7 @@ async function workDay(
   };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
     const due: Loan[] = [];
+    listed += accounts.length;
     for (const account of accounts) {
       const loan = Loan.of(institution, account);
       if (loan === null) continue;
@@ -75,6 +77,14 @@ async function workDay(
       await inParallel(await unchargedOf(some, present.today), some.length, charge);
     tell(done.loans);
   });
+  if (listed === 0) await assertNoLoans(institution, day);
   await interest.addCorrections(institution);
   return { day, ...done, totals: await interest.book(institution) };
+}
+
+/** A reader whose grant leaves out the loans' code sees none, and would book a total of 0 for good. */
+async function assertNoLoans({ diary }: Institution, day: Day): Promise<void> {
+  const { balances } = await diary.closed(day);
+  if (balances.some(({ code, balance }) => code === BorrowerCode.principal && balance !== 0n))
+    throw unseen(BorrowerCode.principal);
 }

@@ -1,7 +1,8 @@
-import type { AccountTransfers, Transfer } from '../../client/index.ts';
-import { TransferCode } from '../basics/chart.ts';
+import type { Transfer } from '../../client/index.ts';
+import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
+import { unseen } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
 /** A loan is charged through this day. The numbers are parts of a minor unit. */
@@ -47,19 +48,16 @@ export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Cha
   } as const;
   const { client } = loans[0]!.institution;
   const ids = loans.map((loan) => loan.account('interestDue'));
-  const pages = byAccount(await client.statementPages(ids, query));
+  const pages = await client.statementPages(ids, query);
+  if (pages.length < ids.length) throw unseen(BorrowerCode.interestDue);
   const charges: Charged[] = [];
   for (const [i, { contract }] of loans.entries()) {
-    let page = pages.get(ids[i]!);
-    while (page !== undefined && !page.transfers.some(isCharge) && page.nextPageToken !== null)
+    let page = pages[i]!;
+    while (!page.transfers.some(isCharge) && page.nextPageToken !== null)
       page = await client.accountTransfers(ids[i]!, { ...query, pageToken: page.nextPageToken });
-    const last = page?.transfers.find(isCharge);
+    const last = page.transfers.find(isCharge);
     const never = { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
     charges.push(last === undefined ? never : chargedOf(last));
   }
   return charges;
-}
-
-export function byAccount(pages: readonly AccountTransfers[]): Map<bigint, AccountTransfers> {
-  return new Map(pages.map((page) => [page.account.id, page]));
 }

@@ -2,7 +2,7 @@ import type { AccountTransfers } from '../../client/index.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Movement, Principal } from '../interest/accrual.ts';
-import { byAccount, type Charged, chargedSoFar } from './charged.ts';
+import { type Charged, chargedSoFar } from './charged.ts';
 import { type Loan, movementOf } from './loan.ts';
 
 /** A loan's next charges follow from this. */
@@ -46,10 +46,10 @@ export async function principalsSince(
   // The newest come first, so that all pages together lead to the balance that the first one has.
   const query = { from: (await institution.startOf(first, unit)) + 1n, reversed: true };
   const ids = loans.map((loan) => loan.account('principal'));
-  const pages = byAccount(await client.statementPages(ids, query));
+  const pages = await client.statementPages(ids, query);
   const principals: Principal[] = [];
   for (const [i, id] of ids.entries()) {
-    let page: AccountTransfers = pages.get(id)!;
+    let page: AccountTransfers = pages[i]!;
     let opening = debitBalance(page.account);
     const rows = [...page.transfers];
     while (page.nextPageToken !== null) {
