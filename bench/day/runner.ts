@@ -1,5 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeDay, type Day, formatDay, type Institution, workDays } from '../../bank/index.ts';
+import {
+  closeDay,
+  type Day,
+  formatDay,
+  type Institution,
+  TransferCode,
+  workDays,
+} from '../../bank/index.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Rounds, type Span, spanOf } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -48,20 +55,20 @@ export async function runRounds(runner: Institution, options: RunnerOptions): Pr
     done.lastDay += 1;
     return closeDay([runner], { day: done.lastDay, withMissed: false, nowMs: Date.now() });
   };
-  const work = async (due: number) => {
-    const [worked] = await Array.fromAsync(
-      workDays(runner, (day, loans) => onWait?.(`${formatDay(day)}: ${loans} loans are done`)),
-    );
-    const { day, loans, charges } = worked!;
+  const tell = (day: Day, loans: number) => onWait?.(`${formatDay(day)}: ${loans} loans are done`);
+  const closeAndWork = async (due: number) => {
+    await cut();
+    let loans = 0;
+    const span = await spanOf(async () => {
+      for await (const worked of workDays(runner, tell)) loans = worked.loans;
+    });
+    const charges = await chargesThrough(runner, done.lastDay);
     done.charges += charges;
     if (loans !== plan.borrowers || charges !== due)
       done.wrong.push(
-        `${formatDay(day)} had ${loans} of ${plan.borrowers} loans, and ${charges} of ${due} charges`,
+        `${formatDay(done.lastDay)} had ${loans} of ${plan.borrowers} loans, and ${charges} of ${due} charges`,
       );
-  };
-  const closeAndWork = async (due: number) => {
-    await cut();
-    return [await spanOf(() => work(due))];
+    return [span];
   };
 
   progress('warming up');
@@ -85,4 +92,10 @@ export async function runRounds(runner: Institution, options: RunnerOptions): Pr
     cuts.push(spans);
   }
   return { alone, reading, charging, aloneBeforeCuts, cuts, ...done };
+}
+
+/** The books count, since a runner does not know a charge for its own if it had to send it again. */
+async function chargesThrough({ client, ledger }: Institution, day: Day): Promise<number> {
+  const query = { ledger: ledger.number, code: TransferCode.charge, userData32: day };
+  return (await Array.fromAsync(client.queryTransfers(query))).length;
 }
