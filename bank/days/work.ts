@@ -1,13 +1,11 @@
 import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
-import { BankError, unseen } from '../basics/error.ts';
-import { inParallel } from '../basics/in-parallel.ts';
+import { unseen } from '../basics/error.ts';
 import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
-import { chargeThrough } from '../loans/charge.ts';
 import { Loan } from '../loans/loan.ts';
-import { inBatches, type Uncharged, unchargedOf } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
+import { Charging } from './charging.ts';
 import { DayInterest, type Total } from './totals.ts';
 
 export interface WorkedDay {
@@ -49,37 +47,26 @@ async function workDay(
 ): Promise<WorkedDay> {
   const interest = new DayInterest(present.terms, day);
   const dueDate = partsOf(day + 1).date;
-  const done = { loans: 0, charges: 0, refusals: { count: 0, first: '' } };
-  let listed = 0;
-  const charge = async (uncharged: Uncharged) => {
-    try {
-      const count = await chargeThrough(uncharged, day, present);
-      done.charges += count;
-    } catch (error) {
-      if (!(error instanceof BankError) || error.code !== 'refused') throw error;
-      done.refusals = {
-        count: done.refusals.count + 1,
-        first: done.refusals.first || `borrower ${uncharged.loan.party}: ${error.message}`,
-      };
-    }
-  };
+  const charging = new Charging(day, present);
+  const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
     const due: Loan[] = [];
-    listed += accounts.length;
+    seen.accounts += accounts.length;
     for (const account of accounts) {
       const loan = Loan.of(institution, account);
       if (loan === null) continue;
-      done.loans += 1;
+      seen.loans += 1;
       interest.addLoan(loan, debitBalance(account));
       if (loan.contract.dueDate === dueDate) due.push(loan);
     }
-    for (const some of inBatches(due))
-      await inParallel(await unchargedOf(some, present.today), some.length, charge);
-    tell(done.loans);
+    await charging.add(due);
+    tell(seen.loans);
   });
-  if (listed === 0) await assertNoLoans(institution, day);
+  await charging.finish();
+  if (seen.accounts === 0) await assertNoLoans(institution, day);
   await interest.addCorrections(institution);
-  return { day, ...done, totals: await interest.book(institution) };
+  const { charges, refusals } = charging;
+  return { day, loans: seen.loans, charges, refusals, totals: await interest.book(institution) };
 }
 
 /** A reader whose grant leaves out the loans' code sees none, and would book a total of 0 for good. */

@@ -14,7 +14,7 @@ export interface Uncharged {
 }
 
 /** One call takes no more accounts. */
-const BATCH_LOANS = 256;
+export const BATCH_LOANS = 256;
 
 /** Loans are read together in these batches. */
 export function inBatches(loans: readonly Loan[]): Loan[][] {

@@ -1,0 +1,68 @@
+import type { Day } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
+import type { Present } from '../institution/institution.ts';
+import { chargeThrough } from '../loans/charge.ts';
+import type { Loan } from '../loans/loan.ts';
+import { BATCH_LOANS, type Uncharged, unchargedOf } from '../loans/uncharged.ts';
+
+/** A batch waits for three answers in turn, so a few must be under way to keep the servers busy. */
+const BATCHES_AT_ONCE = 8;
+
+/** Charges loans through a day, in batches of one unit each, while further ones are being found. */
+export class Charging {
+  /** Counts the charges that were booked here, and not by another runner. */
+  charges = 0;
+  /** The ledger has refused the charges of so many loans. */
+  readonly refusals = { count: 0, first: '' };
+  readonly #day: Day;
+  readonly #present: Present;
+  readonly #gathered = new Map<number, Loan[]>();
+  readonly #underWay = new Set<Promise<void>>();
+  readonly #errors: unknown[] = [];
+
+  constructor(day: Day, present: Present) {
+    this.#day = day;
+    this.#present = present;
+  }
+
+  /** Waits while enough is under way, and rejects if an earlier batch has failed. */
+  async add(loans: readonly Loan[]): Promise<void> {
+    for (const loan of loans) {
+      const { unit } = loan;
+      const batch = this.#gathered.get(unit) ?? [];
+      this.#gathered.set(unit, batch);
+      if (batch.push(loan) < BATCH_LOANS) continue;
+      this.#gathered.delete(unit);
+      await this.#begin(batch);
+    }
+  }
+
+  /** Charges the rest. All that was added is done when this resolves. */
+  async finish(): Promise<void> {
+    for (const batch of this.#gathered.values()) await this.#begin(batch);
+    await Promise.all(this.#underWay);
+    if (this.#errors.length > 0) throw this.#errors[0];
+  }
+
+  async #begin(batch: readonly Loan[]): Promise<void> {
+    while (this.#underWay.size >= BATCHES_AT_ONCE) await Promise.race(this.#underWay);
+    if (this.#errors.length > 0) throw this.#errors[0];
+    const charged: Promise<void> = unchargedOf(batch, this.#present.today)
+      .then((all) => inParallel(all, all.length, (one) => this.#charge(one)))
+      .catch((error: unknown) => void this.#errors.push(error))
+      .finally(() => this.#underWay.delete(charged));
+    this.#underWay.add(charged);
+  }
+
+  async #charge(uncharged: Uncharged): Promise<void> {
+    try {
+      const count = await chargeThrough(uncharged, this.#day, this.#present);
+      this.charges += count;
+    } catch (error) {
+      if (!(error instanceof BankError) || error.code !== 'refused') throw error;
+      this.refusals.count += 1;
+      this.refusals.first ||= `borrower ${uncharged.loan.party}: ${error.message}`;
+    }
+  }
+}
