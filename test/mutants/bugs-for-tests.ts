@@ -86,7 +86,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault:
         'A leader starts a change before it has committed in its term: two disjoint majorities.',
       in: 'changeMembership',
-      find: '!ownTermCommitted(core) ||',
+      find: 'ownTermCommitted(core) && ',
       replace: '',
       test: 'C105 C106 C107 no change before the own term is committed, nor beside another',
     },
