@@ -1,11 +1,13 @@
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { spreadAccountId } from '../../../client/index.ts';
 import { bytesOf } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { REQUEST_BYTES_MAX } from './limits.ts';
 import { NEXT_PAGE } from './testing/fake-gateway.ts';
 import { account, Harness, transfer, until } from './testing/harness.ts';
+
+/** The last party but one is that of spread accounts. */
+const SPREAD_ID = ((2n ** 64n - 2n) << 64n) | 1n;
 
 let server: Harness;
 beforeEach(async () => {
@@ -105,7 +107,7 @@ describe('the Ledger service', () => {
     [{ accountIds: Array.from({ length: 257 }, () => [1]) }, 'account_ids: 257, must be 1 .. 256'],
     [{ accountIds: [[1], [2]], query: { limit: 4_096 } }, 'at most 4095 for 2 accounts'],
     [{ accountIds: [[1]], query: { accountId: [1] } }, 'query.account_id'],
-    [{ accountIds: [[...bytesOf(spreadAccountId(1n))]] }, 'account_ids[0]: is spread'],
+    [{ accountIds: [[...bytesOf(SPREAD_ID)]] }, 'account_ids[0]: is spread'],
     [{ accountIds: [[1]], query: { pageToken: [1] } }, 'query.page_token'],
   ])('refuses statements that are asked for wrongly (%#)', async (request, text) => {
     await expect(server.call('Ledger/GetStatements', request)).rejects.toMatchObject({
