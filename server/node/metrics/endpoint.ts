@@ -1,16 +1,8 @@
-import { createServer as createHttpServer, type IncomingMessage } from 'node:http';
-import { createServer, type Socket } from 'node:net';
+import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../config/checks.ts';
-import { Acceptor } from '../net/acceptor.ts';
-import { listen } from '../net/bind.ts';
+import { type Answer, serveHttp } from '../net/http-port.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
-
-export interface Answer {
-  readonly status: number;
-  readonly body: string;
-  readonly headers?: Readonly<Record<string, string>>;
-}
 
 export interface Pages {
   /** Says why the server is not ready, or gives null if it is. */
@@ -29,61 +21,19 @@ export function isGuarded(address: string): boolean {
 }
 
 /** Serves `/livez`, `/readyz` and `/metrics`, and nothing else. Throws `port_in_use`. */
-export async function serveEndpoint(
+export function serveEndpoint(
   address: string,
   tls: ServerTls | null,
   pages: Pages,
 ): Promise<{ close(): void }> {
-  // The connection that has asked nothing for longest comes first.
-  const connections = new Map<Socket, { unanswered: number }>();
-  const http = createHttpServer((request, response) => {
-    const { socket } = request;
-    const connection = connections.get(socket);
-    if (connection === undefined || connection.unanswered === UNANSWERED_MAX) {
-      socket.destroy();
-      return;
-    }
-    connections.delete(socket);
-    connections.set(socket, connection);
-    connection.unanswered += 1;
-    response.once('close', () => {
-      connection.unanswered -= 1;
-    });
-    const send = ({ status, body, headers }: Answer) =>
-      response.writeHead(status, { 'content-type': 'text/plain', ...headers }).end(body);
-    answerTo(request, pages).then(send, (error: unknown) => {
-      pages.onDefect(error);
-      send({ status: 500, body: 'internal error\n' });
-    });
+  return serveHttp(address, {
+    tls: isGuarded(address) ? tls : null,
+    connectionsMax: CONNECTIONS_MAX,
+    silenceMsMax: SILENCE_MS_MAX,
+    unansweredMax: UNANSWERED_MAX,
+    answer: (request) => answerTo(request, pages),
+    onDefect: pages.onDefect,
   });
-  http.timeout = SILENCE_MS_MAX;
-  const take = (socket: Socket) => {
-    connections.set(socket, { unanswered: 0 });
-    socket.once('close', () => connections.delete(socket));
-    // A probe always gets in, however many connections others keep.
-    if (connections.size > CONNECTIONS_MAX) {
-      const [longest] = connections.keys();
-      connections.delete(longest!);
-      longest!.destroy();
-    }
-    http.emit('connection', socket);
-    socket.resume();
-  };
-  const acceptor =
-    tls !== null && isGuarded(address) ? new Acceptor(tls, 'users', 'http/1.1') : null;
-  const server = createServer((socket) =>
-    acceptor === null ? take(socket) : acceptor.accept(socket, take),
-  );
-  await listen(server, address);
-  // A connection that can't be accepted is tried again by its caller.
-  server.on('error', () => {});
-  return {
-    close: () => {
-      server.close();
-      acceptor?.close();
-      for (const socket of connections.keys()) socket.destroy();
-    },
-  };
 }
 
 async function answerTo(request: IncomingMessage, pages: Pages): Promise<Answer> {

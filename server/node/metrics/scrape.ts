@@ -6,8 +6,8 @@ import type { AccessParts } from '../access/access.ts';
 import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
 import { SCRAPE_RULE } from '../access/rules.ts';
+import type { Answer } from '../net/http-port.ts';
 import { type Line, type LineRules, lineOf } from '../net/line.ts';
-import type { Answer } from './endpoint.ts';
 import { type Figures, metricsText } from './metrics.ts';
 
 /** Scrapers are judged by this, as callers of the users' port are. */
