@@ -19,6 +19,8 @@ export interface AdmissionOptions {
    * `reserve` of their own, because one large request may fill all other room.
    */
   readonly small: { readonly each: number; readonly reserve: number };
+  /** Is told how long each answered request has taken, its wait for a turn included. */
+  readonly onAnswered?: ((tookMs: number) => void) | undefined;
 }
 
 /** Room is shared among callers, and a caller's share among its connections. */
@@ -41,6 +43,7 @@ interface Entry extends AdmissionTicket {
   readonly cost: number;
   readonly begin: (place: AdmissionTicket) => void;
   readonly refuse: ((error: EvenkeelError) => void) | null;
+  readonly enteredMs: number;
   /** The request is refused if it still waits at this time. */
   readonly untilMs: number;
   /** This is null if the request has never waited. */
@@ -121,6 +124,7 @@ export class Admission {
       cost,
       begin,
       refuse,
+      enteredMs: nowMs,
       untilMs: nowMs + Math.min(ADMISSION_WAIT_MS_MAX, leftMs / 2),
       queue: null,
       state: 'waiting',
@@ -300,6 +304,7 @@ export class Admission {
     const { state, queue, cost } = entry;
     if (state === 'left') return;
     entry.share.cost -= cost;
+    if (answered) this.#options.onAnswered?.(this.#options.nowMs() - entry.enteredMs);
     if (state === 'waiting') {
       queue!.entries = queue!.entries.filter((other) => other !== entry);
       this.#countWaiting(entry, -1);

@@ -15,7 +15,12 @@ const MIB = 1 << 20;
 function setUp() {
   let nowMs = 0;
   const gateway = { hasRoom: true, onRoom: () => {}, limitParts: vi.fn() };
-  const doors = new Doors(gateway, () => nowMs);
+  const written: number[] = [];
+  const doors = new Doors(
+    gateway,
+    () => nowMs,
+    (tookMs) => written.push(tookMs),
+  );
   const ask = (caller: string, count: number, bytes: number, door = doors.writes) => {
     const underWay: AdmissionTicket[] = [];
     const refused: unknown[] = [];
@@ -32,8 +37,21 @@ function setUp() {
     nowMs += ms;
     doors.step();
   };
-  return { gateway, doors, ask, pass };
+  return { gateway, doors, ask, pass, written };
 }
+
+it('tells how long each answered write took, with its wait for a turn', () => {
+  const { doors, ask, pass, written } = setUp();
+  const writes = ask('bulk', 3, 2 * MIB);
+  const read = ask('bulk', 1, 1, doors.reads);
+  pass(5);
+  writes.underWay[0]!.leave(true);
+  read.underWay[0]!.leave(true);
+  pass(7);
+  writes.underWay[1]!.leave(true);
+  writes.underWay[2]!.leave(false);
+  expect(written).toEqual([5, 12]);
+});
 
 describe("a caller's share", () => {
   it('is all while it is alone, half beside another, and all again when that has gone', () => {

@@ -105,7 +105,8 @@ export class Doors {
   readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
   readonly #gateway: GatewayRoom;
 
-  constructor(gateway: GatewayRoom, nowMs: () => number) {
+  /** `onWritten` is told how long each answered write has taken. */
+  constructor(gateway: GatewayRoom, nowMs: () => number, onWritten?: (tookMs: number) => void) {
     this.#gateway = gateway;
     const writes = new Admission({
       nowMs,
@@ -114,6 +115,7 @@ export class Doors {
       waitingMax: GATEWAY_BYTES_MAX,
       quantum: WRITES_QUANTUM_BYTES,
       small: WRITES_SMALL_BYTES,
+      onAnswered: onWritten,
     });
     const reads = new Admission({
       nowMs,
