@@ -209,6 +209,8 @@ export interface Topology {
         readonly keptBytes: number;
       }
     | undefined;
+  /** Browsers reach the console of the answering server at this host:port, if it has one. */
+  readonly console?: { readonly address: string } | undefined;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
   /** The reason why the server that answered avoids leading. It is empty if the server is well. */

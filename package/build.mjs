@@ -35,5 +35,6 @@ if (isLinkedToTemporaryClone()) {
 if (!isLean() || ['pack', 'publish'].includes(process.env.npm_command)) {
   rmSync(DIST, { recursive: true, force: true });
   await compile(new URL('tsconfig.json', import.meta.url));
+  await compile(new URL('tsconfig.console.json', import.meta.url));
   await copyOthers();
 }

@@ -30,5 +30,9 @@ export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
 /** `bank demo` has its interest worked out by a copy of this program. */
 export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
 
+/** Servers hand these to browsers, with the modules that lie beside them. */
+export const CONSOLE_MAIN = code('console/main');
+export const CONSOLE_STYLE = new URL('console/style.css', ROOT);
+
 /** `bench calibrate` writes this file anew. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);

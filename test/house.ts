@@ -8,7 +8,7 @@ import { MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 
 /** In these parts no room may import one that, by way of others or not, imports it. */
-const ONE_WAY = ['ledger', 'server/core', 'server/node', 'bank', 'cmd'];
+const ONE_WAY = ['ledger', 'server/core', 'server/node', 'bank', 'cmd', 'console'];
 
 /** The simulator runs the real server: it has no second one. */
 const SIM_MAY_NOT_HAVE = /raft|machine|replica|ledger/i;

@@ -3,6 +3,7 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import { checkBooks } from '../../live/checks/check-books.ts';
 import { Views } from '../../live/checks/views.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
+import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { withCluster } from '../../live/cluster/with-cluster.ts';
 import type { BookRow } from '../replay/book/book.ts';
@@ -30,6 +31,8 @@ export interface DemoOutcome {
 }
 
 const UNITS = 4;
+/** The far zone leads nothing and is never killed, so its console opens at any moment of the run. */
+const CONSOLE_SERVER = 3;
 /**
  * The zone is killed when this share of the rows is answered, and started again at the next one.
  */
@@ -47,8 +50,9 @@ export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
   progress.step(`starting three zones in ${dataDir}`);
   const servers = { dataDir, units: UNITS, zones: 3, command: SERVER_COMMAND } as const;
   const onWait = (text: string) => progress.update(text);
-  return withCluster({ ...servers, onWait, signal }, async (cluster) => {
+  return withCluster({ ...servers, consoles: true, onWait, signal }, async (cluster) => {
     await cluster.start();
+    progress.note(`watch it in the console: ${consoleUrlOf(cluster.server(CONSOLE_SERVER).plan)}`);
     const clients = clientsOf(cluster);
     const views = new Views(cluster);
     progress.step('opening accounts');
@@ -84,7 +88,7 @@ async function replayThroughLoss(
   const loss = { server: 0, killedMs: 0, restartedMs: 0, work: Promise.resolve() };
   const lose = async (): Promise<void> => {
     await views.look();
-    const { id, zone } = views.leading[0]!;
+    const { id, zone } = views.leading.find((server) => server.id !== CONSOLE_SERVER)!;
     loss.server = id;
     cluster.kill(id, 'SIGKILL', { hold: true });
     loss.killedMs = clock.nowMs();

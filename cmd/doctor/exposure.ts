@@ -32,7 +32,7 @@ export function settingFindings(config: ServerConfig): Finding[] {
 
 /** Says what others can do at this server's ports, and where those who should get in can't. */
 export function exposureFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
-  const { listen, peerListen, metricsListen, tls, access } = config;
+  const { listen, peerListen, metricsListen, consoleListen, tls, access } = config;
   const row = config.servers.find(({ id }) => id === config.server)!;
   const findings = warnings(config, 'exposure');
   for (const [field, own, published] of [
@@ -53,7 +53,7 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
     const text = 'every client with a certificate may read, book and administer';
     findings.push(warn('exposure', text, 'put rights in force (docs/access.md)'));
   }
-  const open = [listen, peerListen, metricsListen].filter(
+  const open = [listen, peerListen, metricsListen, consoleListen].filter(
     (one) => one !== undefined && !isLoopback(one),
   );
   const text =

@@ -51,7 +51,7 @@ function unready(text: string): Finding {
 /** Listens at any free port of each host: the server's own might be wanted by a start just now. */
 async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
   const findings: Finding[] = [];
-  for (const field of ['listen', 'peerListen', 'metricsListen'] as const) {
+  for (const field of ['listen', 'peerListen', 'metricsListen', 'consoleListen'] as const) {
     const address = config[field];
     if (address === undefined) continue;
     const { host } = hostAndPort(address);

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { certsFolderOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
+import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
@@ -13,7 +14,7 @@ import { table } from '../terminal/show.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
-/** The ports of peers, control sockets and metrics lie above the first. */
+/** The ports of peers, control sockets, consoles and metrics lie above the first. */
 const FIRST_PORT_MAX = 65_500;
 
 interface Flags {
@@ -58,6 +59,7 @@ async function up(flags: Flags): Promise<void> {
     units: parseWhole('--units', flags.units, 256, 1),
     zones: 3,
     firstPort,
+    consoles: true,
     drill: flags.drill === true,
     tls: flags.tls,
     administrators: flags.administrator ?? [],
@@ -74,6 +76,8 @@ async function up(flags: Flags): Promise<void> {
     if (!(await Promise.race([started, ended.promise.then(() => false)]))) return;
     const rows = cluster.servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
     console.log(table([['server', 'zone', 'gRPC'], ...rows]));
+    const [first, ...others] = cluster.servers.map(({ plan }) => consoleUrlOf(plan));
+    console.log(`console: ${first} (also ${others.join(' and ')})`);
     console.log(`data in ${flags.data}; Ctrl-C stops all three`);
     if (firstPort !== DEFAULT_PORT) {
       console.log(`for other commands: export EVENKEEL_SERVERS=${cluster.addresses.join()}`);

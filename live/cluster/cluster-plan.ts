@@ -22,7 +22,7 @@ import {
 import { freePorts, isFree } from './free-ports.ts';
 
 /** The first server listens this far above the first port, and each next one a port higher. */
-const PORT_OFFSETS = { client: 0, peer: 10, control: 20, metrics: 30 };
+const PORT_OFFSETS = { client: 0, peer: 10, control: 20, console: 25, metrics: 30 };
 
 export const ZONES = [
   { name: 'hz1', city: 'hangzhou', leaderWeight: 1 },
@@ -56,6 +56,8 @@ export interface LocalClusterPlanOptions {
    * plaintext either way. @default true
    */
   readonly tls?: boolean;
+  /** Whether each server serves a console to browsers. @default false */
+  readonly consoles?: boolean;
   /** These common names get certificates and administer. A new cluster then has rights in force. */
   readonly administrators?: readonly string[];
   /**
@@ -107,6 +109,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     const folder = serverFolderOf(root, zone, id);
     const controlPort = ports.control[i]!;
     const metricsPort = ports.metrics[i];
+    const consolePort = options.consoles ? ports.console[i] : undefined;
     const config: ConfigInput = {
       clusterId: cluster.clusterId,
       server: id,
@@ -123,6 +126,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       ...options.overrides,
       audit: { secretFile: secretFileOf(root), ...options.overrides?.audit },
       ...(metricsPort === undefined ? {} : { metricsListen: `127.0.0.1:${metricsPort}` }),
+      ...(consolePort === undefined ? {} : { consoleListen: `127.0.0.1:${consolePort}` }),
       ...(drill ? { drill: true, controlPort } : {}),
     };
     checkConfig(config, `server ${id} (${zone})`);
@@ -130,6 +134,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       { use: 'users', port: ports.client[i]! },
       { use: 'peers', port: ports.peer[i]! },
       ...(metricsPort === undefined ? [] : [{ use: 'metrics', port: metricsPort }]),
+      ...(consolePort === undefined ? [] : [{ use: 'the console', port: consolePort }]),
       ...(drill ? [{ use: 'control', port: controlPort }] : []),
     ];
     return { id, zone, folder, address, ports: used, controlPort, config };
@@ -144,6 +149,11 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   if (tls) await writeCertificates(certs, certNames, [SUPERVISOR, ...administrators]);
   for (const { folder, config } of plans) writeConfig(folder, config);
   return plans;
+}
+
+/** Gives what a browser opens for the console of a server that has one. */
+export function consoleUrlOf({ config }: ServerPlan): string {
+  return `http://${config.consoleListen}/`;
 }
 
 /** A configuration can't name the zones that join later, so a rule for all links comes first. */
@@ -179,6 +189,7 @@ interface Ports {
   readonly client: readonly number[];
   readonly peer: readonly number[];
   readonly control: readonly number[];
+  readonly console: readonly number[];
   /** Servers on free ports have none: nobody scrapes what is somewhere else each time. */
   readonly metrics: readonly number[];
 }
@@ -192,14 +203,16 @@ async function portsFor(count: number, firstPort: number | undefined): Promise<P
       client: from(client),
       peer: from(peer),
       control: from(control),
+      console: from(PORT_OFFSETS.console),
       metrics: from(metrics),
     };
   }
-  const free = await freePorts(3 * count);
+  const free = await freePorts(4 * count);
   return {
     client: free.slice(0, count),
     peer: free.slice(count, 2 * count),
-    control: free.slice(2 * count),
+    control: free.slice(2 * count, 3 * count),
+    console: free.slice(3 * count),
     metrics: [],
   };
 }

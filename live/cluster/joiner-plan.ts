@@ -23,13 +23,13 @@ export async function planJoiners(
 ): Promise<ServerPlan[]> {
   const root = dirname(newest.folder);
   const certs = certsFolderOf(root);
-  const { metricsListen: _, tls, ...shared } = newest.config;
-  const free = await freePorts(3 * newZones.length);
+  const { metricsListen: _, consoleListen, tls, ...shared } = newest.config;
+  const free = await freePorts(4 * newZones.length);
   const rows = newZones.map(({ name }, i) => ({
     id: newest.id + 1 + i,
     zone: name,
-    address: `127.0.0.1:${free[3 * i]}`,
-    peerAddress: `127.0.0.1:${free[3 * i + 1]}`,
+    address: `127.0.0.1:${free[4 * i]}`,
+    peerAddress: `127.0.0.1:${free[4 * i + 1]}`,
     ...(tls && { certName: certNameOf(newest.id + 1 + i) }),
   }));
   const zones = [...shared.zones!, ...newZones];
@@ -37,7 +37,7 @@ export async function planJoiners(
   if (tls) await writeCertificates(certs, names, []);
   return rows.map(({ id, zone, address }, i) => {
     const folder = serverFolderOf(root, zone, id);
-    const controlPort = free[3 * i + 2]!;
+    const controlPort = free[4 * i + 2]!;
     const config: ConfigInput = {
       ...shared,
       server: id,
@@ -47,6 +47,7 @@ export async function planJoiners(
       servers: [...shared.servers, ...rows],
       links: linksOf(zones, true),
       ...(tls && { tls: { ...tls, ...tlsFilesIn(certs, certNameOf(id)) } }),
+      ...(consoleListen !== undefined && { consoleListen: `127.0.0.1:${free[4 * i + 3]}` }),
       ...(shared.drill && { controlPort }),
     };
     checkConfig(config, `server ${id} (${zone})`);

@@ -28,6 +28,9 @@ describe('evenkeel demo', () => {
     async () => {
       const temp = tempFolder(onTestFinished);
       const command = demo(temp);
+      await command.says('stderr', /killed zone/, 60_000);
+      const [, url] = /console: (\S+)/.exec(command.stderr)!;
+      expect(await (await fetch(url!)).text()).toContain('<title>Evenkeel</title>');
       const end = await command.ended;
       expect(command.stdout.trim().split('\n')).toHaveLength(1);
       const report = JSON.parse(command.stdout) as Record<string, unknown>;

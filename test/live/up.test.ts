@@ -74,6 +74,9 @@ describe('evenkeel up', () => {
         ['3', 'sh1', ADDRESSES[2]],
       ]);
       expect(command.stdout).toContain(dataDir);
+      const consoles = command.stdout.match(/http:\S+\//g) ?? [];
+      expect(consoles).toEqual([7426, 7427, 7428].map((port) => `http://127.0.0.1:${port}/`));
+      for (const url of consoles) expect((await fetch(url)).status).toBe(200);
       const accounts = [alice, bob].map((account) => ({ id: account, ledger: LEDGER, code: 1 }));
       await connect(onTestFinished, ADDRESSES).createAccounts(accounts);
       for (const address of ADDRESSES) await pay(connect(onTestFinished, [address]), 100n);

@@ -26,7 +26,8 @@ export class CallRecord {
 
   /** True if `begin` must come before the call is carried out. */
   get isAdministrative(): boolean {
-    return this.#caller.rule.logged !== undefined && this.#isKept && !this.#caller.isServer;
+    const { logged, isRepeat } = this.#caller.rule;
+    return logged !== undefined && !isRepeat && this.#isKept && !this.#caller.isServer;
   }
 
   /** Rejects with `access_log_failed` if rights are in force and the line can't be written. */
@@ -60,7 +61,8 @@ export class CallRecord {
 
   /** An operator, auditor or administrator has asked what everybody may. */
   get #isQuestionOfStaff(): boolean {
-    if (!this.#caller.rule.who.includes('named')) return false;
+    const { who, isRepeat } = this.#caller.rule;
+    if (isRepeat || !who.includes('named')) return false;
     const { roles } = this.#deps.authority.rightsOf(this.#caller.name);
     return ADMINISTRATIVE_ROLES.some((role) => roles.has(role));
   }

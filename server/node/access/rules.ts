@@ -16,6 +16,8 @@ export interface Rule {
   readonly who: readonly Who[];
   /** Only an administrative call has this: its request goes into the access log. */
   readonly logged?: DescMessage;
+  /** The same caller has made this call over this connection before, so only a refusal is logged. */
+  readonly isRepeat?: true;
 }
 
 export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'administrator'];
@@ -87,6 +89,14 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
 
 /** Scrapes of the port for metrics are judged by this rule. */
 export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
+
+/** A console polls these two. They show what `/metrics`, GetTopology and GetCheckpoint do. */
+export const FIGURES_RULE: Rule = { call: 'Console/GetFigures', who: ['named'] };
+export const CHECKPOINTS_RULE: Rule = {
+  call: 'Console/GetCheckpoints',
+  who: ['auditor'],
+  logged: Audit.method.getCheckpoint.input,
+};
 
 /** Nobody may call a method without a row. */
 export function ruleOf(path: string): Rule {

@@ -239,6 +239,10 @@ export const configSchema = z.strictObject({
     description:
       'host:port to serve `/metrics`, `/livez` and `/readyz` at. With `tls` an address beyond loopback serves HTTPS, and `/metrics` asks for a name. Without it there is none.',
   }),
+  consoleListen: address().exactOptional().meta({
+    description:
+      'host:port to serve the [console](console.md) at. Browsers are let in as clients are at `listen`: by `tls`, and by their names. Without it there is none.',
+  }),
   drill: z.boolean().default(false).meta({
     description:
       'Rehearsal: opens the control socket, through which anyone on this machine can cut links.',

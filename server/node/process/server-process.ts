@@ -26,6 +26,8 @@ import { StorageThread } from '../books/storage/storage-thread.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions } from '../config/core-options.ts';
+import { serveConsole } from '../console/console.ts';
+import { WriteTimes } from '../console/write-times.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
 import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
@@ -38,6 +40,7 @@ import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
 import { Front } from '../services/front.ts';
+import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
@@ -76,6 +79,8 @@ export class ServerProcess {
   readonly #turns: Turns;
   readonly #tls: ServerTls | null;
   readonly #front: Front;
+  readonly #gate: Gate;
+  readonly #writeTimes = new WriteTimes();
   readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
   readonly #access: Access;
@@ -92,6 +97,7 @@ export class ServerProcess {
   readonly #removals = new Set<Promise<void>>();
   #control: { close(): void } | null = null;
   #metrics: { close(): void } | null = null;
+  #console: { close(): void } | null = null;
   #address = '';
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
@@ -122,6 +128,7 @@ export class ServerProcess {
     await checkFree(config.peerListen);
     await checkFree(config.listen);
     if (config.metricsListen !== undefined) await checkFree(config.metricsListen);
+    if (config.consoleListen !== undefined) await checkFree(config.consoleListen);
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
     const folder = openDataFolder(config.dataDir, identity, founders);
@@ -149,6 +156,7 @@ export class ServerProcess {
       await starting.#openControl();
       await endOpeningProbes();
       await starting.#openMetrics(log);
+      await starting.#openConsole(log);
     } catch (error) {
       await endOpeningProbes();
       await starting.stop();
@@ -222,7 +230,8 @@ export class ServerProcess {
       ...{ config, tls, tokenKeys, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#members, tls)),
     });
-    this.#clientServer = createUserServer(this.#front, this.#access);
+    this.#gate = new Gate(this.#front, this.#access);
+    this.#clientServer = createUserServer(this.#gate);
     this.#services = registerServices(this.#clientServer, {
       access: this.#access,
       gateway: this.#core.gateway,
@@ -232,6 +241,7 @@ export class ServerProcess {
       askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
+      onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,
       onDefect: (error) =>
         log('error', 'a request failed by a fault of ours', { error: String(error) }),
     });
@@ -279,6 +289,7 @@ export class ServerProcess {
     clearInterval(this.#peersTimer);
     this.#tls?.close();
     this.#control?.close();
+    this.#console?.close();
     this.#services.setServing(false);
     await within(HAND_OVER_MS_MAX, () => this.#core.handOver());
     // Requests that are under way are still answered. New ones go to another server.
@@ -344,11 +355,33 @@ export class ServerProcess {
     });
   }
 
-  #figures(): Figures {
+  async #openConsole(log: LogLine): Promise<void> {
+    const { consoleListen } = this.#config;
+    if (consoleListen === undefined) return;
+    this.#console = await serveConsole(consoleListen, {
+      config: this.#config,
+      tls: this.#tls,
+      members: () => this.#members,
+      askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
+      gate: this.#gate,
+      services: this.#services,
+      audit: this.#audit,
+      sources: () => ({
+        // The sizes of the books take several system calls a unit, and no console shows them.
+        ...this.#figures(this.#view(() => 0)),
+        epochOf: (unit) => this.#core.unit(unit)?.machine.epoch ?? 0,
+        writeTimes: this.#writeTimes.counts,
+      }),
+      onDefect: (error) =>
+        log('error', 'the console failed by a fault of ours', { error: String(error) }),
+    });
+  }
+
+  #figures(topology = this.#topology()): Figures {
     const { health, load, requestEnds, logFlushes } = this.#core;
     const audit = this.#audit?.view ?? [];
     return {
-      topology: this.#topology(),
+      topology,
       peers: health.peers,
       load,
       requestEnds,
@@ -359,8 +392,14 @@ export class ServerProcess {
   }
 
   #topology(): GetTopologyResponse {
+    const { path } = this.#folder;
+    const view = this.#view((unit) => databaseBytes(booksFile(booksFolder(path), unit)));
+    return { ...view, usage: usageOf(path, this.#core, view.units) };
+  }
+
+  #view(booksBytes: (unit: number) => number): GetTopologyResponse {
     const troubles = troublesOf(this.#audit?.view ?? []);
-    const view = topologyView(
+    return topologyView(
       this.#config,
       this.#release,
       this.#core,
@@ -370,10 +409,9 @@ export class ServerProcess {
       this.#access,
       {
         roomBytes: Math.max(0, this.#disk.freeBytes() - this.#config.limits.diskReserveBytes),
-        booksBytes: (unit) => databaseBytes(booksFile(booksFolder(this.#folder.path), unit)),
+        booksBytes,
       },
     );
-    return { ...view, usage: usageOf(this.#folder.path, this.#core, view.units) };
   }
 
   #work(): ServerWork {

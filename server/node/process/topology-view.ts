@@ -17,6 +17,7 @@ import type { Access } from '../access/access.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { serversOf } from '../config/servers.ts';
+import { consoleAddressOf } from '../console/addresses.ts';
 import type { TlsState } from '../tls/server-tls.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
@@ -40,6 +41,7 @@ export function topologyView(
   const { slotOwners } = core.registry;
   const unanswered = core.unansweredByUnit();
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
+  const consoleAddress = consoleAddressOf(config);
   return create(GetTopologyResponseSchema, {
     clusterId: config.clusterId,
     protocolVersion: protocol.max,
@@ -86,6 +88,7 @@ export function topologyView(
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs) },
     access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
     program: { version: VERSION },
+    ...(consoleAddress !== null && { console: { address: consoleAddress } }),
     auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({
       ...trouble,
       unsignedMs: BigInt(unsignedMs),

@@ -8,8 +8,8 @@ import type { Caller } from '../access/caller.ts';
 
 export type { Door, Doors } from '../../core/gateway/doors.ts';
 
-export function openDoors(gateway: GatewayRoom): Doors {
-  const doors = new Doors(gateway, () => performance.now());
+export function openDoors(gateway: GatewayRoom, onWritten?: (tookMs: number) => void): Doors {
+  const doors = new Doors(gateway, () => performance.now(), onWritten);
   setInterval(() => doors.step(), LATE_LOOK_MS).unref();
   return doors;
 }

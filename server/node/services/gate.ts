@@ -1,24 +1,32 @@
+import { EventEmitter } from 'node:events';
 import {
-  type Metadata,
+  type handleUnaryCall,
+  Metadata,
   ServerInterceptingCall,
   type ServerInterceptingCallInterface,
   type ServerInterceptor,
+  type ServerUnaryCall,
   status,
 } from '@grpc/grpc-js';
-import type { EvenkeelError } from '../../core/error.ts';
-import { overloaded } from '../../core/gateway/admission.ts';
 import type { AccessParts } from '../access/access.ts';
 import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
 import { RECHECK_MS } from '../access/limits.ts';
 import { ConnectionLimits, Places } from '../access/places.ts';
-import { ruleOf } from '../access/rules.ts';
+import { type Rule, ruleOf } from '../access/rules.ts';
+import type { Line } from '../net/line.ts';
 import type { Front } from './front.ts';
 import { CALLS_MAX } from './limits.ts';
-import { toCallStatus } from './status.ts';
+import { Passage, type Room } from './passage.ts';
+import { type CallStatus, toCallStatus } from './status.ts';
 
 /** An interceptor shares nothing with the handler of its call but the object of its headers. */
 const callers = new WeakMap<Metadata, Caller>();
+
+const LEFT: CallStatus = {
+  code: status.CANCELLED,
+  details: 'the caller left; it may have been done',
+};
 
 /** Gives a handler the caller whom the gate has let through. */
 export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller {
@@ -27,140 +35,126 @@ export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller 
   return caller;
 }
 
+/** A unary call that has come whole, by another port than gRPC's. */
+export interface WholeCall {
+  readonly line: Line;
+  readonly rule: Rule;
+  readonly authorization: string | undefined;
+  readonly request: Buffer;
+  /** The port aborts this when the caller waits no longer. */
+  readonly left: AbortSignal;
+}
+
 /**
  * Every call passes here before its handler. Its caller is judged when the headers come, again when
  * the request is whole, for a client may hold that back, and regularly while a stream is open.
  */
-export function gate(front: Front, access: AccessParts): ServerInterceptor {
-  const room: Room = {
-    calls: new Places(CALLS_MAX),
-    connections: new ConnectionLimits(front.isOpen),
-    welcome: front.welcome,
-  };
-  return (method, call) => {
+export class Gate {
+  readonly front: Front;
+  /** Other ports keep their open connections here, so that these count against a grant's limit. */
+  readonly otherLines = new Set<Line>();
+  readonly #access: AccessParts;
+  readonly #room: Room;
+
+  constructor(front: Front, access: AccessParts) {
+    this.front = front;
+    this.#access = access;
+    // The front shares calls among connections. Names are known only here.
+    this.#room = {
+      calls: new Places(CALLS_MAX),
+      connections: new ConnectionLimits((line) => front.isOpen(line) || this.otherLines.has(line)),
+    };
+  }
+
+  readonly intercept: ServerInterceptor = (method, call) => {
     const rule = ruleOf(method.path);
     if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
-    const caller = new Caller(access, front.arrivingLine, rule);
-    return new GatedCall(method, call, caller, new CallRecord(access, caller), room).intercepting;
+    const { arrivingLine, welcome } = this.front;
+    const open: Open = (refuse) => this.#open(arrivingLine, rule, refuse);
+    return gatedCall(method, call, open, welcome);
   };
-}
 
-/** The front shares calls among connections. Names are known only here. */
-interface Room {
-  readonly calls: Places<GatedCall>;
-  readonly connections: ConnectionLimits;
-  readonly welcome: Front['welcome'];
-}
-
-interface Streams {
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
-}
-
-class GatedCall {
-  readonly intercepting: ServerInterceptingCall;
-  readonly #streams: Streams;
-  readonly #caller: Caller;
-  readonly #record: CallRecord;
-  readonly #room: Room;
-  #request: Buffer | null = null;
-  #timer: NodeJS.Timeout | undefined;
-  #hasEnded = false;
-
-  constructor(
-    streams: Streams,
-    call: ServerInterceptingCallInterface,
-    caller: Caller,
-    record: CallRecord,
-    room: Room,
-  ) {
-    this.#streams = streams;
-    this.#caller = caller;
-    this.#record = record;
-    this.#room = room;
-    caller.onRefused = this.#refuse;
-    const oneRequest = {
-      onReceiveMessage: (request: Buffer, pass: (request: Buffer) => void) => {
-        this.#request = request;
-        pass(request);
-      },
-      onReceiveHalfClose: (pass: () => void) => this.#requestIsWhole(pass),
+  /** Has `handler` answer the call if its caller may make it. Gives the response, or why not. */
+  serve(call: WholeCall, handler: handleUnaryCall<Buffer, Buffer>): Promise<Buffer | CallStatus> {
+    const { request, left } = call;
+    const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
+    const metadata = new Metadata();
+    // Unary handlers use no more of a call than this.
+    const getDeadline = () => Number.POSITIVE_INFINITY;
+    const handled = Object.assign(new EventEmitter(), { request, metadata, getDeadline });
+    const end = (outcome: Buffer | CallStatus) => {
+      if (Buffer.isBuffer(outcome)) passage.end(status.OK, '');
+      else passage.end(outcome.code, outcome.details);
+      handled.emit('cancelled');
+      resolve(outcome);
     };
-    this.intercepting = new ServerInterceptingCall(call, {
-      start: (begin) =>
-        begin({
-          onReceiveMetadata: (headers, pass) => this.#headersCame(headers, () => pass(headers)),
-          ...(!streams.requestStream && oneRequest),
-          // grpc-js tells of every end of a call in this way, also after its status.
-          onCancel: () => this.#end(status.CANCELLED, 'the caller left; it may have been done'),
-        }),
-      sendStatus: (sent, send) => {
-        this.#end(sent.code, sent.details);
-        send(sent);
-      },
-    });
+    const passage = this.#open(call.line, call.rule, (error) => end(toCallStatus(error)));
+    callers.set(metadata, passage.caller);
+    left.addEventListener('abort', () => end(LEFT));
+    const handle = () =>
+      handler(handled as unknown as ServerUnaryCall<Buffer, Buffer>, (error, response) =>
+        end((error as CallStatus | null) ?? response!),
+      );
+    passage.enter(call.authorization, () => passage.begin(request, handle));
+    return promise;
   }
 
-  #headersCame(headers: Metadata, pass: () => void): void {
-    callers.set(headers, this.#caller);
-    const letIn = () => {
-      if (!this.#admits() || !this.#takesPlace()) return;
-      this.#room.welcome(this.#caller.line);
-      if (this.#streams.responseStream)
-        this.#timer = setInterval(this.#recheck, RECHECK_MS).unref();
-      pass();
-    };
-    const [authorization] = headers.get('authorization');
-    if (authorization === undefined) letIn();
-    else void this.#caller.showToken(String(authorization)).then(letIn);
+  #open(line: Line, rule: Rule, refuse: (error: unknown) => void): Passage {
+    const caller = new Caller(this.#access, line, rule);
+    return new Passage(caller, new CallRecord(this.#access, caller), this.#room, refuse);
   }
+}
 
-  #requestIsWhole(pass: () => void): void {
-    if (!this.#admits()) return;
-    if (this.#request === null || !this.#record.isAdministrative) pass();
-    else this.#record.begin(this.#request).then(() => this.#admits() && pass(), this.#refuse);
-  }
+type Open = (refuse: (error: unknown) => void) => Passage;
 
-  #takesPlace(): boolean {
-    const { name } = this.#caller;
-    const { calls } = this.#room;
-    if (calls.hasOneFor(name)) calls.take(name, this);
-    else {
-      const share = `its share of this server's ${CALLS_MAX} open calls`;
-      this.#refuse(overloaded(`${name || 'this caller'} has ${share}`));
-    }
-    return !this.#hasEnded;
-  }
-
-  #judge(): EvenkeelError | null {
-    const caller = this.#caller;
-    const { connections } = this.#room;
-    return (
-      caller.judge() ?? connections.admit(caller.name, caller.line, caller.rights().connections)
-    );
-  }
-
-  #admits(): boolean {
-    const refusal = this.#judge();
-    if (refusal !== null) this.#refuse(refusal);
-    return !this.#hasEnded;
-  }
-
-  readonly #recheck = (): void => {
-    const refusal = this.#judge();
+/** Takes a call of gRPC through its passage, step by step as its parts come. */
+function gatedCall(
+  streams: { readonly requestStream: boolean; readonly responseStream: boolean },
+  call: ServerInterceptingCallInterface,
+  open: Open,
+  welcome: Front['welcome'],
+): ServerInterceptingCall {
+  const passage = open((error) => intercepting.sendStatus(toCallStatus(error)));
+  const { caller } = passage;
+  let request: Buffer | null = null;
+  let timer: NodeJS.Timeout | undefined;
+  const recheck = () => {
+    const refusal = passage.judge();
     if (refusal === null) return;
-    clearInterval(this.#timer);
-    this.#caller.onRefused(refusal);
+    clearInterval(timer);
+    caller.onRefused(refusal);
   };
-
-  readonly #refuse = (error: unknown): void => {
-    if (!this.#hasEnded) this.intercepting.sendStatus(toCallStatus(error));
+  const onReceiveMetadata = (headers: Metadata, pass: (headers: Metadata) => void) => {
+    callers.set(headers, caller);
+    passage.enter(headers.get('authorization')[0]?.toString(), () => {
+      welcome(caller.line);
+      if (streams.responseStream) timer = setInterval(recheck, RECHECK_MS).unref();
+      pass(headers);
+    });
   };
-
-  #end(code: status, details: string): void {
-    this.#hasEnded = true;
-    this.#room.calls.giveBack(this.#caller.name, this);
-    clearInterval(this.#timer);
-    this.#record.end(code, details);
-  }
+  const oneRequest = {
+    onReceiveMessage: (message: Buffer, pass: (message: Buffer) => void) => {
+      request = message;
+      pass(message);
+    },
+    onReceiveHalfClose: (pass: () => void) => passage.begin(request, pass),
+  };
+  const end = ({ code, details }: Pick<CallStatus, 'code' | 'details'>) => {
+    clearInterval(timer);
+    passage.end(code, details);
+  };
+  const intercepting = new ServerInterceptingCall(call, {
+    start: (begin) =>
+      begin({
+        onReceiveMetadata,
+        ...(!streams.requestStream && oneRequest),
+        // grpc-js tells of every end of a call in this way, also after its status.
+        onCancel: () => end(LEFT),
+      }),
+    sendStatus: (sent, send) => {
+      end(sent);
+      send(sent);
+    },
+  });
+  return intercepting;
 }

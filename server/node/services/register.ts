@@ -1,4 +1,11 @@
-import { Server, type ServerDuplexStream, type ServerOptions } from '@grpc/grpc-js';
+import type { DescMethod, DescService } from '@bufbuild/protobuf';
+import {
+  type handleUnaryCall,
+  Server,
+  type ServerDuplexStream,
+  type ServerOptions,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
@@ -21,8 +28,7 @@ import { auditHandlers } from './audit.ts';
 import { clusterHandlers } from './cluster.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
-import type { Front } from './front.ts';
-import { gate } from './gate.ts';
+import type { Gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
 import { layoutHandlers } from './layout.ts';
 import {
@@ -48,13 +54,9 @@ export const SERVER_OPTIONS: ServerOptions = {
 };
 
 /** Makes the server of the users' port. It must be bound with `front.guard`. */
-export function createUserServer(
-  front: Front,
-  access: AccessParts,
-  options = SERVER_OPTIONS,
-): Server {
-  const interceptors = [...(options.interceptors ?? []), gate(front, access), knownHealthNames];
-  return new Server(front.options({ ...options, interceptors }));
+export function createUserServer(gate: Gate, options = SERVER_OPTIONS): Server {
+  const interceptors = [...(options.interceptors ?? []), gate.intercept, knownHealthNames];
+  return new Server(gate.front.options({ ...options, interceptors }));
 }
 
 export interface ServiceDeps {
@@ -69,22 +71,31 @@ export interface ServiceDeps {
   readonly audit: Audit | null;
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
+  /** Is told how long each answered write has taken. */
+  readonly onWritten?: ((tookMs: number) => void) | undefined;
 }
 
 export interface ServicesHandle {
   /** Sets what health checks say of "" and "evenkeel.v1.Ledger". They begin as not serving. */
   setServing(serving: boolean): void;
+  /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
+  handlerOf(method: DescMethod): handleUnaryCall<Buffer, Buffer>;
 }
 
 export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
   const owners = slotOwners(feeds.units);
-  const doors = openDoors(gateway);
+  const doors = openDoors(gateway, deps.onWritten);
   const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, onDefect);
+  const handlers = new Map<DescService, UntypedServiceImplementation>();
+  const serve = (service: DescService, byName: UntypedServiceImplementation) => {
+    handlers.set(service, byName);
+    server.addService(definitionOf(service), byName);
+  };
 
-  server.addService(definitionOf(Ledger), {
+  serve(Ledger, {
     ...unaryHandlers(doors, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
       new SubmitStream(call, {
@@ -97,14 +108,11 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     },
     WatchEvents: watches.open,
   });
-  server.addService(definitionOf(Cluster), { ...clusterHandlers(deps), ...layoutHandlers(deps) });
-  server.addService(definitionOf(AuditService), auditHandlers(deps));
-  server.addService(definitionOf(Access), accessHandlers(deps));
+  serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps) });
+  serve(AuditService, auditHandlers(deps));
+  serve(Access, accessHandlers(deps));
   const { accessLog, readiness } = deps.access;
-  server.addService(
-    definitionOf(AccessLog),
-    accessLogHandlers(accessLog, readiness.serverId, onDefect),
-  );
+  serve(AccessLog, accessLogHandlers(accessLog, readiness.serverId, onDefect));
   new ReflectionService({
     evenkeel: { fileDescriptorProtos: fileDescriptors() },
   } as never).addToServer(server);
@@ -118,6 +126,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   health.addToServer(server);
   let isServing = false;
   return {
+    handlerOf: ({ parent, name }) => handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>,
     setServing(serving) {
       // The health service tells its watchers of each setStatus, changed or not.
       if (serving === isServing) return;

@@ -23,6 +23,8 @@ interface Settings {
   readonly administrators?: string[];
   readonly plaintext?: 'off' | 'loopback' | 'all';
   readonly metricsListen?: string;
+  /** Each server has a console at the port with its place in this list. */
+  readonly consolePorts?: readonly number[];
 }
 
 export type Limits = Partial<
@@ -71,7 +73,7 @@ export class GuardedCluster {
   }
 
   async start(id: number, settings: Settings = {}) {
-    const { administrators = [ROOT], plaintext = 'loopback', ...others } = settings;
+    const { administrators = [ROOT], plaintext = 'loopback', consolePorts, ...others } = settings;
     const tokens = {
       tokenKeysFile: this.path('keys.json'),
       tokenIssuer: ISSUER,
@@ -88,6 +90,7 @@ export class GuardedCluster {
       audit: { secretFile: this.path('secret'), checkpointMs: 50 },
       tls: { ...this.pki.writeServer(id), plaintext },
       access: { administrators, ...tokens },
+      ...(consolePorts && { consoleListen: `127.0.0.1:${consolePorts[id - 1]}` }),
       ...others,
     };
     const server = await ServerProcess.start(

@@ -15,6 +15,7 @@ import { schema } from '../../../core/codec/testing/schema.ts';
 import { bind } from '../../net/bind.ts';
 import type { LineRules } from '../../net/line.ts';
 import { Front, type FrontLimits } from '../front.ts';
+import { Gate } from '../gate.ts';
 import {
   createUserServer,
   registerServices,
@@ -97,7 +98,7 @@ export class Harness {
   ) {
     this.front = new Front(limits, rules);
     const access = withoutRights(this.gateway, rules?.tls ?? null);
-    this.#server = createUserServer(this.front, access, options);
+    this.#server = createUserServer(new Gate(this.front, access), options);
     this.services = registerServices(this.#server, {
       gateway: this.gateway,
       access,

@@ -1,0 +1,114 @@
+import { h } from 'preact';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { Consoles } from './cluster/consoles.ts';
+import { Ledgers } from './cluster/ledgers.ts';
+import { BLIND, type Sight, Watch } from './cluster/watch.ts';
+import { DrillView } from './drill/view.ts';
+import { html, type Markup } from './parts/html.ts';
+import { heading, problem } from './parts/pieces.ts';
+import { isLive, newestEpochOf, type Route, routeOf, TABS, viewOf } from './routes.ts';
+import type { Format } from './text/format.ts';
+import { NameView } from './views/name.ts';
+
+interface Props {
+  readonly format: Format;
+  /** The page's policy lets it call the consoles at these addresses. */
+  readonly addresses: readonly string[];
+}
+
+export function App({ format, addresses }: Props): Markup {
+  const route = useRoute();
+  const consolesWith = (token: string) => new Consoles(location.origin, addresses, token);
+  const [consoles, setConsoles] = useState(() => consolesWith(''));
+  const sight = useSight(consoles);
+  const { viewer } = sight;
+  // Nothing that was read with other rights stays on the page.
+  const rights = JSON.stringify(viewer);
+  const session = useMemo(
+    () => viewer && { consoles, ledgers: new Ledgers(consoles), format, viewer },
+    [consoles, rights],
+  );
+  const view = useMemo(
+    () => session && viewOf(route, session, sight),
+    [route, session, isLive(route) ? sight : newestEpochOf(sight)],
+  );
+  const drill = useMemo(() => h(DrillView, { format }), []);
+  const giveToken = (token: string) => setConsoles(consolesWith(token));
+  const content = () => {
+    if (route.view === 'drill') return drill;
+    if (sight.wantsName !== null || (route.view === 'name' && viewer !== null))
+      return h(NameView, { sight, hasToken: consoles.hasToken, giveToken });
+    if (view !== null) return html`<div class="stack" key=${rights}>${view}</div>`;
+    return [heading('Evenkeel'), html`<p class="quiet" role="status">Asking the servers…</p>`];
+  };
+  const old = sight.picture === null ? '' : ' What you see is from before.';
+  return html`${header(route, sight)}
+    <main class="stack">
+      ${sight.refusal !== null && problem(`${sight.refusal}${old} The page keeps trying.`)}
+      ${route.view !== 'name' && nameWanted(sight)}
+      ${content()}
+    </main>
+    <footer>
+      <span>The console only reads.</span>
+      ${sight.source !== null && html`<span>Reads go to server ${sight.source}.</span>`}
+      <span>Times are in ${format.timeZone}.</span>
+    </footer>`;
+}
+
+function header({ view }: Route, { viewer, picture }: Sight): Markup {
+  const tabs = TABS.map(({ name, views }) => {
+    const current = views.includes(view) ? 'page' : undefined;
+    return html`<a href="#/${views[0]}" aria-current=${current}>${name}</a>`;
+  });
+  const name = picture?.registry.rightsInForce ? viewer?.name : null;
+  return html`<header>
+    <button type="button" class="skip" onClick=${focusHeading}>Skip to the content</button>
+    <span class="brand">
+      <svg viewBox="0 0 24 24" aria-hidden="true"><path d="M1 6h22l-4 7h-5l-2 7-2-7H5z" /></svg>Evenkeel
+    </span>
+    <nav aria-label="Views">${tabs}</nav>
+    ${name && html`<a class="viewer" href="#/name"><span class="quiet">You are</span> ${name}</a>`}
+  </header>`;
+}
+
+/** A browser on the server's machine has a name without being asked, but mostly one without roles. */
+function nameWanted({ viewer }: Sight): Markup {
+  if (viewer === null || viewer.roles.length > 0) return null;
+  return html`<p class="note">
+    ${`Rights are in force, and ${viewer.name} has no role, so the books are hidden. `}
+    <a href="#/name">Give another name</a>
+  </p>`;
+}
+
+function useSight(consoles: Consoles): Sight {
+  const [seen, see] = useState({ consoles, sight: BLIND });
+  useEffect(() => {
+    const watch = new Watch(consoles, (sight) => see({ consoles, sight }));
+    void watch.run();
+    return () => watch.stop();
+  }, [consoles]);
+  return seen.consoles === consoles ? seen.sight : BLIND;
+}
+
+/** A new view gets the focus, as a new page would. A form that only asks anew keeps it. */
+function useRoute(): Route {
+  const [route, setRoute] = useState(() => routeOf(location.hash));
+  const isFirst = useRef(true);
+  useEffect(() => {
+    const follow = () => setRoute(routeOf(location.hash));
+    addEventListener('hashchange', follow);
+    return () => removeEventListener('hashchange', follow);
+  }, []);
+  useEffect(() => {
+    const tab = TABS.find(({ views }) => views.includes(route.view));
+    document.title = [route.id, tab?.name, 'Evenkeel'].filter(Boolean).join(' · ');
+    if (!isFirst.current) focusHeading();
+    isFirst.current = false;
+  }, [route.view, route.id]);
+  return route;
+}
+
+function focusHeading(): void {
+  document.querySelector('h1')?.focus({ preventScroll: true });
+  scrollTo(0, 0);
+}

@@ -1,0 +1,76 @@
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { type Column, pager, table } from '../parts/table.ts';
+import type { Format } from '../text/format.ts';
+
+const PAGE_SIZES = [25, 100, 1_000];
+/** A server may answer with few rows or none, and lead on. One page follows it so many times. */
+const CALLS_OF_PAGE_MAX = 8;
+
+export interface PagedRead<Row> {
+  readonly name: string;
+  readonly columns: readonly Column<Row>[];
+  /** This sentence stands in place of a table without rows. */
+  readonly none: string;
+  readonly format: Format;
+  readonly read: (
+    request: { readonly pageToken: Uint8Array; readonly limit: number },
+    signal: AbortSignal,
+  ) => Promise<{ readonly rows: readonly Row[]; readonly nextPageToken: Uint8Array }>;
+}
+
+/** A page begins at this token, after so many rows. */
+interface Start {
+  readonly pageToken: Uint8Array;
+  readonly rowsBefore: number;
+}
+
+const FIRST: readonly Start[] = [{ pageToken: new Uint8Array(0), rowsBefore: 0 }];
+
+/** Shows a read of any length a page at a time, and keeps only that page. */
+export function pages<Row>(read: PagedRead<Row>): Markup {
+  return h(Pages<Row>, read);
+}
+
+function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Markup {
+  const [size, setSize] = useState(PAGE_SIZES[0]!);
+  const [wanted, setStarts] = useState(FIRST);
+  const loaded = useLoaded(
+    async (signal) => {
+      const rows: Row[] = [];
+      let { pageToken } = wanted.at(-1)!;
+      for (let calls = 0; calls < CALLS_OF_PAGE_MAX && rows.length < size; calls++) {
+        const page = await read({ pageToken, limit: size - rows.length }, signal);
+        rows.push(...page.rows);
+        pageToken = page.nextPageToken;
+        if (pageToken.length === 0) break;
+      }
+      return { starts: wanted, rows, pageToken };
+    },
+    [wanted, size],
+  );
+  const onChange = ({ currentTarget }: Event) =>
+    setSize(Number((currentTarget as HTMLSelectElement).value));
+  const sizes = html`<label>Rows <select value=${size} onChange=${onChange}>
+    ${PAGE_SIZES.map((one) => html`<option value=${one}>${format.count(one)}</option>`)}
+  </select></label>`;
+  return shown(loaded, ({ starts, rows, pageToken }) => {
+    const leadsOn = pageToken.length > 0;
+    if (rows.length === 0 && starts.length === 1 && !leadsOn)
+      return html`<p class="quiet">${none}</p>`;
+    const { rowsBefore } = starts.at(-1)!;
+    const rowsAfter = rowsBefore + rows.length;
+    const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, newest first`;
+    const empty = leadsOn ? 'None in this stretch, but there is more to look at' : 'No more rows';
+    const ways = {
+      back: starts.length > 1 ? () => setStarts(starts.slice(0, -1)) : null,
+      on: leadsOn ? () => setStarts([...starts, { pageToken, rowsBefore: rowsAfter }]) : null,
+    };
+    return [
+      pager({ name, text: rows.length > 0 ? range : empty, ...ways }, sizes),
+      rows.length > 0 && table({ name, columns, rows }),
+    ];
+  });
+}

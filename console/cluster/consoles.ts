@@ -1,0 +1,113 @@
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from '@bufbuild/protobuf';
+
+/** `code` is the name of a gRPC status, or `unreachable`. */
+export class CallError extends Error {
+  readonly code: string;
+
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+interface Method<Input extends DescMessage, Output extends DescMessage> {
+  readonly name: string;
+  readonly parent: { readonly name: string };
+  readonly input: Input;
+  readonly output: Output;
+}
+
+/** Another server may answer where one has failed in these ways. */
+const PASSING = ['unreachable', 'unavailable', 'resource_exhausted'];
+const NOTHING = new Uint8Array(0);
+
+/** The consoles that this page may call. A read goes to whichever of them answers. */
+export class Consoles {
+  /** The page's own server comes first. */
+  readonly origins: readonly string[];
+  /** The token is kept nowhere but here, so it goes with the page. */
+  readonly #token: string;
+  /** A console's controller is aborted while it is found silent, which ends its open calls. */
+  readonly #answering = new Map<string, AbortController>();
+
+  constructor(home: string, addresses: readonly string[], token: string) {
+    this.#token = token;
+    this.origins = [...new Set([home, ...addresses.map((address) => originAt(home, address))])];
+    for (const origin of this.origins) this.#answering.set(origin, new AbortController());
+  }
+
+  get hasToken(): boolean {
+    return this.#token !== '';
+  }
+
+  noteAnswering(origin: string, answers: boolean): void {
+    const controller = this.#answering.get(origin)!;
+    if (!answers) controller.abort();
+    else if (controller.signal.aborted) this.#answering.set(origin, new AbortController());
+  }
+
+  /** Makes a call of the API. All are reads, so one that breaks off can be made again elsewhere. */
+  async call<Input extends DescMessage, Output extends DescMessage>(
+    { name, parent, input, output }: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    signal: AbortSignal,
+  ): Promise<MessageShape<Output>> {
+    const body = toBinary(input, create(input, request));
+    let failure = new CallError('unreachable', 'No server answers.');
+    for (const origin of this.origins) {
+      const answering = this.#answering.get(origin)!.signal;
+      if (answering.aborted) continue;
+      try {
+        const either = AbortSignal.any([signal, answering]);
+        return fromBinary(output, await this.#post(origin, `${parent.name}/${name}`, body, either));
+      } catch (error) {
+        if (signal.aborted || !(error instanceof CallError && PASSING.includes(error.code)))
+          throw error;
+        if (error.code !== 'unreachable') failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  /** Makes one of the calls that only the console has, to one server. */
+  async poll<Answer>(origin: string, name: string, withinMs: number): Promise<Answer> {
+    const bytes = await this.#post(origin, name, NOTHING, AbortSignal.timeout(withinMs));
+    return JSON.parse(new TextDecoder().decode(bytes)) as Answer;
+  }
+
+  async #post(
+    origin: string,
+    name: string,
+    body: Uint8Array<ArrayBuffer>,
+    signal: AbortSignal,
+  ): Promise<Uint8Array> {
+    const headers = {
+      'content-type': 'application/protobuf',
+      ...(this.#token !== '' && { authorization: `Bearer ${this.#token}` }),
+    };
+    try {
+      // Without credentials a browser would not show its certificate to the other servers.
+      const how = { method: 'POST', credentials: 'include', redirect: 'error' } as const;
+      const response = await fetch(`${origin}/api/${name}`, { ...how, headers, body, signal });
+      if (response.ok) return new Uint8Array(await response.arrayBuffer());
+      const { code, message } = (await response.json()) as CallError;
+      throw new CallError(code, message);
+    } catch (error) {
+      throw error instanceof CallError
+        ? error
+        : new CallError('unreachable', 'It does not answer.');
+    }
+  }
+}
+
+/** All servers are called as the page's own was, so that a token never leaves in plaintext. */
+export function originAt(home: string, address: string): string {
+  return new URL(`${new URL(home).protocol}//${address}`).origin;
+}

@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { drillReportsOf } from './report.ts';
+
+const RUN = {
+  ...{ drill: 'zone-loss', seed: 7, mode: 'simulated', topology: '1-1-1', verdict: 'fail' },
+  ...{ transfers_per_second: 100, availability: 0.5, acknowledged: 4, acknowledged_lost: 1 },
+  ...{ rto_ms: null, longest_gap_ms: 450, latency_ms: { p50: 1, p99: null } },
+  checks: [{ check: 'lost', bound: '0', measured: '1', pass: false }],
+};
+const line = (changes: object) => JSON.stringify({ ...RUN, ...changes });
+
+it('reads a line for each run', () => {
+  expect(drillReportsOf(`${line({})}\n${line({ verdict: 'pass' })}\n`)).toMatchObject([
+    { drill: 'zone-loss', passed: false, lost: 1, recoveryMs: null, checks: [{ pass: false }] },
+    { passed: true },
+  ]);
+});
+
+it.each([
+  ['', /holds no JSON/],
+  ['<html>hello</html>', /holds no JSON/],
+  ['null', /a run is no object/],
+  ['{"format":"evenkeel run 1"}', /'evenkeel drill report' makes its report/],
+  [line({ drill: { type: 'script' } }), /drill is no text/],
+  [line({ availability: '1' }), /availability is no number/],
+  [line({ checks: 3 }), /checks are no list/],
+])('refuses %j', (text, why) => {
+  expect(() => drillReportsOf(text)).toThrow(why);
+});

@@ -1,0 +1,143 @@
+export interface DrillCheck {
+  readonly check: string;
+  readonly bound: string;
+  readonly measured: string;
+  readonly pass: boolean;
+}
+
+/** One run of a drill. A figure is null for a time that never came. */
+export interface DrillReport {
+  readonly drill: string;
+  readonly seed: number;
+  readonly mode: string;
+  readonly topology: string;
+  readonly passed: boolean;
+  readonly checks: readonly DrillCheck[];
+  readonly transfersPerSecond: number | null;
+  readonly availability: number | null;
+  readonly acknowledged: number | null;
+  readonly lost: number | null;
+  readonly recoveryMs: number | null;
+  readonly longestGapMs: number | null;
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+  /** Only a report's page has these two, and its JSON line neither. */
+  readonly hypothesis: string | null;
+  readonly timeline: Timeline | null;
+}
+
+export interface Timeline {
+  readonly stepMs: number;
+  readonly series: ReadonlyMap<string, readonly (number | null)[]>;
+}
+
+export const FILE_BYTES_MAX = 32 << 20;
+const RUNS_MAX = 1_000;
+const CHECKS_MAX = 1_000;
+const STEPS_MAX = 10_000;
+
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"' };
+
+/**
+ * Reads the page that `--report` has written, or the lines of `--json`. A page is searched as text
+ * and never parsed as markup, so nothing in a file can run. Throws RangeError.
+ */
+export function drillReportsOf(text: string): DrillReport[] {
+  if (text.startsWith('{"format":"evenkeel run')) {
+    throw new RangeError("This is the record of a run. 'evenkeel drill report' makes its report.");
+  }
+  try {
+    const line = between(text, '<pre id="json"><code>', '<');
+    if (line === null) return runsOf(text);
+    const series = between(text, '<figure data-series="', '"');
+    const hypothesis = between(text, '<blockquote>', '<');
+    return [
+      {
+        ...reportOf(JSON.parse(line)),
+        hypothesis,
+        timeline: series === null ? null : timelineOf(JSON.parse(series)),
+      },
+    ];
+  } catch (cause) {
+    const why = cause instanceof SyntaxError ? 'it holds no JSON of one' : (cause as Error).message;
+    throw new RangeError(`This is no drill's report: ${why}. Take a file of --report or --json.`, {
+      cause,
+    });
+  }
+}
+
+function runsOf(text: string): DrillReport[] {
+  const lines = list(text.trim().split('\n'), 'runs', RUNS_MAX);
+  return lines.map((line) => reportOf(JSON.parse(line as string)));
+}
+
+function between(text: string, start: string, end: string): string | null {
+  const from = text.indexOf(start) + start.length;
+  if (from < start.length) return null;
+  return text
+    .slice(from, text.indexOf(end, from))
+    .replace(/&(amp|lt|gt|quot);/g, (_, name: string) => ENTITIES[name]!);
+}
+
+function reportOf(value: unknown): DrillReport {
+  const run = fields(value, 'a run');
+  const latency = fields(run.latency_ms, 'latency_ms');
+  return {
+    drill: text(run, 'drill'),
+    seed: figure(run.seed, 'seed') ?? 0,
+    mode: text(run, 'mode'),
+    topology: text(run, 'topology'),
+    passed: text(run, 'verdict') === 'pass',
+    checks: list(run.checks, 'checks', CHECKS_MAX).map((one) => {
+      const check = fields(one, 'a check');
+      const [name, bound, measured] = [
+        text(check, 'check'),
+        text(check, 'bound'),
+        text(check, 'measured'),
+      ];
+      return { check: name, bound, measured, pass: check.pass === true };
+    }),
+    transfersPerSecond: figure(run.transfers_per_second, 'transfers_per_second'),
+    availability: figure(run.availability, 'availability'),
+    acknowledged: figure(run.acknowledged, 'acknowledged'),
+    lost: figure(run.acknowledged_lost, 'acknowledged_lost'),
+    recoveryMs: figure(run.rto_ms, 'rto_ms'),
+    longestGapMs: figure(run.longest_gap_ms, 'longest_gap_ms'),
+    p50Ms: figure(latency.p50, 'p50'),
+    p99Ms: figure(latency.p99, 'p99'),
+    hypothesis: null,
+    timeline: null,
+  };
+}
+
+function timelineOf(value: unknown): Timeline {
+  const { bucketMs, names, rows } = fields(value, 'the timeline');
+  const steps = list(rows, 'steps', STEPS_MAX).map((row) => list(row, 'values of a step', 100));
+  const stepMs = figure(bucketMs, 'bucketMs') ?? 0;
+  if (stepMs <= 0 || steps.length === 0) throw new Error('its timeline is empty');
+  const series = list(names, 'names', 100).map(
+    (name, i) => [String(name), steps.map((step) => figure(step[i], 'a value of a step'))] as const,
+  );
+  return { stepMs, series: new Map(series) };
+}
+
+function fields(value: unknown, what: string): Record<string, unknown> {
+  if (typeof value === 'object' && value !== null) return value as Record<string, unknown>;
+  throw new Error(`${what} is no object`);
+}
+
+function list(value: unknown, what: string, lengthMax: number): unknown[] {
+  if (Array.isArray(value) && value.length <= lengthMax) return value;
+  throw new Error(`its ${what} are no list of up to ${lengthMax}`);
+}
+
+function text(of: Record<string, unknown>, name: string): string {
+  const value = of[name];
+  if (typeof value === 'string') return value;
+  throw new Error(`${name} is no text`);
+}
+
+function figure(value: unknown, name: string): number | null {
+  if (value === null || (typeof value === 'number' && Number.isFinite(value))) return value;
+  throw new Error(`${name} is no number`);
+}

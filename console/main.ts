@@ -1,0 +1,7 @@
+import { h, render } from 'preact';
+import { App } from './app.ts';
+import { Format } from './text/format.ts';
+
+const addresses = (document.body.dataset.consoles ?? '').split(' ').filter(Boolean);
+const root = document.body.appendChild(document.createElement('div'));
+render(h(App, { format: new Format(navigator.languages), addresses }), root);

@@ -1,0 +1,109 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { type Checkpoint, checkpointOf } from '../cluster/checkpoint.ts';
+import type { Picture, UnitPicture } from '../cluster/picture.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, section } from '../parts/pieces.ts';
+import { hidden, type Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import type { CheckpointsAnswer } from '../wire/figures.ts';
+
+const PAGE_ROWS = 16;
+/** Checkpoints are asked for after this time, and 30 ms more for each log. */
+const CHECKPOINTS_MS = 2_000;
+const CHECKPOINTS_LOG_MS = 30;
+const ANSWER_MS_MAX = 10_000;
+const EPOCHS_LOG = 0;
+
+interface Props {
+  readonly session: Session;
+  readonly picture: Picture;
+  readonly origins: ReadonlyMap<number, string>;
+  readonly isPaused: boolean;
+}
+
+/** Lists the units, each with its leader, its lags and its newest checkpoint. */
+export function Units(props: Props): Markup {
+  const { session, picture } = props;
+  const { format } = session;
+  const hasLogs = picture.servers.some(({ figures }) => figures?.hasAuditLog);
+  const refusal = hasLogs && hidden(session, 'Checkpoints and who signed them are', 'auditor');
+  const checkpoints = useCheckpoints(props, hasLogs && !refusal);
+  const count = (name: string, of: (unit: UnitPicture) => number): Column<UnitPicture> => ({
+    name,
+    isNumber: true,
+    cell: (unit) => (unit.leader === null ? '–' : format.count(of(unit))),
+  });
+  const signedText = ({ signers, signedMs }: Checkpoint) => {
+    const names = signers.map(({ zone, server }) => `${server} (${zone})`).join(', ');
+    return signedMs === null ? 'no server' : `${names} at ${format.clock(signedMs)}`;
+  };
+  const ofCheckpoint = (text: (checkpoint: Checkpoint) => string) => (unit: UnitPicture) => {
+    const checkpoint = checkpoints.get(unit.id);
+    return checkpoint === undefined ? '–' : text(checkpoint);
+  };
+  const signed: Column<UnitPicture>[] = [
+    { name: 'Checkpoint', isNumber: true, cell: ofCheckpoint(({ size }) => format.count(size)) },
+    { name: 'Signed by servers', cell: ofCheckpoint(signedText) },
+  ];
+  const columns: Column<UnitPicture>[] = [
+    { name: 'Unit', cell: ({ id }) => id },
+    { name: 'Leader', cell: (unit) => leaderText(unit, picture) },
+    count('Term', (unit) => unit.term),
+    count('Transfers/s', (unit) => unit.transfersPerSecond),
+    count('On their way', (unit) => unit.crossings),
+    count('Copies lag', (unit) => unit.replicaLag),
+    count('Books lag', (unit) => unit.booksLag),
+    ...(hasLogs ? [count('Audit lags', (unit) => unit.auditBehind)] : []),
+    ...(hasLogs && !refusal ? signed : []),
+  ];
+  const epochs = checkpoints.get(EPOCHS_LOG);
+  return section(
+    'Units',
+    longTable({ name: 'Units', columns, rows: picture.units }, format, PAGE_ROWS),
+    epochs !== undefined &&
+      html`<p class="quiet">
+        ${`The checkpoint over all units covers epoch ${epochs.size}. It was signed by servers ${signedText(epochs)}.`}
+      </p>`,
+    refusal,
+  );
+}
+
+function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
+  if (leader === null) return badge('quiet', 'not known');
+  if (leader === 0) return badge('bad', 'nobody');
+  return `server ${leader} (${servers.find(({ id }) => id === leader)?.zone})`;
+}
+
+/** Asks a server that holds most logs, which is a keeper while one answers. */
+function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Checkpoint> {
+  const [checkpoints, setCheckpoints] = useState(new Map<number, Checkpoint>());
+  const newest = useRef(props);
+  newest.current = props;
+  useEffect(() => {
+    if (!isWanted || props.isPaused) return;
+    let timer = 0;
+    let isOver = false;
+    const ask = async () => {
+      const { session, picture, origins } = newest.current;
+      const [best] = picture.servers
+        .filter(({ id, state }) => state === 'up' && origins.has(id))
+        .sort((a, b) => b.holds.length - a.holds.length);
+      const notes =
+        best &&
+        (await session.consoles
+          .poll<CheckpointsAnswer>(origins.get(best.id)!, 'Console/GetCheckpoints', ANSWER_MS_MAX)
+          .catch(() => undefined));
+      if (isOver) return;
+      // Each checkpoint shows its time, so the last ones may stay while no newer come.
+      if (notes) setCheckpoints(new Map(notes.map(({ log, note }) => [log, checkpointOf(note)])));
+      const waitMs = CHECKPOINTS_MS + CHECKPOINTS_LOG_MS * picture.units.length;
+      timer = window.setTimeout(() => void ask(), waitMs);
+    };
+    void ask();
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
+  }, [isWanted, props.isPaused]);
+  return checkpoints;
+}

@@ -1,0 +1,68 @@
+import type { Picture, ServerPicture, ServerState, ZonePicture } from '../cluster/picture.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, facts, type Tone } from '../parts/pieces.ts';
+import { type Format, unitsText } from '../text/format.ts';
+
+/** With more units than this their marks are small, and bear no number. */
+const NUMBERED_UNITS_MAX = 32;
+
+const TONES: Record<ServerState, Tone> = {
+  up: 'good',
+  heard: 'warn',
+  'cut off': 'bad',
+  lost: 'bad',
+};
+
+export function stateBadge({ state }: ServerPicture): Markup {
+  return badge(TONES[state], state === 'heard' ? 'no figures' : state);
+}
+
+/** Draws each zone with its servers, and on each server the units that it holds and leads. */
+export function zones(picture: Picture, format: Format): Markup {
+  const isDense = picture.units.length > NUMBERED_UNITS_MAX;
+  return html`<section aria-label="Zones">
+    <div class="section-head">
+      <h2>Zones</h2>
+      <span class="legend" aria-hidden="true">
+        <span><i class="unit leads"></i>leads the unit</span><span><i class="unit"></i>holds a copy</span>
+      </span>
+    </div>
+    <div class="zones ${isDense ? 'dense' : ''}">
+      ${picture.zones.map((zone) => zoneCard(zone, isDense, format))}
+    </div>
+  </section>`;
+}
+
+function zoneCard(zone: ZonePicture, isDense: boolean, format: Format): Markup {
+  const { name, city, isLost, drained, leaderWeight, servers } = zone;
+  const role = drained ? 'drained' : leaderWeight === 0 ? 'leads only if it must' : null;
+  return html`<div key=${name} class="card zone ${isLost ? 'lost' : ''}" role="group" aria-label="Zone ${name}">
+    <div class="zone-head">
+      <h3>${name}</h3><span class="quiet">${city}</span>
+      ${role !== null && badge(drained ? 'warn' : 'quiet', role)}
+    </div>
+    ${servers.length === 0 && html`<p class="quiet">This zone has no server.</p>`}
+    ${servers.map((server) => serverBox(server, isDense, format))}
+  </div>`;
+}
+
+function serverBox(server: ServerPicture, isDense: boolean, format: Format): Markup {
+  const { id, state, address, holds, leads, figures, rates } = server;
+  const led = new Set(leads);
+  const perSecond = rates && [...rates.transfers.values()].reduce((sum, rate) => sum + rate, 0);
+  return html`<div key=${id} class="server" data-state=${state}>
+    <div class="server-head"><h4>Server ${id}</h4><span class="id quiet">${address}</span>${stateBadge(server)}</div>
+    <div class="units" role="img" aria-label="Server ${id} leads ${unitsText(leads)}">
+      ${holds.map(
+        (unit) =>
+          html`<i key=${unit} class=${led.has(unit) ? 'unit leads' : 'unit'} title="Unit ${unit}">${isDense ? null : unit}</i>`,
+      )}
+    </div>
+    ${facts([
+      ['Leads', format.count(leads.length)],
+      ['Transfers/s', perSecond === null ? '–' : format.count(perSecond)],
+      ['CPU', rates === null ? '–' : format.percent(rates.cpu)],
+      ['Disk free', figures === null ? '–' : format.bytes(figures.roomBytes)],
+    ])}
+  </div>`;
+}

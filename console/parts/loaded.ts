@@ -1,0 +1,49 @@
+import { useEffect, useState } from 'preact/hooks';
+import { html, type Markup } from './html.ts';
+
+export interface Loaded<Value> {
+  /** The value from before stays while the next one is loaded, so that nothing jumps. */
+  readonly value: Value | undefined;
+  readonly error: Error | null;
+  readonly isLoading: boolean;
+  readonly again: () => void;
+}
+
+/** Loads anew whenever one of `inputs` changes, and gives up what was under way. */
+export function useLoaded<Value>(
+  load: (signal: AbortSignal) => Promise<Value>,
+  inputs: readonly unknown[] = [],
+): Loaded<Value> {
+  const [round, setRound] = useState(0);
+  const [state, setState] = useState<Omit<Loaded<Value>, 'again'>>({
+    value: undefined,
+    error: null,
+    isLoading: true,
+  });
+  useEffect(() => {
+    const leaving = new AbortController();
+    const end = (value: Value | undefined, error: Error | null) => {
+      if (!leaving.signal.aborted) setState({ value, error, isLoading: false });
+    };
+    setState(({ value }) => ({ value, error: null, isLoading: true }));
+    load(leaving.signal).then(
+      (value) => end(value, null),
+      (error: Error) => end(undefined, error),
+    );
+    return () => leaving.abort();
+  }, [round, ...inputs]);
+  return { ...state, again: () => setRound(round + 1) };
+}
+
+/** A RangeError tells of what somebody has typed, so asking again would not help. */
+export function shown<Value>(loaded: Loaded<Value>, show: (value: Value) => Markup): Markup {
+  const { value, error, isLoading, again } = loaded;
+  if (error !== null) {
+    const retry = html`<button type="button" onClick=${again}>Try again</button>`;
+    return html`<p class="note bad" role="alert">
+      ${error.message} ${!(error instanceof RangeError) && retry}
+    </p>`;
+  }
+  if (value === undefined) return html`<p class="quiet" role="status">Loading…</p>`;
+  return html`<div class="stack" aria-busy=${isLoading}>${show(value)}</div>`;
+}

@@ -1,0 +1,81 @@
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Format } from '../text/format.ts';
+import { html, type Markup } from './html.ts';
+
+export interface Column<Row> {
+  readonly name: string;
+  readonly cell: (row: Row) => Markup;
+  readonly isNumber?: true;
+}
+
+export interface Table<Row> {
+  /** A screen reader calls the table by this name. */
+  readonly name: string;
+  /** The first column names its row. */
+  readonly columns: readonly Column<Row>[];
+  readonly rows: readonly Row[];
+  readonly total?: Row;
+}
+
+/** On a phone each row becomes a card, whose cells take their names from `data-name`. */
+export function table<Row>({ name, columns, rows, total }: Table<Row>): Markup {
+  const kindOf = (column: Column<Row>) => (column.isNumber ? 'number' : undefined);
+  const line = (row: Row) =>
+    html`<tr>${columns.map((column, i) =>
+      h(
+        i === 0 ? 'th' : 'td',
+        { class: kindOf(column), 'data-name': column.name, scope: i === 0 ? 'row' : undefined },
+        column.cell(row),
+      ),
+    )}</tr>`;
+  return html`<div class="scroll" role="group" aria-label=${name} tabindex="0">
+    <table aria-label=${name}>
+      <thead><tr>
+        ${columns.map((column) => html`<th scope="col" class=${kindOf(column)}>${column.name}</th>`)}
+      </tr></thead>
+      <tbody>${rows.map(line)}</tbody>
+      ${total !== undefined && html`<tfoot>${line(total)}</tfoot>`}
+    </table>
+  </div>`;
+}
+
+export interface Pager {
+  readonly name: string;
+  readonly text: string;
+  /** A way that leads nowhere is null. */
+  readonly back: (() => void) | null;
+  readonly on: (() => void) | null;
+}
+
+/** A button that is really disabled would drop the keyboard's focus. */
+export function pager({ name, text, back, on }: Pager, beside?: Markup): Markup {
+  const button = (label: string, go: (() => void) | null) =>
+    html`<button type="button" aria-disabled=${go === null} onClick=${go}>${label}</button>`;
+  return html`<div class="pager" role="group" aria-label="Pages of ${name}">
+    <span role="status">${text}</span>${beside}${button('Previous', back)}${button('Next', on)}
+  </div>`;
+}
+
+/** Shows rows that are all here, a page at a time. */
+export function longTable<Row>(all: Table<Row>, format: Format, pageRows = 50): Markup {
+  return h(LongTable<Row>, { all, format, pageRows });
+}
+
+function LongTable<Row>(props: { all: Table<Row>; format: Format; pageRows: number }): Markup {
+  const { all, format, pageRows } = props;
+  const [wanted, setPage] = useState(0);
+  const { length } = all.rows;
+  if (length <= pageRows) return table(all);
+  const page = Math.min(wanted, Math.ceil(length / pageRows) - 1);
+  const [from, to] = [page * pageRows, Math.min(length, (page + 1) * pageRows)];
+  return [
+    pager({
+      name: all.name,
+      text: `${format.count(from + 1)} to ${format.count(to)} of ${format.count(length)}`,
+      back: page > 0 ? () => setPage(page - 1) : null,
+      on: to < length ? () => setPage(page + 1) : null,
+    }),
+    table({ ...all, rows: all.rows.slice(from, to) }),
+  ];
+}

@@ -1,0 +1,71 @@
+import { h } from 'preact';
+import { AccountView } from './books/account.ts';
+import { FindView } from './books/find.ts';
+import { TransferView } from './books/transfer.ts';
+import { TrialBalanceView } from './books/trial-balance.ts';
+import type { Sight } from './cluster/watch.ts';
+import { Overview } from './overview/overview.ts';
+import { html, type Markup } from './parts/html.ts';
+import { heading } from './parts/pieces.ts';
+import type { Session } from './parts/session.ts';
+import { LedgersView } from './views/ledgers.ts';
+import { membersView } from './views/members.ts';
+
+/** The address behind `#`, such as /account/7?at=2026-01-31T12:00, is all that a view depends on. */
+export interface Route {
+  readonly view: string;
+  readonly id: string;
+  readonly query: URLSearchParams;
+}
+
+/** Each tab leads to the first of its views. */
+export const TABS = [
+  { name: 'Cluster', views: [''] },
+  { name: 'Accounts', views: ['find', 'account', 'transfer'] },
+  { name: 'Ledgers', views: ['ledgers'] },
+  { name: 'Members', views: ['members'] },
+  { name: 'Trial balance', views: ['trial-balance'] },
+  { name: 'Drills', views: ['drill'] },
+];
+
+export function routeOf(hash: string): Route {
+  const [path = '', query] = hash.split('?');
+  const [, view = '', id = ''] = path.split('/');
+  return { view, id, query: new URLSearchParams(query) };
+}
+
+/** Only these views show figures as they come. */
+export function isLive({ view }: Route): boolean {
+  return view === '' || view === 'members';
+}
+
+/** A unit of which no copy is seen says nothing of the epochs. */
+export function newestEpochOf({ picture }: Sight): number {
+  const epochs = picture?.units.filter(({ leader }) => leader !== null).map(({ epoch }) => epoch);
+  return epochs?.length ? Math.min(...epochs) : 0;
+}
+
+/** Gives a view of the cluster, of which `sight` must have a picture. */
+export function viewOf({ view, id, query }: Route, session: Session, sight: Sight): Markup {
+  const asked = (name: string) => query.get(name) ?? '';
+  switch (view) {
+    case '':
+      return h(Overview, { session, sight });
+    case 'find':
+      return h(FindView, { session, by: asked('by'), value: asked('value') });
+    case 'account':
+      return h(AccountView, { key: id, session, id, at: asked('at') });
+    case 'transfer':
+      return h(TransferView, { key: id, session, id });
+    case 'ledgers':
+      return h(LedgersView, { session });
+    case 'members':
+      return membersView(session, sight.picture!);
+    case 'trial-balance': {
+      const chosen = { epoch: asked('epoch'), ledger: asked('ledger') };
+      return h(TrialBalanceView, { session, newest: newestEpochOf(sight), ...chosen });
+    }
+    default:
+      return [heading('No such view'), html`<p><a href="#/">Go to the cluster</a></p>`];
+  }
+}

@@ -1,0 +1,62 @@
+import { originAt } from '../cluster/consoles.ts';
+import type { Picture, ServerPicture, ZonePicture } from '../cluster/picture.ts';
+import { stateBadge } from '../overview/zones.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, facts, heading, section } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { type Column, table } from '../parts/table.ts';
+
+export function membersView({ format }: Session, { registry, servers, zones }: Picture): Markup {
+  const certificate = ({ figures }: ServerPicture) => {
+    if (!figures?.certificate) return figures === null ? '–' : 'no TLS';
+    const day = format.day(figures.certificate.endsMs);
+    return figures.certificate.endsSoon ? badge('warn', `${day}, soon`) : day;
+  };
+  const consoleLink = ({ consoleAddress: at }: ServerPicture) =>
+    at === null ? '–' : html`<a class="id" href=${originAt(location.origin, at)}>${at}</a>`;
+  const serverColumns: Column<ServerPicture>[] = [
+    { name: 'Server', cell: ({ id }) => id },
+    { name: 'Zone', cell: ({ zone }) => zone },
+    { name: 'State', cell: stateBadge },
+    { name: 'Address', cell: ({ address }) => html`<span class="id">${address}</span>` },
+    { name: 'Console', cell: consoleLink },
+    { name: 'Holds', isNumber: true, cell: ({ figures }) => figures?.replicas.length ?? '–' },
+    { name: 'Leads', isNumber: true, cell: ({ leads }) => leads.length },
+    { name: 'Release', cell: ({ figures }) => figures?.version ?? '–' },
+    {
+      name: 'Up for',
+      isNumber: true,
+      cell: ({ figures }) => (figures ? format.duration(figures.uptimeMs) : '–'),
+    },
+    { name: 'Certificate ends', cell: certificate },
+  ];
+  const zoneState = ({ isLost, drained }: ZonePicture) =>
+    isLost ? badge('bad', 'lost') : drained ? badge('warn', 'drained') : badge('good', 'up');
+  const zoneColumns: Column<ZonePicture>[] = [
+    { name: 'Zone', cell: ({ name }) => name },
+    { name: 'City', cell: ({ city }) => city },
+    {
+      name: 'State',
+      cell: (zone) => (zone.servers.length === 0 ? badge('quiet', 'empty') : zoneState(zone)),
+    },
+    { name: 'Servers', cell: (zone) => zone.servers.map(({ id }) => id).join(', ') },
+    { name: 'Weight for leading', isNumber: true, cell: ({ leaderWeight }) => leaderWeight },
+  ];
+  const { clusterId, unitCount, survives, keepers, registryLeader, rightsInForce } = registry;
+  return [
+    heading('Members'),
+    section('Servers', table({ name: 'Servers', columns: serverColumns, rows: servers })),
+    section('Zones', table({ name: 'Zones', columns: zoneColumns, rows: zones })),
+    section(
+      'Cluster',
+      facts([
+        ['Id', html`<span class="id">${clusterId}</span>`],
+        ['Units', unitCount],
+        ['A commit outlives', `any one ${survives}`],
+        ['Keepers', keepers.length === 0 ? 'all servers' : `servers ${keepers.join(' and ')}`],
+        ['Registry led by', registryLeader === 0 ? 'nobody' : `server ${registryLeader}`],
+        ['Rights', rightsInForce ? 'in force' : 'not in force'],
+      ]),
+    ),
+  ];
+}

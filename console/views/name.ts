@@ -1,0 +1,76 @@
+import { useState } from 'preact/hooks';
+import type { Sight } from '../cluster/watch.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { facts, heading, problem, section } from '../parts/pieces.ts';
+
+interface Props {
+  readonly sight: Sight;
+  readonly hasToken: boolean;
+  /** Begins anew with this token, or with none if it is empty. */
+  readonly giveToken: (token: string) => void;
+}
+
+/** A JWT has nothing but these characters, and a browser sends no header with some of the others. */
+const TOKEN = /^[\w.~+/=-]+$/;
+
+/** Shows who the servers take the viewer for, and asks for a name. */
+export function NameView({ sight, hasToken, giveToken }: Props): Markup {
+  const { viewer, picture, wantsName } = sight;
+  const [isMalformed, setMalformed] = useState(false);
+  const isSecure = location.protocol === 'https:';
+  const secureUrl = `https://${location.host}/`;
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const token = (
+      new FormData(event.currentTarget as HTMLFormElement).get('token') as string
+    ).trim();
+    if (TOKEN.test(token)) giveToken(token);
+    else setMalformed(true);
+  };
+  const form = html`<form class="fields" onSubmit=${onSubmit}>
+    <label class="wide">Token of your identity provider
+      <input type="password" name="token" required autocomplete="off" />
+    </label>
+    <button class="primary">Use it</button>
+  </form>`;
+  const overTls = html`<p>
+    ${'Certificates and tokens count only over TLS. If this server has it, open '}<a href=${secureUrl}>${secureUrl}</a>.
+  </p>`;
+  return [
+    heading(viewer === null ? 'Who are you?' : 'Your name'),
+    wantsName !== null &&
+      problem(`The servers show nothing without a name. They say: ${wantsName}`),
+    viewer !== null &&
+      section(
+        'As the servers know you',
+        facts([
+          ['Name', viewer.name || 'none'],
+          [
+            'Roles',
+            picture?.registry.rightsInForce
+              ? viewer.roles.join(', ') || 'none'
+              : 'all, for rights are not in force',
+          ],
+        ]),
+        hasToken &&
+          html`<p><button type="button" onClick=${() => giveToken('')}>Forget the token</button></p>`,
+      ),
+    isSecure
+      ? [
+          section(
+            'By a token',
+            form,
+            isMalformed && problem('This is no token: paste the JWT alone, without “Bearer”.'),
+            html`<p class="quiet">The page keeps it in memory only, and sends it to this cluster’s consoles alone.</p>`,
+          ),
+          section(
+            'By a certificate',
+            html`<p>
+              Import your client certificate into the browser, and choose it when the browser asks. It may remember its choice until it is closed.
+            </p>
+            <p><button type="button" onClick=${() => giveToken('')}>Try again with a certificate</button></p>`,
+          ),
+        ]
+      : section('Give another name', overTls),
+  ];
+}

@@ -1,0 +1,22 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { BUCKETS, bucketOf, quantileMs } from './buckets.ts';
+
+it('gives a quantile that is at most a tenth above the true one', () => {
+  const times = fc.array(fc.double({ min: 0.125, max: 30_000, noNaN: true }), { minLength: 1 });
+  fc.assert(
+    fc.property(times, fc.constantFrom(0.5, 0.99), (all, share) => {
+      const counts = new Array<number>(BUCKETS).fill(0);
+      for (const ms of all) counts[bucketOf(ms)]! += 1;
+      const exact = all.toSorted((a, b) => a - b)[Math.ceil(share * all.length) - 1]!;
+      const ratio = quantileMs(counts, share)! / exact;
+      expect(ratio).toBeGreaterThan(0.999_999);
+      expect(ratio).toBeLessThan(1.1);
+    }),
+  );
+});
+
+it('has a bucket for any time, and no quantile of none', () => {
+  expect([bucketOf(0), bucketOf(1e9)]).toEqual([0, BUCKETS - 1]);
+  expect(quantileMs([0, 0], 0.5)).toBeNull();
+});

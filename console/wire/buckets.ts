@@ -1,0 +1,20 @@
+/** Each bucket ends 9 % above the one before it. The last one takes all beyond half a minute. */
+const BUCKETS_PER_DOUBLING = 8;
+const FIRST_END_MS = 0.125;
+export const BUCKETS = 145;
+
+export function bucketOf(ms: number): number {
+  const bucket = Math.ceil(Math.log2(Math.max(ms / FIRST_END_MS, 1)) * BUCKETS_PER_DOUBLING);
+  return Math.min(bucket, BUCKETS - 1);
+}
+
+/** Gives the end of the bucket by which `share` of all counted times are reached, or null of none. */
+export function quantileMs(counts: readonly number[], share: number): number | null {
+  const wanted = share * counts.reduce((sum, count) => sum + count, 0);
+  let reached = 0;
+  for (const [bucket, count] of counts.entries()) {
+    reached += count;
+    if (count > 0 && reached >= wanted) return FIRST_END_MS * 2 ** (bucket / BUCKETS_PER_DOUBLING);
+  }
+  return null;
+}

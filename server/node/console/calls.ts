@@ -1,0 +1,123 @@
+import type { handleUnaryCall } from '@grpc/grpc-js';
+import type { CheckpointsAnswer, Figures, Viewer } from '../../../console/wire/figures.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { decodeRequest } from '../../core/codec/messages.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import type { Caller } from '../access/caller.ts';
+import { CHECKPOINTS_RULE, FIGURES_RULE, type Rule, ruleOf } from '../access/rules.ts';
+import type { Audit } from '../audit/audit.ts';
+import { pathOf } from '../net/server-calls.ts';
+import { callerOf } from '../services/gate.ts';
+import type { ServicesHandle } from '../services/register.ts';
+import { type Report, toReportedStatus } from '../services/unary.ts';
+import { CHECKPOINTS_KEPT_MS, FIGURES_KEPT_MS } from './limits.ts';
+
+/** A browser can make these calls of the API, and no others. All of them only read. */
+const READS = [
+  Ledger.method.lookupAccounts,
+  Ledger.method.lookupTransfers,
+  Ledger.method.getAccountTransfers,
+  Ledger.method.getAccountBalance,
+  Ledger.method.queryAccounts,
+  Ledger.method.queryTransfers,
+  Cluster.method.listLedgers,
+  Cluster.method.listOpenCrossings,
+  Cluster.method.getTrialBalance,
+];
+
+type Handler = handleUnaryCall<Buffer, Buffer>;
+
+export interface ConsoleCall {
+  readonly rule: Rule;
+  readonly handler: Handler;
+  /** A page repeats this call for as long as it is open. The answer is JSON, and not protobuf. */
+  readonly isPolled: boolean;
+}
+
+export interface CallsDeps {
+  readonly services: Pick<ServicesHandle, 'handlerOf'>;
+  readonly audit: Audit | null;
+  readonly figures: () => Figures;
+  readonly onDefect: Report;
+}
+
+/** Gives all calls of the console by their names, such as Ledger/LookupAccounts. */
+export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> {
+  const reads = READS.map((method): ConsoleCall => {
+    const handler = deps.services.handlerOf(method);
+    const isTrialBalance = method === Cluster.method.getTrialBalance;
+    return {
+      rule: ruleOf(pathOf(method)),
+      handler: isTrialBalance ? withoutNewEpoch(handler, deps.onDefect) : handler,
+      isPolled: false,
+    };
+  });
+  const figures = kept(FIGURES_KEPT_MS, () => JSON.stringify(deps.figures()));
+  const checkpoints = kept(CHECKPOINTS_KEPT_MS, async () =>
+    JSON.stringify(await checkpointsOf(deps.audit)),
+  );
+  const polled = (rule: Rule, json: (caller: Caller) => Promise<string>): ConsoleCall => ({
+    rule,
+    isPolled: true,
+    handler: (call, reply) =>
+      void json(callerOf(call)).then(
+        (text) => reply(null, Buffer.from(text)),
+        (error: unknown) => reply(toReportedStatus(error, deps.onDefect)),
+      ),
+  });
+  const all = [
+    ...reads,
+    polled(
+      FIGURES_RULE,
+      async (caller) => `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${figures()}}`,
+    ),
+    polled(CHECKPOINTS_RULE, checkpoints),
+  ];
+  return new Map(all.map((call) => [call.rule.call, call]));
+}
+
+/** A trial balance without an epoch seals a new one, and each unit then forgets its oldest. */
+function withoutNewEpoch(handler: Handler, report: Report): Handler {
+  return (call, reply) => {
+    try {
+      if (decodeRequest(Cluster.method.getTrialBalance.input, call.request).epoch === 0) {
+        throw invalid("epoch: the console takes no new one; run 'evenkeel trial-balance'");
+      }
+    } catch (error) {
+      reply(toReportedStatus(error, report));
+      return;
+    }
+    handler(call, reply);
+  };
+}
+
+function viewerOf(caller: Caller): Viewer {
+  const { roles, grants } = caller.rights();
+  const reads = grants.filter(({ role }) => role === 'reader');
+  return {
+    name: caller.name,
+    roles: [...roles],
+    reads: reads.map(({ ledger, codes }) => ({ ledger, codes })),
+  };
+}
+
+/** Asks for one log at a time, so that the audit log's own work never waits behind hundreds. */
+async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
+  const found: CheckpointsAnswer[number][] = [];
+  for (const { log } of audit?.progress ?? []) {
+    const note = await audit!.checkpoint(log);
+    if (note !== null) found.push({ log, note });
+  }
+  return found;
+}
+
+/** Gives what `make` has made before, until that is `keptMs` old. */
+function kept<T>(keptMs: number, make: () => T): () => T {
+  let last: { readonly value: T; readonly atMs: number } | null = null;
+  return () => {
+    const atMs = performance.now();
+    if (last === null || atMs - last.atMs >= keptMs) last = { value: make(), atMs };
+    return last.value;
+  };
+}

@@ -1,0 +1,100 @@
+import type { Figures, ReplicaFigures } from '../../../console/wire/figures.ts';
+import { type GetTopologyResponse, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { HEARD_MS } from '../../core/limits.ts';
+import type { Figures as Scraped } from '../metrics/metrics.ts';
+import { EXPIRY_NOTICE_MS } from '../tls/limits.ts';
+import { TROUBLES_MAX } from './limits.ts';
+
+/** The figures are made of what a scrape reads, and of little more. */
+export interface Sources extends Scraped {
+  readonly epochOf: (unit: number) => number;
+  readonly writeTimes: readonly number[];
+}
+
+export function figuresOf(sources: Sources, consoleOf: (id: number) => string | null): Figures {
+  const { topology, peers } = sources;
+  const { user, system } = process.cpuUsage();
+  const endsMs = Number(topology.tls?.expiresAtMs);
+  const troubles = troublesOf(topology);
+  const more = troubles.splice(TROUBLES_MAX).length;
+  return {
+    clusterId: topology.clusterId,
+    serverId: topology.serverId,
+    version: topology.program?.version ?? '',
+    startedMs: performance.timeOrigin,
+    uptimeMs: performance.now(),
+    rightsInForce: topology.access?.inForce === true,
+    zones: topology.zones.map(({ $typeName: _, ...zone }) => zone),
+    members: topology.servers.map(({ id, zone, address }) => ({
+      id,
+      zone,
+      address,
+      consoleAddress: consoleOf(id),
+      isHeard: peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo <= HEARD_MS),
+    })),
+    survives: topology.survives === Survives.CITY ? 'city' : 'zone',
+    keepers: topology.keepers,
+    registryLeader: topology.registryLeaderServerId,
+    cpuMs: (user + system) / 1_000,
+    roomBytes: Number(topology.roomBytes),
+    openRequests: sources.load.requests,
+    writeTimes: sources.writeTimes,
+    certificate: topology.tls
+      ? { endsMs, endsSoon: endsMs - Date.now() <= EXPIRY_NOTICE_MS }
+      : null,
+    hasAuditLog: sources.audit.length > 0,
+    troubles: more === 0 ? troubles : [...troubles, `${more} more: see 'evenkeel status'`],
+    unitCount: topology.units.length,
+    replicas: replicasOf(sources),
+  };
+}
+
+function replicasOf({ topology, audit, epochOf }: Sources): ReplicaFigures[] {
+  const logs = new Map(audit.map((view) => [view.log, view]));
+  return topology.units
+    .filter(({ hasCopy }) => hasCopy)
+    .map((unit) => ({
+      unit: unit.id,
+      leader: unit.leaderServerId,
+      term: Number(unit.term),
+      commit: Number(unit.commitIndex),
+      applied: Number(unit.appliedIndex),
+      books: Number(unit.booksIndex),
+      epoch: epochOf(unit.id),
+      transfers: Number(unit.transfersLed),
+      crossings: Number(unit.openCrossings),
+      oldestCrossingMs: Number(unit.oldestCrossingAgeMs),
+      auditBehind: logs.get(unit.id)?.behind ?? 0,
+      unsignedMs: Math.round(logs.get(unit.id)?.unsignedMs ?? 0),
+    }));
+}
+
+/** Lists what only this server knows of itself. The page judges what takes several views. */
+function troublesOf(topology: GetTopologyResponse): string[] {
+  const { ailment, units, tls } = topology;
+  const nameOf = (unit: number, zero: string) => (unit === 0 ? zero : `unit ${unit}`);
+  return [
+    ...units
+      .filter(({ differsIndex }) => differsIndex !== 0n)
+      .map(
+        ({ id }) => `its books of unit ${id} differ from the leader's: run 'evenkeel verify-books'`,
+      ),
+    ...(ailment === '' ? [] : [`it gives its units away: ${ailment}`]),
+    ...topology.refusedPeers.map(
+      ({ serverId, reason }) => `it and server ${serverId} refuse each other: ${reason}`,
+    ),
+    ...(tls?.filesProblem ? [`it keeps the certificate that it has: ${tls.filesProblem}`] : []),
+    ...(tls?.plaintext === 'all' ? ['it takes plaintext from everybody'] : []),
+    ...(topology.access?.troubles ?? []),
+    ...units
+      .filter(({ standstill }) => standstill !== '')
+      .map(({ id, standstill }) => `it books nothing of unit ${id}: ${standstill}`),
+    ...topology.recoveries.map(
+      ({ unitId }) => `its log is damaged, and lacks entries of ${nameOf(unitId, 'the registry')}`,
+    ),
+    ...topology.auditTroubles.map(
+      ({ log, error }) =>
+        `the audit log of ${nameOf(log, 'epochs')}: ${error || 'no checkpoint comes, for which servers of two zones must sign'}`,
+    ),
+  ];
+}

@@ -1,0 +1,75 @@
+import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { stripTypeScriptTypes } from 'node:module';
+import { extname } from 'node:path';
+import { CONSOLE_MAIN, CONSOLE_STYLE } from '../../../package/files.ts';
+
+/** A checkout has the page's modules in TypeScript, and the installed package in JavaScript. */
+const ENDING = extname(CONSOLE_MAIN.pathname);
+const ROOT = new URL('../', CONSOLE_MAIN);
+
+export const MAIN_PATH = `/console/main${ENDING}`;
+export const STYLE_PATH = '/console/style.css';
+
+/** The page imports these libraries by name, and finds them at these paths. */
+export const IMPORTS = {
+  preact: '/lib/preact.js',
+  'preact/hooks': '/lib/preact-hooks.js',
+  htm: '/lib/htm.js',
+  '@bufbuild/protobuf': '/lib/protobuf/index.js',
+  '@bufbuild/protobuf/codegenv2': '/lib/protobuf/codegenv2/index.js',
+};
+
+/** Names have no dot before their ending, so none leads upwards, or to a test. */
+const OWN_MODULE = /^\/(?:console|proto)(?:\/[a-z\d_-]+)+\.[jt]s$/;
+const PROTOBUF_MODULE = /^\/lib\/protobuf((?:\/[a-z\d_-]+)+\.js)$/;
+
+export interface ServedFile {
+  readonly text: string;
+  readonly type: string;
+  readonly etag: string;
+}
+
+/** Hands out the files of the page. Each is read when it is first asked for, and then kept. */
+export class PageFiles {
+  readonly #files = new Map<string, ServedFile>();
+
+  /** Gives null for a path that is none of the page's. */
+  async get(path: string): Promise<ServedFile | null> {
+    const known = this.#files.get(path);
+    if (known !== undefined) return known;
+    const url = urlOf(path);
+    const source = url && (await readFile(url, 'utf8').catch(unlessMissing));
+    if (source === null) return null;
+    const text = path.endsWith('.ts') ? withoutTypes(source) : source;
+    const type = `text/${path === STYLE_PATH ? 'css' : 'javascript'}; charset=utf-8`;
+    const file = { text, type, etag: `"${hash('sha256', text, 'base64url')}"` };
+    this.#files.set(path, file);
+    return file;
+  }
+}
+
+function urlOf(path: string): URL | null {
+  if (path === STYLE_PATH) return CONSOLE_STYLE;
+  if (OWN_MODULE.test(path) && path.endsWith(ENDING)) return new URL(`.${path}`, ROOT);
+  const inProtobuf = PROTOBUF_MODULE.exec(path)?.[1];
+  if (inProtobuf) return new URL(`.${inProtobuf}`, import.meta.resolve('@bufbuild/protobuf'));
+  const name = Object.entries(IMPORTS).find(([, at]) => at === path)?.[0];
+  return name === undefined ? null : new URL(import.meta.resolve(name));
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT' || error.code === 'ENAMETOOLONG') return null;
+  throw error;
+}
+
+/** Node warns that this function is experimental, in lines that would break the log's JSON. */
+function withoutTypes(source: string): string {
+  const emitWarning = process.emitWarning.bind(process);
+  process.emitWarning = () => {};
+  try {
+    return stripTypeScriptTypes(source);
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
