@@ -114,6 +114,13 @@ it.each<[RegExp, () => unknown]>([
   expect(await doctor()).toMatch(finding);
 });
 
+it('finds that another program has the port of the console', async () => {
+  const flags = { consoleListen: address(5) };
+  expect(await doctor(flags)).toMatch(/^ok ports: /m);
+  await listenAt(ports[5]!);
+  expect(await doctor(flags)).toMatch(/^fail ports: the port of consoleListen is in use/m);
+});
+
 it.each<[RegExp, Flags]>([
   [/^warn exposure: tls.plaintext/m, { tlsPlaintext: 'all' }],
   [/^warn exposure: every client with a certificate/m, { accessAdministrators: '[]' }],

@@ -36,8 +36,15 @@ export async function portFindings(config: ServerConfig, own: Visit): Promise<Fi
     ...used('listen', users),
     ...used('peerListen', peers),
     ...(probed === null ? [] : used('metricsListen', probed)),
+    ...((await isConsoleTaken(config)) ? used('consoleListen', null) : []),
   ];
   return orOk(findings, 'ports', 'this server does not run, and its ports are free');
+}
+
+async function isConsoleTaken({ consoleListen }: ServerConfig): Promise<boolean> {
+  if (consoleListen === undefined) return false;
+  const answer = await askReadiness(consoleListen);
+  return typeof answer === 'string' || answer.kind !== 'closed';
 }
 
 function taken(text: string): Finding {

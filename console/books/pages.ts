@@ -64,12 +64,13 @@ function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Mark
     const rowsAfter = rowsBefore + rows.length;
     const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, newest first`;
     const empty = leadsOn ? 'None in this stretch, but there is more to look at' : 'No more rows';
+    const isAll = rowsBefore === 0 && !leadsOn && rows.length <= PAGE_SIZES[0]!;
     const ways = {
       back: starts.length > 1 ? () => setStarts(starts.slice(0, -1)) : null,
       on: leadsOn ? () => setStarts([...starts, { pageToken, rowsBefore: rowsAfter }]) : null,
     };
     return [
-      pager({ name, text: rows.length > 0 ? range : empty, ...ways }, sizes),
+      !isAll && pager({ name, text: rows.length > 0 ? range : empty, ...ways }, sizes),
       rows.length > 0 && table({ name, columns, rows }),
     ];
   });

@@ -14,15 +14,15 @@ type Sums = Omit<Balances, '$typeName'>;
 
 const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
   [PendingState.PENDING]: ['warn', 'pending'],
-  [PendingState.POSTED]: ['good', 'pending, then posted'],
-  [PendingState.VOIDED]: ['quiet', 'pending, then voided'],
-  [PendingState.EXPIRED]: ['quiet', 'pending, then expired'],
+  [PendingState.POSTED]: ['good', 'pending, posted'],
+  [PendingState.VOIDED]: ['quiet', 'pending, voided'],
+  [PendingState.EXPIRED]: ['quiet', 'pending, expired'],
 };
 
 /** Says what became of a transfer. */
 export function outcomeOf({ flags, pendingState }: Transfer): Markup {
-  if (flags & TransferFlag.POST_PENDING_TRANSFER) return badge('good', 'posts a pending one');
-  if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'voids a pending one');
+  if (flags & TransferFlag.POST_PENDING_TRANSFER) return badge('good', 'post');
+  if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'void');
   return badge(...(OUTCOMES[pendingState] ?? ['good', 'booked']));
 }
 

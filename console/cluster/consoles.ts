@@ -26,6 +26,9 @@ interface Method<Input extends DescMessage, Output extends DescMessage> {
 
 /** Another server may answer where one has failed in these ways. */
 const PASSING = ['unreachable', 'unavailable', 'resource_exhausted'];
+/** A read waits this long for any server to answer again, and looks after each pause. */
+const SILENCE_MS_MAX = 30_000;
+const PAUSE_MS = 250;
 const NOTHING = new Uint8Array(0);
 
 /** The consoles that this page may call. A read goes to whichever of them answers. */
@@ -60,26 +63,41 @@ export class Consoles {
     signal: AbortSignal,
   ): Promise<MessageShape<Output>> {
     const body = toBinary(input, create(input, request));
-    let failure = new CallError('unreachable', 'No server answers.');
-    for (const origin of this.origins) {
-      const answering = this.#answering.get(origin)!.signal;
-      if (answering.aborted) continue;
-      try {
-        const either = AbortSignal.any([signal, answering]);
-        return fromBinary(output, await this.#post(origin, `${parent.name}/${name}`, body, either));
-      } catch (error) {
-        if (signal.aborted || !(error instanceof CallError && PASSING.includes(error.code)))
-          throw error;
-        if (error.code !== 'unreachable') failure = error;
-      }
+    const untilMs = performance.now() + SILENCE_MS_MAX;
+    for (;;) {
+      const answer = await this.#postToAny(`${parent.name}/${name}`, body, signal);
+      if (answer !== null) return fromBinary(output, answer);
+      if (performance.now() > untilMs) throw new CallError('unreachable', 'No server answers.');
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
-    throw failure;
   }
 
   /** Makes one of the calls that only the console has, to one server. */
   async poll<Answer>(origin: string, name: string, withinMs: number): Promise<Answer> {
     const bytes = await this.#post(origin, name, NOTHING, AbortSignal.timeout(withinMs));
     return JSON.parse(new TextDecoder().decode(bytes)) as Answer;
+  }
+
+  /** Gives null if no server has said anything. */
+  async #postToAny(
+    name: string,
+    body: Uint8Array<ArrayBuffer>,
+    signal: AbortSignal,
+  ): Promise<Uint8Array | null> {
+    let refusal: CallError | null = null;
+    for (const origin of this.origins) {
+      signal.throwIfAborted();
+      const answering = this.#answering.get(origin)!.signal;
+      if (answering.aborted) continue;
+      try {
+        return await this.#post(origin, name, body, AbortSignal.any([signal, answering]));
+      } catch (error) {
+        if (!(error instanceof CallError && PASSING.includes(error.code))) throw error;
+        if (error.code !== 'unreachable') refusal = error;
+      }
+    }
+    if (refusal !== null) throw refusal;
+    return null;
   }
 
   async #post(

@@ -35,7 +35,7 @@ export function zones(picture: Picture, format: Format): Markup {
 
 function zoneCard(zone: ZonePicture, isDense: boolean, format: Format): Markup {
   const { name, city, isLost, drained, leaderWeight, servers } = zone;
-  const role = drained ? 'drained' : leaderWeight === 0 ? 'leads only if it must' : null;
+  const role = drained ? 'drained' : leaderWeight === 0 ? 'rarely leads' : null;
   return html`<div key=${name} class="card zone ${isLost ? 'lost' : ''}" role="group" aria-label="Zone ${name}">
     <div class="zone-head">
       <h3>${name}</h3><span class="quiet">${city}</span>
@@ -51,7 +51,7 @@ function serverBox(server: ServerPicture, isDense: boolean, format: Format): Mar
   const led = new Set(leads);
   const perSecond = rates && [...rates.transfers.values()].reduce((sum, rate) => sum + rate, 0);
   return html`<div key=${id} class="server" data-state=${state}>
-    <div class="server-head"><h4>Server ${id}</h4><span class="id quiet">${address}</span>${stateBadge(server)}</div>
+    <div class="server-head"><h4 title=${address}>Server ${id}</h4><span class="quiet">leads ${leads.length}</span>${stateBadge(server)}</div>
     <div class="units" role="img" aria-label="Server ${id} leads ${unitsText(leads)}">
       ${holds.map(
         (unit) =>
@@ -59,7 +59,6 @@ function serverBox(server: ServerPicture, isDense: boolean, format: Format): Mar
       )}
     </div>
     ${facts([
-      ['Leads', format.count(leads.length)],
       ['Transfers/s', perSecond === null ? '–' : format.count(perSecond)],
       ['CPU', rates === null ? '–' : format.percent(rates.cpu)],
       ['Disk free', figures === null ? '–' : format.bytes(figures.roomBytes)],

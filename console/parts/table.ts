@@ -18,7 +18,9 @@ export interface Table<Row> {
   readonly total?: Row;
 }
 
-/** On a phone each row becomes a card, whose cells take their names from `data-name`. */
+const NARROW_COLUMNS_MAX = 4;
+
+/** On a small screen a long row becomes a card, whose cells take their names from `data-name`. */
 export function table<Row>({ name, columns, rows, total }: Table<Row>): Markup {
   const kindOf = (column: Column<Row>) => (column.isNumber ? 'number' : undefined);
   const line = (row: Row) =>
@@ -30,7 +32,7 @@ export function table<Row>({ name, columns, rows, total }: Table<Row>): Markup {
       ),
     )}</tr>`;
   return html`<div class="scroll" role="group" aria-label=${name} tabindex="0">
-    <table aria-label=${name}>
+    <table aria-label=${name} class=${columns.length > NARROW_COLUMNS_MAX ? 'long' : undefined}>
       <thead><tr>
         ${columns.map((column) => html`<th scope="col" class=${kindOf(column)}>${column.name}</th>`)}
       </tr></thead>

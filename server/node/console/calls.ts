@@ -53,7 +53,7 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
       isPolled: false,
     };
   });
-  const figures = kept(FIGURES_KEPT_MS, () => JSON.stringify(deps.figures()));
+  const figures = kept(FIGURES_KEPT_MS, async () => JSON.stringify(deps.figures()));
   const checkpoints = kept(CHECKPOINTS_KEPT_MS, async () =>
     JSON.stringify(await checkpointsOf(deps.audit)),
   );
@@ -70,7 +70,8 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
     ...reads,
     polled(
       FIGURES_RULE,
-      async (caller) => `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${figures()}}`,
+      async (caller) =>
+        `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${await figures()}}`,
     ),
     polled(CHECKPOINTS_RULE, checkpoints),
   ];
@@ -112,12 +113,16 @@ async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
   return found;
 }
 
-/** Gives what `make` has made before, until that is `keptMs` old. */
-function kept<T>(keptMs: number, make: () => T): () => T {
-  let last: { readonly value: T; readonly atMs: number } | null = null;
+/** Gives all callers the same text while it is being made, and for `keptMs` afterwards. */
+function kept(keptMs: number, make: () => Promise<string>): () => Promise<string> {
+  let text: Promise<string>;
+  let untilMs = 0;
   return () => {
-    const atMs = performance.now();
-    if (last === null || atMs - last.atMs >= keptMs) last = { value: make(), atMs };
-    return last.value;
+    if (performance.now() < untilMs) return text;
+    untilMs = Number.POSITIVE_INFINITY;
+    text = make().finally(() => {
+      untilMs = performance.now() + keptMs;
+    });
+    return text;
   };
 }

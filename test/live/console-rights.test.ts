@@ -1,0 +1,112 @@
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { freePorts } from '../../live/cluster/free-ports.ts';
+import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
+import { GuardedCluster, u128 } from '../../server/node/access/testing/cluster.ts';
+import { TestProvider } from '../../server/node/access/testing/provider.ts';
+import { issueClient, validFor } from '../../server/node/tls/issue.ts';
+import { pemOf } from '../../server/node/tls/pem.ts';
+import {
+  barriersOf,
+  goTo,
+  openPage,
+  region,
+  sees,
+  startBrowser,
+  WITHOUT_BROWSER,
+} from './support/browser.ts';
+import { forFile } from './support/defer.ts';
+
+const BUDGET = { timeout: 120_000 };
+/** The browser does not know the CA of the test. */
+const TRUSTING = { ignoreHTTPSErrors: true };
+
+const defer = forFile();
+let cluster: GuardedCluster;
+let browser: Browser;
+let ports: number[];
+
+beforeEach(({ skip }) => skip(WITHOUT_BROWSER !== null, WITHOUT_BROWSER ?? ''));
+beforeAll(async () => {
+  if (WITHOUT_BROWSER !== null) return;
+  browser = await startBrowser(defer);
+  ports = await freePorts(3);
+  cluster = await GuardedCluster.start(3, { consolePorts: ports });
+  defer(() => cluster.remove());
+  cluster.pki.writeServer(2, cluster.pki.ca, validFor(9));
+  await cluster.grant('cert:app', 'writer');
+  await cluster.grant('cert:olga', 'operator');
+  await cluster.grant('token:tom', 'reader', { ledgers: [978] });
+  const accounts = [978, 840].map((ledger, i) => ({ id: u128(i + 1), ledger, code: 1 }));
+  await (await cluster.as('cert:app')).call(Ledger.method.createAccounts, { accounts });
+}, BUDGET.timeout);
+
+async function give(page: Page, token: string): Promise<void> {
+  await page.getByLabel('Token of your identity provider').fill(token);
+  await page.getByRole('button', { name: 'Use it' }).click();
+}
+
+describe('with rights in force the console', BUDGET, () => {
+  test('shows a browser on its own machine the cluster, and says what is hidden', async () => {
+    const page = await openPage(browser, `http://127.0.0.1:${ports[0]}/#/account/1`);
+    await sees(page.locator('.note')).toEqual([
+      'Rights are in force, and local has no role, so the books are hidden. Give another name',
+      'Accounts and transfers are hidden: local lacks the role reader. Give another name',
+    ]);
+    await page.getByRole('link', { name: 'Give another name' }).first().click();
+    await sees(region(page, 'Give another name').getByRole('link')).toEqual([
+      `https://127.0.0.1:${ports[0]}/`,
+    ]);
+    expect(await page.locator('input').count()).toBe(0);
+  });
+
+  test('knows a viewer by their certificate on all servers, and tells of one that ends soon', async () => {
+    const { cert, key } = pemOf(issueClient(cluster.pki.ca, 'olga'));
+    const origins = ports.map((port) => `https://127.0.0.1:${port}`);
+    const clientCertificates = origins.map((origin) => ({
+      origin,
+      cert: Buffer.from(cert),
+      key: Buffer.from(key),
+    }));
+    const page = await openPage(browser, origins[0]!, { ...TRUSTING, clientCertificates });
+    await sees(page.locator('.viewer')).toEqual(['You are cert:olga']);
+    await sees(page.locator('.server .badge')).toEqual(['up', 'up', 'up']);
+    await sees(region(page, 'Units').locator('.note')).toEqual([
+      'Checkpoints and who signed them are hidden: cert:olga lacks the role auditor. Give another name',
+    ]);
+    await page.getByRole('button', { name: 'List them now' }).click();
+    await sees(region(page, 'Money on its way between units').getByRole('status')).toEqual([
+      expect.stringMatching(/nothing was on the way/),
+    ]);
+    await sees(page.locator('.alerts li')).toEqual([
+      expect.stringMatching(/^The certificate of server 2 ends in 9 days/),
+    ]);
+  });
+
+  test('asks for a name, shows what its token may see, also by another server, and no longer', async () => {
+    const page = await openPage(browser, `https://127.0.0.1:${ports[2]}/#/account/1`, TRUSTING);
+    await sees(page.locator('h1')).toEqual(['Who are you?']);
+    expect(await barriersOf(page)).toEqual([]);
+    await give(page, await new TestProvider().sign('tom'));
+    await sees(page.getByRole('alert')).toEqual([expect.stringMatching(/They say: .*token/)]);
+    await give(page, await cluster.provider.sign('tom'));
+    await sees(page.locator('.value')).toEqual(['€0.00', '€0.00', '€0.00']);
+    expect(
+      await page.evaluate('localStorage.length + sessionStorage.length + document.cookie'),
+    ).toBe('0');
+    await goTo(page, '#/account/2');
+    await sees(page.locator('.note')).toEqual([
+      'token:tom sees only accounts in ledger 978. Others are hidden, as if they were not there.',
+      'There is no such account.',
+    ]);
+
+    await cluster.stop(3);
+    await goTo(page, '#/account/1');
+    await sees(page.locator('.value')).toHaveLength(3);
+    await cluster.revoke('token:tom', 'reader');
+    await sees(page.locator('.value')).toEqual([]);
+    await sees(page.locator('.note').last()).toEqual([
+      expect.stringContaining('token:tom lacks the role reader'),
+    ]);
+  });
+});
