@@ -65,7 +65,7 @@ export function pictureOf(reports: ReadonlyMap<number, Report>): Picture | null 
   const units = Array.from({ length: registry.unitCount }, (_, i) =>
     unitOf(i + 1, copies.get(i + 1) ?? [], states, fresh),
   );
-  const servers = registry.members.map(({ isHeard: _, ...member }): ServerPicture => {
+  const servers = registry.members.map((member): ServerPicture => {
     const report = reports.get(member.id);
     const leads = units.filter(({ leader }) => leader === member.id).map(({ id }) => id);
     return {

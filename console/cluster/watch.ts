@@ -103,7 +103,7 @@ export class Watch {
     line.outcome = outcome instanceof CallError ? outcome : this.#take(line, outcome);
     this.#consoles.noteAnswering(line.origin, !(line.outcome instanceof CallError));
     if (!(outcome instanceof CallError) || outcome.code === 'unreachable') return;
-    // The same credential would only fill the access log with refusals.
+    // Asking again with this credential would only fill the access log with refusals.
     const waitMs = outcome.code === 'unauthenticated' ? Number.POSITIVE_INFINITY : AFTER_REFUSAL_MS;
     line.notBeforeMs = Date.now() + waitMs;
   }

@@ -16,7 +16,7 @@ export interface Rule {
   readonly who: readonly Who[];
   /** Only an administrative call has this: its request goes into the access log. */
   readonly logged?: DescMessage;
-  /** The same caller has made this call over this connection before, so only a refusal is logged. */
+  /** The caller has made this call over this connection before, so only a refusal is logged. */
   readonly isRepeat?: true;
 }
 

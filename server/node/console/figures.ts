@@ -24,7 +24,12 @@ export function figuresOf(sources: Sources, consoleOf: (id: number) => string | 
     startedMs: performance.timeOrigin,
     uptimeMs: performance.now(),
     rightsInForce: topology.access?.inForce === true,
-    zones: topology.zones.map(({ $typeName: _, ...zone }) => zone),
+    zones: topology.zones.map(({ name, city, leaderWeight, drained }) => ({
+      name,
+      city,
+      leaderWeight,
+      drained,
+    })),
     members: topology.servers.map(({ id, zone, address }) => ({
       id,
       zone,
