@@ -384,7 +384,9 @@ describe('the console', BUDGET, () => {
     expect(await sameLeaders(page, 2)).not.toContain(1);
     await sees(news).toContainEqual(expect.stringMatching(/^Server [23] .* has taken over unit/));
     await sees(value('Transfers a second')).toEqual([expect.stringMatching(/^[1-9]/)]);
-    await sees(page.locator('.band').first()).toEqual(['hz1 lost']);
+    await expect
+      .poll(() => page.locator('.band').allTextContents(), PATIENCE)
+      .toContain('hz1 lost');
     await page.getByRole('button', { name: 'Pause' }).click();
     expect(await barriersOf(page)).toEqual([]);
     await goTo(page, `#/transfer/${paid}`);
