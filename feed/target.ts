@@ -19,6 +19,8 @@ export interface Source {
   readonly clusterId: string;
   /** Several feeds may write into one database, broker or bucket if their names differ. */
   readonly feedName: string;
+  /** A new target begins with the events after this time, and keeps it. 0 means all events. */
+  readonly after: bigint;
 }
 
 /**
@@ -31,6 +33,12 @@ export interface Source {
 export interface Target {
   /** How far each unit was stored when the target was opened. A new target has no positions. */
   readonly positions: ReadonlyMap<number, Position>;
+  /**
+   * The `after` of the source that first opened the target, which stores it before `open` resolves.
+   * A unit without a position begins there at every start: otherwise a second `--from now` would
+   * skip what a unit has booked while the feed was down.
+   */
+  readonly after: bigint;
   /** The feed gathers this many events for a write, unless the oldest has waited `gatherMs`. */
   readonly batchEvents: number;
   readonly gatherMs: number;
