@@ -80,6 +80,7 @@ import type {
   AccountTransfers,
   AccountTransfersQuery,
   BookedTransfer,
+  EventBatch,
   LedgerEvent,
   Page,
   PageOptions,
@@ -355,12 +356,35 @@ export class EvenkeelClient {
    * ```
    */
   async *watch(options: WatchOptions): AsyncGenerator<LedgerEvent, void, undefined> {
+    for await (const { events } of this.#batches(options, false)) yield* events;
+  }
+
+  /**
+   * Yields the same events as `watch`, up to 256 at a time, and tells about once a second that it
+   * has caught up, also while nothing is booked.
+   *
+   * @example
+   * ```ts
+   * for await (const { events, isCaughtUp } of client.watchBatches({ unit: 1 })) {
+   *   console.log(events.length);
+   *   if (isCaughtUp) break;
+   * }
+   * ```
+   */
+  watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {
+    return this.#batches(options, true);
+  }
+
+  async *#batches(
+    options: WatchOptions,
+    tellsCaughtUp: boolean,
+  ): AsyncGenerator<EventBatch, void, undefined> {
     checkCallOptions(options);
     const unary = this.#calls.unaryOptions(false, this.#closing.signal, options.timeoutMs);
-    const stream = new EventStream(unary, options);
+    const stream = new EventStream(unary, options, { tellsCaughtUp });
     try {
-      for (let events = await stream.next(); events !== null; events = await stream.next()) {
-        yield* events;
+      for (let batch = await stream.next(); batch !== null; batch = await stream.next()) {
+        yield batch;
       }
     } finally {
       stream.close();

@@ -15,19 +15,19 @@ const KINDS = [
 ] as const;
 
 /** Leaves out events of kinds that only a newer server knows. */
-export function decodeEvents(bytes: Uint8Array): LedgerEvent[] {
+export function decodeEvents(bytes: Uint8Array): { events: LedgerEvent[]; isCaughtUp: boolean } {
   const reader = new BinaryReader(bytes);
   const events: LedgerEvent[] = [];
+  let isCaughtUp = false;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag !== 0x0a) {
-      reader.skip(tag & 7);
-      continue;
-    }
-    const event = eventOf(readFields(reader, endOf(reader)));
-    if (event !== null) events.push(event);
+    if (tag === 0x0a) {
+      const event = eventOf(readFields(reader, endOf(reader)));
+      if (event !== null) events.push(event);
+    } else if (tag === 0x10) isCaughtUp = reader.bool();
+    else reader.skip(tag & 7);
   }
-  return events;
+  return { events, isCaughtUp };
 }
 
 interface Fields {

@@ -134,6 +134,18 @@ export interface ExpiryEvent extends TransferEventBase {
 
 export type LedgerEvent = AccountEvent | TransferEvent | ExpiryEvent;
 
+/** Events that a server has sent together. There may be none if the batch says `isCaughtUp`. */
+export interface EventBatch {
+  readonly events: readonly LedgerEvent[];
+  /**
+   * With this batch the watch has given all that the unit had acknowledged when the watch began, or
+   * when it last said so. A server of 0.1.0 never says it.
+   */
+  readonly isCaughtUp: boolean;
+  /** A server was lost or could not be reached since the batch before, or since the beginning. */
+  readonly isResumed: boolean;
+}
+
 export interface WatchOptions {
   /** The number of the unit, from 1 on. `topology` lists the units. */
   readonly unit: number;

@@ -214,7 +214,7 @@ describe('responses of reads', () => {
       },
       { ...at, kind: 6, pendingTransfer: { id: [6], pendingState: 4 } },
     ];
-    const decoded = decodeEvents(encode('WatchEventsResponse', { events }));
+    const decoded = decodeEvents(encode('WatchEventsResponse', { events })).events;
     const where = { timestamp: 4n, cursor: Uint8Array.of(1) };
     expect(decoded).toMatchObject([
       { ...where, kind: 'account_created', account: { id: 1n } },

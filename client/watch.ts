@@ -8,7 +8,7 @@ import { frame } from './connection/frames.ts';
 import { decodeEvents } from './decode-events.ts';
 import { finalError, gaveUp, reasonOf } from './error.ts';
 import { encodeRequest } from './messages.ts';
-import type { LedgerEvent, WatchOptions } from './read-types.ts';
+import type { EventBatch, WatchOptions } from './read-types.ts';
 import { opened, type UnaryOptions } from './unary.ts';
 
 const PATH = '/evenkeel.v1.Ledger/WatchEvents';
@@ -26,7 +26,9 @@ const NAMED_MAX = 8;
  */
 export class EventStream {
   readonly #options: UnaryOptions;
-  readonly #waiting: LedgerEvent[][] = [];
+  readonly #waiting: EventBatch[] = [];
+  readonly #tellsCaughtUp: boolean;
+  #isResumed = false;
   #watch: WatchOptions;
   #call: Call | null = null;
   #wake: (() => void) | null = null;
@@ -36,8 +38,9 @@ export class EventStream {
   /** The last time at which a server was serving. */
   #servedMs = performance.now();
 
-  constructor(options: UnaryOptions, watch: WatchOptions) {
+  constructor(options: UnaryOptions, watch: WatchOptions, { tellsCaughtUp = false } = {}) {
     this.#options = options;
+    this.#tellsCaughtUp = tellsCaughtUp;
     this.#watch = watch;
     const signals = [options.signal, ...(watch.signal === undefined ? [] : [watch.signal])];
     this.#forgetSignals = signals.map((signal) => onAbort(signal, () => this.close()));
@@ -46,7 +49,7 @@ export class EventStream {
   }
 
   /** Gives the next events once there are some, or null after the stream was closed. */
-  async next(): Promise<readonly LedgerEvent[] | null> {
+  async next(): Promise<EventBatch | null> {
     while (this.#waiting.length === 0) {
       if (this.#error !== null) throw this.#error;
       if (this.#closed) return null;
@@ -88,6 +91,7 @@ export class EventStream {
         (await this.#follow(connection, isNamed));
       if (this.#closed) return;
       const wasServed = this.#servedMs >= startedMs;
+      if (end.servers === undefined) this.#isResumed = true;
       // New credentials get one try, at the same server.
       isRenewed = (wasServed || !isRenewed) && end.isRenewable === true;
       if (isRenewed) continue;
@@ -117,7 +121,7 @@ export class EventStream {
   #follow(connection: Connection, isNamed: boolean): Promise<CallEnd> {
     if (this.#closed) return Promise.resolve(unavailable('closed'));
     const openedMs = performance.now();
-    const message = encodeWatch(this.#watch);
+    const message = encodeWatch(this.#watch, this.#tellsCaughtUp);
     return new Promise((resolve) => {
       const leave = () => {
         call.cancel();
@@ -144,12 +148,13 @@ export class EventStream {
   }
 
   #take(message: Buffer, call: Call): void {
-    const events = decodeEvents(message);
+    const { events, isCaughtUp } = decodeEvents(message);
     this.#servedMs = performance.now();
     const last = events.at(-1);
-    if (last === undefined) return;
-    this.#watch = { ...this.#watch, cursor: last.cursor };
-    this.#waiting.push(events);
+    if (last !== undefined) this.#watch = { ...this.#watch, cursor: last.cursor };
+    else if (!isCaughtUp) return;
+    this.#waiting.push({ events, isCaughtUp, isResumed: this.#isResumed });
+    this.#isResumed = false;
     if (this.#waiting.length >= WAITING_MAX) call.pause();
     this.#wake?.();
   }
@@ -160,7 +165,7 @@ export class EventStream {
   }
 }
 
-export function encodeWatch({ unit, after, cursor }: WatchOptions): Buffer {
+export function encodeWatch({ unit, after, cursor }: WatchOptions, tellCaughtUp = false): Buffer {
   const from = cursor === undefined ? { after } : { cursor };
-  return encodeRequest(WatchEventsRequestSchema, { unit, ...from }, ['unit']);
+  return encodeRequest(WatchEventsRequestSchema, { unit, ...from, tellCaughtUp }, ['unit']);
 }

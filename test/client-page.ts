@@ -20,6 +20,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'queryTransfers',
     'transferPage',
     'watch',
+    'watchBatches',
   ],
   'Beginning and end': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance'],

@@ -38,9 +38,11 @@ const Tag = {
   creditAccountRecord: 0x62,
 } as const;
 
+const CAUGHT_UP_TAG = 0x10;
+
 /** Writes a WatchEventsResponse. */
-export function encodeEvents(events: readonly FeedEvent[]): Buffer {
-  const writer = new Writer(events.length * EVENT_BYTES_MAX);
+export function encodeEvents(events: readonly FeedEvent[], isCaughtUp = false): Buffer {
+  const writer = new Writer(events.length * EVENT_BYTES_MAX + 2);
   const timestamp = new Uint32Array(2);
   for (const event of events) {
     const start = writer.open(0x0a);
@@ -59,6 +61,7 @@ export function encodeEvents(events: readonly FeedEvent[]): Buffer {
     writeRecord(writer, Tag.creditAccountRecord, event.creditAccount);
     writer.close(start);
   }
+  writer.uint32(CAUGHT_UP_TAG, Number(isCaughtUp));
   return writer.finish();
 }
 

@@ -139,6 +139,7 @@ describe('requests that read', () => {
       unit: 3,
       afterTimestamp: 0n,
       cursor: Uint8Array.of(1, 2),
+      tellCaughtUp: false,
     });
   });
 });

@@ -40,6 +40,7 @@ export interface DecodedWatch {
   readonly unit: number;
   readonly afterTimestamp: bigint;
   readonly cursor: Uint8Array;
+  readonly tellCaughtUp: boolean;
 }
 
 const TIMESTAMP_MAX = 2n ** 63n - 1n;
@@ -110,13 +111,14 @@ export function decodeQueryTransfers(bytes: Uint8Array): TransferQuery {
 }
 
 export function decodeWatch(bytes: Uint8Array): DecodedWatch {
-  const { unit, afterTimestamp, cursor } = decodeRequest(WatchEventsRequestSchema, bytes);
+  const request = decodeRequest(WatchEventsRequestSchema, bytes);
+  const { unit, afterTimestamp, cursor, tellCaughtUp } = request;
   if (unit === 0) throw invalid('unit: 0, units are numbered from 1');
   checkTimestamp('after_timestamp', afterTimestamp);
   if (cursor.length > 0 && afterTimestamp !== 0n) {
     throw invalid('cursor: excludes after_timestamp');
   }
-  return { unit, afterTimestamp, cursor };
+  return { unit, afterTimestamp, cursor, tellCaughtUp };
 }
 
 function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfersRequest {

@@ -58,6 +58,12 @@ export class Feed {
     return machine.lastRowTimestamp > this.#position.row || this.#handle < machine.accountCount;
   }
 
+  /** Gives a test of whether the feed has passed all that the replica has applied by now. */
+  markEnd(): () => boolean {
+    const { lastRowTimestamp, accountCount } = this.#source.machine;
+    return () => this.#position.row >= lastRowTimestamp && this.#handle >= accountCount;
+  }
+
   /**
    * The next events, few enough that nothing else has to wait long. The result may be empty even if
    * the feed has moved on, because not every row makes an event.

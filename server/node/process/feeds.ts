@@ -37,6 +37,10 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
         get hasNews() {
           return replica.isClosed || feed.hasNews;
         },
+        findEnd: (found) => {
+          if (replica.isClosed) found(null);
+          else replica.confirmCurrent((isCurrent) => found(isCurrent ? feed.markEnd() : null));
+        },
         next: () => {
           if (replica.isClosed) throw noCopy(unit);
           try {

@@ -66,6 +66,8 @@ export const WATCH_STREAMS_MAX = 32;
 export const EXPORTS_MAX = 2;
 /** Streams that have caught up look for news so often. One look is two comparisons. */
 export const WATCH_LOOK_MS = 25;
+/** A stream that is to say when it has caught up asks the unit's leader so often. */
+export const WATCH_CAUGHT_UP_MS = 1_000;
 /**
  * Strangers may keep this part of the connections of a full server. A caller with a token is a
  * stranger until its first call, and needs the time to make it.

@@ -34,6 +34,29 @@ describe('WatchEvents', () => {
     watch.call.cancel();
   });
 
+  it('says when it has caught up, if it is asked to and a leader confirms it', async () => {
+    server.feeds.last = 7;
+    server.feeds.hasLeader = false;
+    const listen = (request: { unit: number; tellCaughtUp?: boolean }) => {
+      const watch = server.watch(request);
+      const toldAfter: number[] = [];
+      watch.call.on('data', (bytes: Buffer) => {
+        const { caughtUp } = server.decode('WatchEventsResponse', bytes);
+        if (caughtUp === true) toldAfter.push(watch.events.length);
+      });
+      return { watch, toldAfter };
+    };
+    const [asking, other] = [listen({ unit: 1, tellCaughtUp: true }), listen({ unit: 1 })];
+    await until(() => asking.watch.events.length === 7 && server.feeds.endsAsked >= 3);
+    expect(asking.toldAfter).toEqual([]);
+    server.feeds.last = 20;
+    server.feeds.hasLeader = true;
+    await until(() => asking.toldAfter.length > 0 && other.watch.events.length === 20);
+    expect([asking.toldAfter[0], other.toldAfter]).toEqual([20, []]);
+    asking.watch.call.cancel();
+    other.watch.call.cancel();
+  });
+
   it('goes on after a time, or after the cursor of an event', async () => {
     server.feeds.last = 9;
     const watch = server.watch({ unit: 1, afterTimestamp: 4 });

@@ -1,13 +1,13 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { encodeEvents } from '../../core/codec/events.ts';
-import { decodeWatch } from '../../core/codec/read-requests.ts';
+import { type DecodedWatch, decodeWatch } from '../../core/codec/read-requests.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor, type FeedPosition } from '../../core/feed/cursor.ts';
 import type { FeedEvent } from '../../core/feed/event.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
 import { Places } from '../access/places.ts';
 import { callerOf } from './gate.ts';
-import { WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
+import { WATCH_CAUGHT_UP_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
@@ -15,6 +15,11 @@ type Call = ServerWritableStream<Buffer, Buffer>;
 export interface EventFeed {
   readonly hasNews: boolean;
   next(): readonly FeedEvent[];
+  /**
+   * Asks the unit's leader how far the unit has come. `found` gets a test of whether the feed has
+   * passed that place, or null if no leader has answered.
+   */
+  findEnd(found: (isPassed: (() => boolean) | null) => void): void;
 }
 
 export interface Feeds {
@@ -65,7 +70,9 @@ export class WatchStreams {
   readonly open = (call: Call): void => {
     try {
       const { name } = callerOf(call);
-      const stream = new WatchStream(call, this.#openFeed(name, call.request), {
+      const request = decodeWatch(call.request);
+      const stream = new WatchStream(call, this.#openFeed(name, request), {
+        tellsCaughtUp: request.tellCaughtUp,
         onEnd: () => this.#ended(name, stream),
         turns: this.#turns,
         report: this.#report,
@@ -83,8 +90,7 @@ export class WatchStreams {
     return this.#streams.size;
   }
 
-  #openFeed(name: string, request: Buffer): EventFeed {
-    const { unit, afterTimestamp, cursor } = decodeWatch(request);
+  #openFeed(name: string, { unit, afterTimestamp, cursor }: DecodedWatch): EventFeed {
     const { units } = this.#feeds;
     if (unit > units) {
       throw new EvenkeelError('invalid_request', `unit: ${unit}, there are ${units}`);
@@ -129,6 +135,7 @@ export class WatchStreams {
 }
 
 interface StreamDeps {
+  readonly tellsCaughtUp: boolean;
   onEnd(): void;
   readonly turns: OneATurn;
   readonly report: Report;
@@ -147,11 +154,15 @@ class WatchStream {
    * message to leave.
    */
   #state: 'idle' | 'scheduled' | 'sending' | 'ended' = 'idle';
+  /** The unit's leader is asked for the end at this time, which is never while an answer is open. */
+  #askDueMs: number;
+  #isEndPassed: (() => boolean) | null = null;
 
   constructor(call: Call, feed: EventFeed, deps: StreamDeps) {
     this.#call = call;
     this.#feed = feed;
     this.#deps = deps;
+    this.#askDueMs = deps.tellsCaughtUp ? 0 : Infinity;
     callerOf(call).onRefused = (error) => this.#fail(error);
     call.on('cancelled', () => this.#end());
     call.on('error', () => this.#end());
@@ -160,9 +171,20 @@ class WatchStream {
 
   /** Goes on if the stream is idle and there is news. */
   look(): void {
-    if (this.#state !== 'idle' || !this.#feed.hasNews) return;
+    if (this.#state !== 'idle') return;
+    if (performance.now() >= this.#askDueMs) this.#askForEnd();
+    if (!this.#feed.hasNews && this.#isEndPassed === null) return;
     this.#state = 'scheduled';
     this.#deps.turns.add(() => this.#send());
+  }
+
+  /** The next look finds the answer. */
+  #askForEnd(): void {
+    this.#askDueMs = Infinity;
+    this.#feed.findEnd((isPassed) => {
+      this.#isEndPassed = isPassed;
+      if (isPassed === null) this.#askDueMs = performance.now() + WATCH_LOOK_MS;
+    });
   }
 
   #send(): void {
@@ -170,12 +192,16 @@ class WatchStream {
     try {
       const { reads } = callerOf(this.#call).rights();
       const events = scopedEvents(this.#feed.next(), reads);
-      if (events.length === 0) {
+      const isCaughtUp = this.#isEndPassed?.() === true;
+      if (isCaughtUp) {
+        this.#isEndPassed = null;
+        this.#askDueMs = performance.now() + WATCH_CAUGHT_UP_MS;
+      } else if (events.length === 0) {
         this.#sent();
         return;
       }
       this.#state = 'sending';
-      this.#call.write(encodeEvents(events), () => this.#sent());
+      this.#call.write(encodeEvents(events, isCaughtUp), () => this.#sent());
     } catch (error) {
       this.#fail(error);
     }

@@ -15,6 +15,10 @@ export class FakeFeeds implements Feeds {
   /** Some batches hold nothing. */
   gaps = false;
   failure: Error | null = null;
+  /** Without a leader nobody can say where a unit's events end. */
+  hasLeader = true;
+  /** The end was asked for this many times. */
+  endsAsked = 0;
 
   open(unit: number, after: FeedPosition): EventFeed {
     this.opened.push({ unit, after });
@@ -23,6 +27,11 @@ export class FakeFeeds implements Feeds {
     return {
       get hasNews() {
         return hasNews();
+      },
+      findEnd: (found) => {
+        const { last, hasLeader } = this;
+        this.endsAsked += 1;
+        found(hasLeader ? () => time >= last : null);
       },
       next: () => {
         if (this.failure !== null) throw this.failure;
