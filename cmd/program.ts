@@ -18,6 +18,7 @@ import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
 import { register as doctor } from './doctor/doctor.ts';
 import { register as drill } from './drill/drill.ts';
+import { register as feed } from './feed/feed.ts';
 import { register as init } from './init/init.ts';
 import { register as account } from './ledger/account.ts';
 import { register as balance } from './ledger/balance.ts';
@@ -82,6 +83,7 @@ export function createProgram(json: boolean): Command {
     trialBalance,
     query,
     watch,
+    feed,
     bank,
     day,
     loan,

@@ -1,0 +1,109 @@
+import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../feed/feed.ts';
+import { metricsOf } from '../../feed/metrics.ts';
+import { serveEndpoint } from '../../server/node/metrics/endpoint.ts';
+import { interruptible } from '../terminal/interrupt.ts';
+import { Progress } from '../terminal/progress.ts';
+import { timeText, toJson } from '../terminal/show.ts';
+
+interface Display {
+  readonly json: boolean;
+  readonly isFromGiven: boolean;
+  readonly metricsListen: string | undefined;
+}
+
+const SHOW_MS = 1_000;
+/** A trouble that lasts is told again after this time. */
+const REPEAT_MS = 60_000;
+
+/** Runs a feed until it ends or is interrupted, and tells people and programs how it goes. */
+export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display): Promise<void> {
+  return interruptible(async (signal) => {
+    const progress = new Progress();
+    const onEvent = teller(progress, options.after, display);
+    const feed = await Feed.create({ ...options, onEvent }, signal);
+    const { metricsListen } = display;
+    const endpoint =
+      metricsListen === undefined
+        ? null
+        : await serveMetrics(metricsListen, options.feedName, feed);
+    const { clusterId, units } = feed.status;
+    progress.step(`feeding the ${units.length} units of cluster ${clusterId}`);
+    const startMs = performance.now();
+    let before = 0;
+    const showing = setInterval(() => {
+      const { events, lagSeconds } = summaryOf(feed.status);
+      const rate = Math.round(((events - before) * 1_000) / SHOW_MS);
+      before = events;
+      progress.update(`${events} events stored, ${rate} a second, lag ${lagSeconds.toFixed(1)} s`);
+    }, SHOW_MS);
+    try {
+      const hasCaughtUp = await feed.run(signal);
+      // A job that was to catch up must not seem to have done so.
+      if (options.endsCaughtUp && !hasCaughtUp) signal.throwIfAborted();
+      progress.stop();
+      printEnd(feed.status, (performance.now() - startMs) / 1_000, display.json);
+    } finally {
+      clearInterval(showing);
+      progress.stop();
+      endpoint?.close();
+    }
+  });
+}
+
+function teller(progress: Progress, asked: bigint, display: Display): (event: FeedEvent) => void {
+  const toldMs = new Map<string, number>();
+  let wasOpen = false;
+  return (event) => {
+    if (event.kind === 'opened') {
+      const { positions, after } = event.target;
+      const begin = after === 0n ? 'the first event' : timeText(after + 1n);
+      if (wasOpen) progress.note('the target is open again');
+      else if (positions.size > 0) progress.note('going on where the target stands');
+      else progress.note(`beginning at ${begin}`);
+      if (!wasOpen && display.isFromGiven && after !== asked)
+        progress.note(`--from counts for a new target only, and this one began at ${begin}`);
+      wasOpen = true;
+      toldMs.delete('target_failed');
+      return;
+    }
+    if (performance.now() - (toldMs.get(event.kind) ?? -Infinity) < REPEAT_MS) return;
+    toldMs.set(event.kind, performance.now());
+    const who = event.kind === 'target_failed' ? 'the target has failed' : 'the cluster is away';
+    progress.note(`${who}, and the feed keeps trying: ${reasonOf(event.error)}`);
+  };
+}
+
+/** A connection that was tried at several addresses has no message of its own. */
+function reasonOf(error: unknown): string {
+  if (error instanceof AggregateError && error.message === '') return reasonOf(error.errors[0]);
+  return error instanceof Error ? error.message : String(error);
+}
+
+function serveMetrics(address: string, feedName: string, feed: Feed): Promise<{ close(): void }> {
+  return serveEndpoint(address, null, {
+    whyNotReady: () => (feed.status.isTargetUp ? null : 'the target is not open'),
+    scrape: async () => {
+      const { body, contentType } = await metricsOf(feedName, feed.status);
+      return { status: 200, body, headers: { 'content-type': contentType } };
+    },
+    onDefect: (error) => console.error(error),
+  });
+}
+
+function summaryOf({ units }: FeedStatus): { events: number; lagSeconds: number } {
+  return {
+    events: units.reduce((sum, { events }) => sum + events, 0),
+    lagSeconds: Math.max(...units.map(({ lagMs }) => lagMs)) / 1_000,
+  };
+}
+
+function printEnd(status: FeedStatus, seconds: number, json: boolean): void {
+  const { clusterId, targetFailures } = status;
+  const { events, lagSeconds } = summaryOf(status);
+  const units = status.units.map(({ lagMs, ...unit }) => ({ ...unit, lagSeconds: lagMs / 1_000 }));
+  console.log(
+    json
+      ? toJson({ ok: true, clusterId, events, seconds, lagSeconds, targetFailures, units })
+      : `${events} events stored in ${seconds.toFixed(1)} s; the lag is ${lagSeconds.toFixed(1)} s`,
+  );
+}

@@ -1,0 +1,54 @@
+import type { Command } from 'commander';
+import { FeedError } from '../../feed/error.ts';
+import type { OpenTarget } from '../../feed/target.ts';
+
+/** The flags that belong to one kind of target. */
+export interface TargetFlags {
+  readonly passwordFile?: string;
+}
+
+interface Kind {
+  /** The help shows this form of the address, and what the target is. */
+  readonly form: string;
+  readonly what: string;
+  readonly matches: RegExp;
+  /** Adds the flags of this kind to the command. */
+  readonly addFlags: (command: Command) => void;
+  /**
+   * Checks address and flags, and throws `MisuseError`; it opens nothing yet. The target's library
+   * is imported here, so that no other command loads it.
+   */
+  readonly prepare: (address: string, flags: TargetFlags) => Promise<OpenTarget>;
+}
+
+const KINDS: readonly Kind[] = [
+  {
+    form: 'postgres://USER@HOST:PORT/DATABASE',
+    what: 'tables in the schema that --name gives',
+    matches: /^postgres(ql)?:\/\//,
+    addFlags: (command) =>
+      command.option(
+        '--password-file <file>',
+        "the target's password (PostgreSQL's default: PGPASSWORD)",
+      ),
+    prepare: async (address, flags) =>
+      (await import('./postgres.ts')).preparePostgres(address, flags),
+  },
+];
+
+export function withTargets(command: Command): Command {
+  for (const { addFlags } of KINDS) addFlags(command);
+  const width = Math.max(...KINDS.map(({ form }) => form.length));
+  const lines = KINDS.map(({ form, what }) => `  ${form.padEnd(width)}  ${what}`);
+  return command.addHelpText('after', `\nTargets:\n${lines.join('\n')}`);
+}
+
+export function prepareTarget(address: string, flags: TargetFlags): Promise<OpenTarget> {
+  const kind = KINDS.find(({ matches }) => matches.test(address));
+  if (kind !== undefined) return kind.prepare(address, flags);
+  // The rest of the address may hold a password.
+  const scheme = /^[\w+.-]+:(\/\/)?/.exec(address)?.[0];
+  const what = scheme === undefined ? 'this address' : `'${scheme}'`;
+  const forms = KINDS.map(({ form }) => form).join(', ');
+  throw new FeedError('unknown_target', `${what} names no kind of target: write one of ${forms}`);
+}

@@ -1,0 +1,175 @@
+import { Backlog, type UnitStatus } from './backlog.ts';
+import { FeedError } from './error.ts';
+import type { Cluster } from './history.ts';
+import { STOP_MS_MAX, TARGET_MS_MAX } from './limits.ts';
+import { Reading } from './reading.ts';
+import type { OpenTarget, Source, Target } from './target.ts';
+import { childOf, pause, retryMs } from './waiting.ts';
+
+export interface FeedOptions {
+  readonly cluster: Cluster;
+  readonly open: OpenTarget;
+  readonly feedName: string;
+  /** A new target begins with the events after this time. */
+  readonly after: bigint;
+  /** The feed ends once the target has all that was acknowledged before the feed began. */
+  readonly endsCaughtUp: boolean;
+  readonly onEvent: (event: FeedEvent) => void;
+}
+
+/** The feed goes on after each of these. */
+export type FeedEvent =
+  | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after'> }
+  | { readonly kind: 'target_failed' | 'cluster_failed'; readonly error: unknown };
+
+export interface FeedStatus {
+  readonly clusterId: string;
+  /** The target is open, and has not failed since. */
+  readonly isTargetUp: boolean;
+  readonly targetFailures: number;
+  readonly units: readonly UnitStatus[];
+}
+
+/** Hands each event of a cluster to a target once, and in its unit's order. */
+export class Feed {
+  readonly #options: FeedOptions;
+  readonly #source: Source;
+  readonly #units: readonly number[];
+  readonly #backlog: Backlog;
+  #reading: Reading | null = null;
+  #isTargetUp = false;
+  #failures = 0;
+  #failuresInARow = 0;
+  /** An open that was given up may still get through, and then shuts out the one after it. */
+  #abandonedOpens = 0;
+
+  /** Rejects as the client does if no server answers. */
+  static async create(options: FeedOptions, signal: AbortSignal): Promise<Feed> {
+    const { clusterId, units } = await options.cluster.topology({ signal });
+    const numbers = units.map(({ id }) => id);
+    return new Feed(options, clusterId, numbers);
+  }
+
+  private constructor(options: FeedOptions, clusterId: string, units: readonly number[]) {
+    this.#options = options;
+    this.#source = { clusterId, feedName: options.feedName, after: options.after };
+    this.#units = units;
+    this.#backlog = new Backlog(units);
+  }
+
+  get status(): FeedStatus {
+    return {
+      clusterId: this.#source.clusterId,
+      isTargetUp: this.#isTargetUp,
+      targetFailures: this.#failures,
+      units: this.#backlog.status,
+    };
+  }
+
+  /**
+   * Runs until the signal, or until it has caught up if it is to end then, and tells whether it
+   * has. It outlasts a target or a cluster that is away, and rejects only with a `FeedError` or
+   * with a refusal by the cluster.
+   */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const ending = childOf(signal);
+    const fatal: unknown[] = [];
+    const fail = (error: unknown) => {
+      fatal.push(error);
+      ending.abort();
+    };
+    let hasCaughtUp = false;
+    while (!ending.signal.aborted && !hasCaughtUp) {
+      try {
+        hasCaughtUp = await this.#useTarget(ending.signal, fail);
+      } catch (error) {
+        if (this.#isFinal(error)) fail(error);
+        else if (!ending.signal.aborted) await this.#noteFailure(error, ending.signal);
+      }
+    }
+    ending.abort();
+    if (fatal.length > 0) throw fatal[0];
+    return hasCaughtUp;
+  }
+
+  async #useTarget(signal: AbortSignal, fail: (error: unknown) => void): Promise<boolean> {
+    const target = await this.#open(signal);
+    try {
+      this.#isTargetUp = true;
+      this.#options.onEvent({ kind: 'opened', target });
+      this.#readFor(target, signal).ended.catch(fail);
+      for (;;) {
+        const runs = await this.#backlog.take(signal);
+        if (runs.length === 0) return !signal.aborted;
+        await inTime('a write', target.write(runs), signal);
+        this.#backlog.stored(runs);
+        this.#failuresInARow = 0;
+      }
+    } finally {
+      this.#isTargetUp = false;
+      // All that counts is stored by now, or is read again.
+      await inTime('closing', target.close(), signal).catch(() => {});
+    }
+  }
+
+  async #open(signal: AbortSignal): Promise<Target> {
+    const opening = this.#options.open(this.#source);
+    try {
+      return await inTime('opening', opening, signal);
+    } catch (error) {
+      if (error instanceof TooLate) {
+        this.#abandonedOpens += 1;
+        const forget = () => {
+          this.#abandonedOpens = Math.max(0, this.#abandonedOpens - 1);
+        };
+        opening.then((target) => target.close(), forget).catch(() => {});
+      }
+      throw error;
+    }
+  }
+
+  /** The reading before has gone on while the target was away, so that the lag stayed known. */
+  #readFor(target: Target, signal: AbortSignal): Reading {
+    const { cluster, endsCaughtUp, onEvent } = this.#options;
+    const [{ clusterId }, units, backlog] = [this.#source, this.#units, this.#backlog];
+    const onTrouble = (error: unknown) => onEvent({ kind: 'cluster_failed', error });
+    this.#reading?.stop();
+    backlog.restart(target);
+    const options = { cluster, clusterId, units, backlog, endsCaughtUp, onTrouble };
+    this.#reading = new Reading(options, target, signal);
+    return this.#reading;
+  }
+
+  #isFinal(error: unknown): boolean {
+    if (!(error instanceof FeedError)) return false;
+    if (error.code !== 'superseded' || this.#abandonedOpens === 0) return true;
+    this.#abandonedOpens -= 1;
+    return false;
+  }
+
+  #noteFailure(error: unknown, signal: AbortSignal): Promise<void> {
+    this.#failures += 1;
+    this.#failuresInARow += 1;
+    this.#options.onEvent({ kind: 'target_failed', error });
+    return pause(retryMs(this.#failuresInARow), signal);
+  }
+}
+
+class TooLate extends Error {}
+
+/** Gives up on a target that hangs, and sooner once the feed is to end. */
+async function inTime<T>(what: string, work: Promise<T>, signal: AbortSignal): Promise<T> {
+  const done = new AbortController();
+  const waiting = childOf(signal);
+  const late = async () => {
+    await pause(TARGET_MS_MAX, waiting.signal);
+    if (signal.aborted) await pause(STOP_MS_MAX, done.signal);
+    throw new TooLate(`${what} has taken more than ${TARGET_MS_MAX / 1_000} s`);
+  };
+  try {
+    return await Promise.race([work, late()]);
+  } finally {
+    done.abort();
+    waiting.abort();
+  }
+}

@@ -1,0 +1,20 @@
+/** A server gives out 32 event streams, and others need some too. More units take turns. */
+export const STREAMS_MAX = 16;
+/** A unit's turn ends this long after its first batch, if it has not caught up before. */
+export const TURN_MS = 1_000;
+/** A unit that sends nothing gives up its turn after this time. */
+export const SILENT_TURN_MS = 5_000;
+/** A unit that has caught up rests this long for each unit of the cluster before its next turn. */
+export const REST_MS_PER_UNIT = 8;
+
+/** The word that a unit has caught up holds this long. After that its lag counts from then. */
+export const CAUGHT_UP_HOLDS_MS = 5_000;
+
+/** A target that has not finished opening, writing or closing after this time counts as lost. */
+export const TARGET_MS_MAX = 120_000;
+/** After a signal the last write and the close each get this long. */
+export const STOP_MS_MAX = 5_000;
+
+/** The pause after a failure begins with the first, and doubles up to the second. */
+export const RETRY_MS_MIN = 100;
+export const RETRY_MS_MAX = 10_000;

@@ -1,0 +1,152 @@
+import type { Client } from 'pg';
+import { FeedError } from '../error.ts';
+import { COLUMNS, type ColumnType } from '../row.ts';
+
+/** The number changes whenever a release changes the tables or what their columns mean. */
+export const FORMAT = 1;
+
+export const SQL_TYPES: Readonly<Record<ColumnType, string>> = {
+  u16: 'integer',
+  u32: 'bigint',
+  i64: 'bigint',
+  u64: 'numeric(20,0)',
+  id: 'numeric(39,0)',
+  amount: 'numeric(39,0)',
+  text: 'text',
+};
+
+/** The type is written as PostgreSQL itself writes it. */
+type Definition = readonly [name: string, type: string, more?: string];
+
+const NOT_NULL = 'not null';
+const BOOKED_AT = `generated always as (to_timestamp(("timestamp" / 1000)::float8 / 1000000)) stored`;
+
+const TABLES: Readonly<Record<string, readonly Definition[]>> = {
+  feed_state: [
+    ['format', 'integer', 'primary key'],
+    ['cluster_id', 'text', NOT_NULL],
+    ['after_timestamp', 'bigint', NOT_NULL],
+    ['owner', 'uuid', NOT_NULL],
+    ['writes', 'bigint', NOT_NULL],
+  ],
+  feed_positions: [
+    ['unit', 'integer', 'primary key'],
+    ['cursor', 'bytea', NOT_NULL],
+    ['timestamp', 'bigint', NOT_NULL],
+  ],
+  events: [
+    ...COLUMNS.map(
+      ({ name, type, isNullable }): Definition => [
+        name,
+        SQL_TYPES[type],
+        isNullable ? '' : NOT_NULL,
+      ],
+    ),
+    ['booked_at', 'timestamp with time zone', BOOKED_AT],
+  ],
+};
+
+/** Reports read these. The feed doesn't, so their owner may change them. */
+function viewsIn(schema: string): Record<string, string> {
+  const postings = (side: 'debit' | 'credit', other: string, amounts: string) => `
+    select unit, sequence, "timestamp", booked_at, kind, id as transfer_id, ledger, code,
+      '${side}' as side, ${side}_account_id as account_id, ${side}_account_code as account_code,
+      ${other}_account_id as other_account_id, ${amounts},
+      ${side}_account_credits_posted - ${side}_account_debits_posted as balance,
+      user_data_128, user_data_64, user_data_32
+    from ${schema}.events where kind in ('transfer', 'posted') and side in ('both', '${side}')`;
+  return {
+    postings: `${postings('debit', 'credit', 'debited, 0::numeric as credited')}
+      union all ${postings('credit', 'debit', '0::numeric as debited, credited')}`,
+    // A spread account is created in every unit.
+    accounts: `
+      select distinct on (id) id, ledger, code, flags, user_data_128, user_data_64, user_data_32,
+        "timestamp", booked_at as created_at
+      from ${schema}.events where kind = 'account_created' order by id, "timestamp"`,
+  };
+}
+
+/**
+ * Makes the tables if there are none of them, and otherwise refuses any that this release would not
+ * have made. Call it within a transaction.
+ */
+export async function ensureTables(client: Client, name: string): Promise<'made' | 'found'> {
+  const schema = client.escapeIdentifier(name);
+  const found = await relationsIn(client, name, [...Object.keys({ ...TABLES, ...viewsIn('') })]);
+  if (found.size === 0) {
+    await makeTables(client, name);
+    return 'made';
+  }
+  // The tables of another release may differ in anything but this column.
+  if (found.get('feed_state')?.get('format') === 'integer') {
+    const { rows } = await client.query(`select format from ${schema}.feed_state`);
+    const other = rows.find(({ format }) => format !== FORMAT);
+    if (other !== undefined) {
+      throw new FeedError(
+        'other_release',
+        `the tables in schema ${name} have format ${other.format}, and this release writes ${FORMAT}: run the release that wrote them, or give the feed another --name`,
+      );
+    }
+  }
+  // A table that is there says more than one that is missing.
+  const tables = Object.keys(TABLES).sort((a, b) => Number(found.has(b)) - Number(found.has(a)));
+  for (const table of tables) {
+    const problem = problemOf(TABLES[table]!, found.get(table));
+    if (problem !== null) throw otherForm(`${name}.${table} ${problem}`);
+  }
+  return 'found';
+}
+
+export function otherForm(problem: string, cause?: unknown): FeedError {
+  const advice = 'put the tables back as the feed made them, or give the feed another --name';
+  return new FeedError('other_form', `${problem}: ${advice}`, { cause });
+}
+
+function problemOf(
+  wanted: readonly Definition[],
+  columns: ReadonlyMap<string, string> | undefined,
+): string | null {
+  if (columns === undefined) return "is missing, though other names of the feed's are taken";
+  for (const [column, type] of wanted) {
+    const given = columns.get(column);
+    if (given === undefined) return `has no column ${column}`;
+    if (given !== type) return `has ${column} as ${given}, not as ${type}`;
+  }
+  const more = [...columns.keys()].find((column) => !wanted.some(([name]) => name === column));
+  return more === undefined ? null : `has a column ${more} that the feed doesn't know`;
+}
+
+/** Gives the types of the columns of those relations that exist. */
+async function relationsIn(client: Client, schema: string, names: readonly string[]) {
+  const { rows } = await client.query<{ relation: string; name: string; type: string }>(
+    `select relname as relation, attname as name, format_type(atttypid, atttypmod) as type
+     from pg_class c join pg_namespace n on n.oid = relnamespace
+       left join pg_attribute on attrelid = c.oid and attnum > 0 and not attisdropped
+     where nspname = $1 and relname = any($2)`,
+    [schema, names],
+  );
+  const found = new Map<string, Map<string, string>>();
+  for (const { relation, name, type } of rows)
+    found.set(relation, (found.get(relation) ?? new Map()).set(name, type));
+  return found;
+}
+
+async function makeTables(client: Client, name: string): Promise<void> {
+  const schema = client.escapeIdentifier(name);
+  // `if not exists` would ask for the right to make schemas, even if an administrator has made it.
+  const known = await client.query('select from pg_namespace where nspname = $1', [name]);
+  const statements = known.rowCount === 0 ? [`create schema ${schema}`] : [];
+  for (const [table, columns] of Object.entries(TABLES)) {
+    const list = columns.map(([column, type, more = '']) => `"${column}" ${type} ${more}`);
+    statements.push(`create table ${schema}.${table} (${list.join(', ')})`);
+  }
+  statements.push(
+    `alter table ${schema}.events add primary key (unit, sequence)`,
+    // Rows lie roughly in the order of time, so this index is tiny and costs writes nothing.
+    `create index on ${schema}.events using brin (booked_at)`,
+    ...Object.entries(viewsIn(schema)).map(
+      ([view, as]) => `create view ${schema}.${view} as ${as}`,
+    ),
+  );
+  await client.query(statements.join(';\n'));
+}

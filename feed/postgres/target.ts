@@ -1,0 +1,180 @@
+import { randomUUID } from 'node:crypto';
+import pg from 'pg';
+import { FeedError } from '../error.ts';
+import { COLUMNS, rowOf } from '../row.ts';
+import type { OpenTarget, Position, Run, Source, Target } from '../target.ts';
+import { ensureTables, FORMAT, otherForm, SQL_TYPES } from './tables.ts';
+
+const BATCH_EVENTS = 10_000;
+const GATHER_MS = 200;
+const CONNECT_MS_MAX = 30_000;
+
+/** Writes events and positions into tables of the schema that has the feed's name. */
+export function postgresTarget(connectionString: string): OpenTarget {
+  return async (source) => {
+    const client = new pg.Client({
+      connectionString,
+      connectionTimeoutMillis: CONNECT_MS_MAX,
+      keepAlive: true,
+      fallback_application_name: `evenkeel feed ${source.feedName}`,
+    });
+    // A connection that breaks between two writes lets the next one fail.
+    client.on('error', () => {});
+    try {
+      await client.connect();
+      return new PostgresTarget(client, source.feedName, await takeOver(client, source));
+    } catch (error) {
+      client.end().catch(() => {});
+      throw explained(error);
+    }
+  };
+}
+
+interface Taken extends Pick<Target, 'positions' | 'after'> {
+  readonly owner: string;
+}
+
+/**
+ * The lock on the row of `feed_state` waits for a write that an earlier feed has left running, so
+ * the positions that are read after it are the last that this feed can ever have stored.
+ */
+async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
+  const { clusterId, feedName } = source;
+  const schema = client.escapeIdentifier(feedName);
+  const owner = randomUUID();
+  await client.query(`begin isolation level read committed;
+    set local idle_in_transaction_session_timeout = '30s';
+    select pg_advisory_xact_lock(hashtext(${client.escapeLiteral(`evenkeel feed ${feedName}`)}))`);
+  if ((await ensureTables(client, feedName)) === 'made') {
+    const values = [FORMAT, clusterId, source.after, owner];
+    await client.query(`insert into ${schema}.feed_state values ($1, $2, $3, $4, 0)`, values);
+  }
+  const [state] = (await client.query(`select * from ${schema}.feed_state for update`)).rows;
+  if (state === undefined) throw otherForm(`${feedName}.feed_state is empty`);
+  if (state.cluster_id !== clusterId) {
+    throw new FeedError(
+      'other_cluster',
+      `schema ${feedName} has the events of cluster ${state.cluster_id}, and this is ${clusterId}: give this cluster another database, or the feed another --name`,
+    );
+  }
+  await client.query(`update ${schema}.feed_state set owner = $1, writes = 0`, [owner]);
+  const { rows } = await client.query(`select * from ${schema}.feed_positions`);
+  await client.query('commit');
+  const positions = new Map<number, Position>(
+    rows.map(({ unit, cursor, timestamp }) => [unit, { cursor, timestamp: BigInt(timestamp) }]),
+  );
+  return { owner, positions, after: BigInt(state.after_timestamp) };
+}
+
+class PostgresTarget implements Target {
+  readonly batchEvents = BATCH_EVENTS;
+  readonly gatherMs = GATHER_MS;
+  readonly positions: ReadonlyMap<number, Position>;
+  readonly after: bigint;
+  readonly #client: pg.Client;
+  readonly #name: string;
+  readonly #owner: string;
+  readonly #statement: string;
+  #writes = 0;
+
+  constructor(client: pg.Client, name: string, { owner, positions, after }: Taken) {
+    this.positions = positions;
+    this.after = after;
+    this.#client = client;
+    this.#name = name;
+    this.#owner = owner;
+    this.#statement = writeStatement(client.escapeIdentifier(name));
+  }
+
+  async write(runs: readonly Run[]): Promise<void> {
+    const last = runs.map(({ events }) => events.at(-1)!);
+    const values = [
+      this.#owner,
+      this.#writes,
+      runs.map(({ unit }) => unit),
+      last.map(({ cursor }) => Buffer.from(cursor)),
+      last.map(({ timestamp }) => timestamp),
+      ...columnArrays(runs),
+    ];
+    try {
+      const { rowCount } = await this.#client.query(this.#statement, values);
+      if (rowCount === 0) throw await this.#whyRefused();
+    } catch (error) {
+      throw explained(error);
+    }
+    this.#writes += 1;
+  }
+
+  close(): Promise<void> {
+    return this.#client.end();
+  }
+
+  /** A pool of connections may hide that a standby without the last writes has taken over. */
+  async #whyRefused(): Promise<Error> {
+    const schema = this.#client.escapeIdentifier(this.#name);
+    const [state] = (await this.#client.query(`select owner from ${schema}.feed_state`)).rows;
+    if (state === undefined || state.owner === this.#owner)
+      return new Error('the database lacks writes that it had confirmed');
+    return new FeedError(
+      'superseded',
+      `a later feed has taken over schema ${this.#name}: run one feed of a name at a time`,
+    );
+  }
+}
+
+/**
+ * One statement is one transaction and one round trip, and a feed that freezes holds no lock. It
+ * gives no row and changes nothing unless the tables are this feed's, and as it has left them.
+ */
+function writeStatement(schema: string): string {
+  const names = COLUMNS.map(({ name }) => `"${name}"`);
+  const arrays = COLUMNS.map(
+    ({ type }, i) => `$${i + 6}::${SQL_TYPES[type].replace(/\(.*/, '')}[]`,
+  );
+  return `
+    with fence as (
+      update ${schema}.feed_state set writes = writes + 1
+      where owner = $1 and writes = $2 returning 1
+    ), moved as (
+      insert into ${schema}.feed_positions (unit, cursor, "timestamp")
+      select * from unnest($3::integer[], $4::bytea[], $5::bigint[]) where exists (table fence)
+      on conflict (unit) do update set cursor = excluded.cursor, "timestamp" = excluded."timestamp"
+    ), added as (
+      insert into ${schema}.events (${names.join(', ')})
+      select ${arrays.map((array) => `unnest(${array})`).join(', ')} where exists (table fence)
+    )
+    table fence`;
+}
+
+/** Gives each column as the text of an array. No value needs quotes, and `null` is SQL's word too. */
+function columnArrays(runs: readonly Run[]): string[] {
+  const rows = runs.flatMap(({ unit, events }) => events.map((event) => rowOf(unit, event)));
+  return COLUMNS.map(({ name }) => {
+    const texts = rows.map((row) => {
+      const value = row[name];
+      // Most values are zero, and a bigint is slow to write.
+      return value === 0n ? '0' : `${value}`;
+    });
+    return `{${texts.join(',')}}`;
+  });
+}
+
+/** These are the SQLSTATEs of a refused login, a missing database, right or name for the schema. */
+const DENIED = /^(28...|3D000|42501|42939)$/;
+const BROKEN_CONSTRAINT = /^23...$/;
+
+/** Makes those errors final that another try would only repeat. */
+function explained(error: unknown): unknown {
+  if (!(error instanceof Error) || error instanceof FeedError) return error;
+  const code = error instanceof pg.DatabaseError ? (error.code ?? '') : '';
+  if (BROKEN_CONSTRAINT.test(code))
+    return otherForm(`PostgreSQL refuses the rows (${error.message})`, error);
+  const lacksPassword = /^SASL: .*password must be/.test(error.message);
+  if (!lacksPassword && !DENIED.test(code)) return error;
+  const what = lacksPassword ? 'it asks for a password' : error.message;
+  return new FeedError(
+    'access_denied',
+    `PostgreSQL refuses the feed (${what}): check user and database in the address, the password in --password-file or PGPASSWORD, and that the user may create tables in the schema`,
+    { cause: error },
+  );
+}
