@@ -13,6 +13,7 @@ import {
 } from '../../../client/index.ts';
 import type { Random } from '../../../cmd/replay/generated/random.ts';
 import { COLUMNS, type Row, rowOf } from '../../../feed/row.ts';
+import { freePorts } from '../../../live/cluster/free-ports.ts';
 import type { LocalCluster } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
 import { connect, startCluster } from './cluster.ts';
@@ -82,23 +83,27 @@ export class FeedLedger {
   }
 
   /**
-   * Kills the feed `KILLS` times under load, mostly within `runMsMax` of its opening the target and
-   * sometimes before that. The last run catches up with the ledger, which is then at rest.
+   * Kills the feed `KILLS` times under load: mostly within `runMsMax` of its first write, and
+   * sometimes on its way there. The last run catches up with the ledger, which is then at rest.
    */
   async feedWithKills(
     args: readonly string[],
     { env = {}, runMsMax = 700 }: { env?: Env; runMsMax?: number } = {},
   ): Promise<void> {
-    let openMs = 0;
+    let firstWriteMs = 0;
+    let afterWrites = 0;
     await this.underLoad(async () => {
       for (let kill = 0; kill < KILLS; kill += 1) {
-        const startMs = performance.now();
-        const feed = this.feed(args, env);
-        if (kill > 0 && this.#random.chance(0.2)) {
-          await sleep((openMs * this.#random.integer(70, 100)) / 100);
+        const metrics = `127.0.0.1:${(await freePorts(1))[0]}`;
+        const feed = this.feed([...args, '--metrics-listen', metrics], env);
+        await feed.says('stderr', /feeding the/, 60_000);
+        if (kill > 0 && this.#random.chance(0.3)) {
+          await sleep((firstWriteMs * this.#random.integer(0, 100)) / 100);
         } else {
-          await feed.says('stderr', OPENED, 60_000);
-          openMs = performance.now() - startMs;
+          // On a busy machine a kill after a fixed time would never find anything written.
+          const hasWritten = async () => (await metricOf(metrics, 'events_total')).some(Boolean);
+          firstWriteMs = await until('the feed to write', 60_000, hasWritten);
+          afterWrites += 1;
           await sleep(this.#random.integer(0, runMsMax));
         }
         feed.signal('SIGKILL');
@@ -106,7 +111,7 @@ export class FeedLedger {
       }
     });
     const left = await this.catchUp(args, env);
-    console.log(`${KILLS} kills have left ${left} events to the last run`);
+    console.log(`${KILLS} kills, ${afterWrites} of them after writes, have left ${left} events`);
   }
 
   /** Books all the while that `work` runs, and then waits until nothing is left to expire. */
@@ -213,6 +218,13 @@ export class FeedLedger {
       userData32: this.#random.integer(0, 2 ** 32 - 1),
     };
   }
+}
+
+/** Gives the values of `evenkeel_feed_NAME` from a feed's `--metrics-listen`. */
+export async function metricOf(address: string, name: string): Promise<number[]> {
+  const text = await (await fetch(`http://${address}/metrics`)).text();
+  const lines = text.split('\n').filter((line) => line.startsWith(`evenkeel_feed_${name}{`));
+  return lines.map((line) => Number(line.split(' ').at(-1)));
 }
 
 function lineOf(row: StoredRow): string {
