@@ -57,6 +57,30 @@ function sendTo(call: Call, ...servers: { address: string }[]): void {
   call.emit('error', { code: status.UNAVAILABLE, details: 'no_copy: not here', metadata });
 }
 
+it('gives batches that say when the watch has caught up, and when it has lost a server', async () => {
+  const first = await serve((_, call) => {
+    send(call, 1, 2);
+    call.write(encode('WatchEventsResponse', { caughtUp: true }));
+    call.emit('error', { code: status.UNAVAILABLE });
+  });
+  const second = await serve((request, call) => {
+    expect(request.tellCaughtUp).toBe(true);
+    send(call, afterOf(request) + 1, 3);
+    send(call, 4, 4);
+  });
+  const seen: unknown[] = [];
+  for await (const batch of connect([first, second]).watchBatches({ unit: 1 })) {
+    seen.push([batch.events.length, batch.isCaughtUp, batch.isResumed]);
+    if (seen.length === 4) break;
+  }
+  expect(seen).toEqual([
+    [2, false, false],
+    [0, true, false],
+    [1, false, true],
+    [1, false, false],
+  ]);
+});
+
 describe('watching a unit that lives elsewhere', () => {
   it('follows it over servers that the client was not given, and calls none failed', async () => {
     const last = await serve((request, call) => send(call, afterOf(request) + 1, 6));
