@@ -12,6 +12,7 @@ import { register as registerDay } from './day.ts';
 import { register as registerDisbursements } from './disbursements.ts';
 import { register as registerExport } from './export.ts';
 import { register as registerFailover } from './failover.ts';
+import { register as registerFeed } from './feed.ts';
 import { register as registerGrowth } from './growth.ts';
 import { register as registerInstitutions } from './institutions.ts';
 import { register as registerMachine } from './machine.ts';
@@ -70,6 +71,7 @@ export function register(program: Command): void {
   registerDisbursements(command);
   registerExport(command);
   registerFailover(command);
+  registerFeed(command);
   registerGrowth(command);
   registerInstitutions(command);
   registerMachine(command);

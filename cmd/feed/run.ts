@@ -101,9 +101,14 @@ function printEnd(status: FeedStatus, seconds: number, json: boolean): void {
   const { clusterId, targetFailures } = status;
   const { events, lagSeconds } = summaryOf(status);
   const units = status.units.map(({ lagMs, ...unit }) => ({ ...unit, lagSeconds: lagMs / 1_000 }));
+  const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();
+  const cost = {
+    cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
+    residentMibMax: Math.round(maxRSS / 1_024),
+  };
   console.log(
     json
-      ? toJson({ ok: true, clusterId, events, seconds, lagSeconds, targetFailures, units })
+      ? toJson({ ok: true, clusterId, events, seconds, lagSeconds, targetFailures, ...cost, units })
       : `${events} events stored in ${seconds.toFixed(1)} s; the lag is ${lagSeconds.toFixed(1)} s`,
   );
 }

@@ -1,0 +1,150 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EvenkeelClient } from '../../client/index.ts';
+import { Feed } from '../../feed/feed.ts';
+import type { Target } from '../../feed/target.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { BenchAccounts } from '../accounts.ts';
+import { type LoadOptions, loadFully } from '../load.ts';
+import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { cpuSeconds } from '../usage.ts';
+import { FeedCommand } from './command.ts';
+
+export interface FeedBenchOptions extends OnClusterOptions {
+  /** The target and its flags, as `evenkeel feed` takes them. */
+  readonly target: readonly string[];
+  readonly accounts: number;
+  /** In each round the ledger books alone for `seconds`, and as long beside a stalled feed. */
+  readonly rounds: number;
+  readonly seconds: number;
+  /** This command runs `evenkeel`. */
+  readonly evenkeel: readonly string[];
+}
+
+/** The `--json` line holds exactly this. */
+export interface FeedBenchReport {
+  /** The target keeps the bench's events under this name. */
+  readonly feed_name: string;
+  /** Each round has its transfers a second. */
+  readonly alone: readonly number[];
+  readonly beside_stalled_target: readonly number[];
+  /** The feed hands on all that the rounds have booked, while the ledger rests. */
+  readonly catching_up: {
+    readonly events: number;
+    readonly events_per_second: number;
+    readonly feed_cpu_seconds_per_million: number;
+    readonly servers_cpu_seconds_per_million: number;
+    readonly feed_resident_mib_max: number;
+  };
+  /** The ledger books as fast as it can, and the feed follows it. */
+  readonly following: {
+    readonly transfers_per_second: number;
+    readonly events_per_second: number;
+    readonly lag_seconds_max: number;
+  };
+}
+
+const BATCH = 1_000;
+const CROSSINGS = 0.1;
+const SAMPLE_MS = 250;
+/** Servers have this long for their books and audit logs after a load. */
+const SETTLE_MS_MAX = 120_000;
+
+/** Measures what a feed into a real target achieves and costs, and what a stalled one costs. */
+export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
+  const { progress, rounds, seconds } = options;
+  return onCluster(options, { zones: 3 }, async (cluster, clients) => {
+    const feedName = `bench_${Date.now()}`;
+    const args = [...options.target, '--name', feedName, '--servers', cluster.addresses.join(',')];
+    const command = new FeedCommand([...options.evenkeel, 'feed', ...args], options.signal);
+    progress('trying the target');
+    await command.catchUp();
+    const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
+    const load = { clients, accounts, batch: BATCH, crossings: CROSSINGS, seconds };
+    const rate = async () => {
+      await cluster.seal(SETTLE_MS_MAX);
+      return rateOf(load);
+    };
+    progress('warming up');
+    await rate();
+    const [alone, stalled]: [number[], number[]] = [[], []];
+    for (let round = 1; round <= rounds; round += 1) {
+      progress(`round ${round} of ${rounds}`);
+      // Books grow and get slower, so the two take turns at going first.
+      if (round % 2 === 1) alone.push(await rate());
+      stalled.push(await besideStalledFeed(cluster, rate));
+      if (round % 2 === 0) alone.push(await rate());
+    }
+    await cluster.seal(SETTLE_MS_MAX);
+    progress('the feed catches up');
+    const caughtUp = await catchUp(cluster, command);
+    progress('the feed follows the ledger at full speed');
+    const following = await follow(command, load);
+    return {
+      feed_name: feedName,
+      alone,
+      beside_stalled_target: stalled,
+      catching_up: caughtUp,
+      following,
+    };
+  });
+}
+
+async function rateOf(load: LoadOptions): Promise<number> {
+  const { answered, seconds } = await loadFully(load);
+  return Math.round(answered / seconds);
+}
+
+/** The feed's target takes no write until the work is done. */
+async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T>): Promise<T> {
+  const stall = Promise.withResolvers<void>();
+  const target: Target = {
+    ...{ positions: new Map(), after: 0n, batchEvents: 10_000, gatherMs: 200 },
+    write: () => stall.promise,
+    close: () => Promise.resolve(),
+  };
+  const client = new EvenkeelClient({ addresses: cluster.addresses });
+  const stop = new AbortController();
+  const options = { feedName: 'stalled', after: 0n, endsCaughtUp: false, onEvent: () => {} };
+  try {
+    const open = () => Promise.resolve(target);
+    const feed = await Feed.create({ ...options, cluster: client, open }, stop.signal);
+    const stopped = () => {
+      stop.abort();
+      stall.resolve();
+    };
+    return (await Promise.all([work().finally(stopped), feed.run(stop.signal)]))[0];
+  } finally {
+    client.close();
+  }
+}
+
+async function catchUp(cluster: LocalCluster, command: FeedCommand) {
+  const serversCpu = () => cluster.servers.reduce((sum, { pid }) => sum + cpuSeconds(pid!), 0);
+  const before = serversCpu();
+  const { events, seconds, cpuSeconds: feedCpu, residentMibMax } = await command.catchUp();
+  const perMillion = (cpu: number) => Math.round((cpu / events) * 1e7) / 10;
+  return {
+    events,
+    events_per_second: Math.round(events / seconds),
+    feed_cpu_seconds_per_million: perMillion(feedCpu),
+    servers_cpu_seconds_per_million: perMillion(serversCpu() - before),
+    feed_resident_mib_max: residentMibMax,
+  };
+}
+
+function follow(command: FeedCommand, load: LoadOptions) {
+  return command.following(async (scrape) => {
+    const startMs = performance.now();
+    const booking = rateOf(load);
+    const isDone = booking.then(() => true);
+    let lagSeconds = 0;
+    while (!(await Promise.race([isDone, sleep(SAMPLE_MS, false)])))
+      lagSeconds = Math.max(lagSeconds, (await scrape()).lagSeconds);
+    const { events } = await scrape();
+    return {
+      transfers_per_second: await booking,
+      events_per_second: Math.round(events / ((performance.now() - startMs) / 1_000)),
+      lag_seconds_max: Math.round(lagSeconds * 10) / 10,
+    };
+  });
+}

@@ -1,0 +1,56 @@
+import type { Command } from 'commander';
+import { benchFeed, type FeedBenchReport } from '../../bench/feed/run.ts';
+import { SERVER_COMMAND } from '../servers/server-command.ts';
+import { interruptible } from '../terminal/interrupt.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import {
+  type FolderFlags,
+  type LoadFlags,
+  loadOf,
+  runBench,
+  withFolder,
+  withLoad,
+} from './run-bench.ts';
+
+interface Flags extends LoadFlags, FolderFlags {
+  readonly rounds: string;
+  readonly seconds: string;
+}
+
+export function register(bench: Command): void {
+  withFolder(
+    withLoad(
+      bench
+        .command('feed')
+        .description("the feed's speed, lag and CPU, and what a stalled target costs the ledger")
+        .argument('<target...>', "as for 'feed', with its flags after --; the events stay in it")
+        .option('--rounds <n>', 'of the ledger alone, and beside a stalled target', '4')
+        .option('--seconds <n>', 'of each half of a round, and of the feed under load', '10'),
+    ),
+  ).action((target: string[], flags: Flags) =>
+    interruptible((signal) => run(target, flags, signal)),
+  );
+}
+
+async function run(target: readonly string[], flags: Flags, signal: AbortSignal): Promise<void> {
+  const options = {
+    target,
+    rounds: parseWhole('--rounds', flags.rounds, 100, 1),
+    seconds: parseWhole('--seconds', flags.seconds, 100, 1),
+    ...loadOf(flags, 256),
+    evenkeel: SERVER_COMMAND.slice(0, -1),
+  };
+  await runBench(flags, signal, (common) => benchFeed({ ...options, ...common }), describe);
+}
+
+function describe(report: FeedBenchReport): string {
+  const { catching_up: catching, following } = report;
+  return [
+    `catching up: ${catching.events} events, ${catching.events_per_second} a second, in at most ${catching.feed_resident_mib_max} MiB`,
+    `  CPU seconds a million events: ${catching.feed_cpu_seconds_per_million} of the feed, ${catching.servers_cpu_seconds_per_million} of the servers`,
+    `following: ${following.events_per_second} events a second beside ${following.transfers_per_second} transfers a second, lag at most ${following.lag_seconds_max} s`,
+    `transfers a second by round, alone: ${report.alone.join(', ')}`,
+    `  beside a stalled target: ${report.beside_stalled_target.join(', ')}`,
+    `the target keeps these events under the name ${report.feed_name}`,
+  ].join('\n');
+}
