@@ -124,3 +124,10 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} can't use its certificate files: {{ $labels.problem }}"
+      - alert: EvenkeelFeedBehind
+        # The feed serves this itself (feed/metrics.ts), under a job whose name doesn't begin with `evenkeel`.
+        expr: max by (job, cluster, feed) (evenkeel_feed_lag_seconds) > 900
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The target of feed {{ $labels.feed }} is {{ $value | humanizeDuration }} behind the ledger"

@@ -348,6 +348,26 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     },
     { what: 'good files', series: { [`evenkeel_tls_files_refused{${a}}`]: '0' }, sounds: [] },
   ],
+  EvenkeelFeedBehind: [
+    {
+      what: 'one unit of two that is far behind',
+      series: {
+        'evenkeel_feed_lag_seconds{job="feed",feed="lake",unit="1"}': '0',
+        'evenkeel_feed_lag_seconds{job="feed",feed="lake",unit="2"}': '1200',
+      },
+      sounds: [
+        [
+          { job: 'feed', feed: 'lake', ...TICKET },
+          'The target of feed lake is 20m 0s behind the ledger',
+        ],
+      ],
+    },
+    {
+      what: 'a feed that gathers for some minutes',
+      series: { 'evenkeel_feed_lag_seconds{job="feed",feed="lake",unit="1"}': '300' },
+      sounds: [],
+    },
+  ],
 };
 
 /** The time of promtool begins at 0. */

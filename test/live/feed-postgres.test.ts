@@ -1,0 +1,237 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import pg from 'pg';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { postgresFolder, startCluster } from '../../bench/peers/systems/postgres-cluster.ts';
+import { postgresTarget } from '../../feed/postgres/target.ts';
+import { transferAt } from '../../feed/testing/events.ts';
+import { freePorts } from '../../live/cluster/free-ports.ts';
+import { until } from '../../live/until.ts';
+import { forFile, tempFolder } from './support/defer.ts';
+import {
+  FeedLedger,
+  KILLS,
+  KILLS_MS_MAX,
+  metricOf,
+  OPENED,
+  type StoredRow,
+} from './support/feed.ts';
+
+const BIN = postgresFolder();
+const NEEDS = BIN === undefined ? ': needs the Debian package postgresql' : '';
+const WITHIN_MS = 60_000;
+const defer = forFile();
+
+let ledger: FeedLedger;
+let database: pg.Client;
+let port: number;
+let password: string;
+
+const addressOf = (login = 'postgres', at = port) => `postgres://${login}@127.0.0.1:${at}/postgres`;
+const query = async (text: string) => (await database.query(text)).rows;
+const rowsIn = (schema: string) => query(`select * from ${schema}.events order by sequence`);
+const countIn = async (schema: string) =>
+  Number((await query(`select count(*) from ${schema}.events`))[0].count);
+
+async function startPostgres(): Promise<void> {
+  const site = {
+    ...({ folder: tempFolder(defer), replicas: 1, clients: undefined } as const),
+    defer: (stop: () => unknown) => defer(async () => void (await stop())),
+    fail: () => {},
+    signal: new AbortController().signal,
+  };
+  const [login] = (await startCluster(BIN!, site)).logins;
+  ({ port, password } = login!);
+  database = new pg.Client(login);
+  await database.connect();
+  defer(() => database.end());
+}
+
+/** Passes connections on to PostgreSQL, except while it is cut. */
+async function startLine() {
+  const sockets = new Set<Socket>();
+  let isCut = false;
+  const server = createServer((near) => {
+    if (isCut) return void near.destroy();
+    const far = connect(port, '127.0.0.1');
+    near.pipe(far).pipe(near);
+    for (const socket of [near, far]) sockets.add(socket.on('error', () => {}));
+  });
+  const [own] = await freePorts(1);
+  await new Promise<void>((resolve) => server.listen(own, '127.0.0.1', resolve));
+  const cut = (to: boolean) => {
+    isCut = to;
+    if (to) for (const socket of sockets) socket.destroy();
+  };
+  defer(() => {
+    cut(true);
+    server.close();
+  });
+  return { port: own!, cut };
+}
+
+describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
+  beforeAll(async () => {
+    [ledger] = await Promise.all([FeedLedger.start(defer), startPostgres()]);
+  });
+
+  it(`loses and doubles nothing in ${KILLS} kills`, { timeout: KILLS_MS_MAX }, async () => {
+    await ledger.feedWithKills([addressOf()], { env: { PGPASSWORD: password } });
+    await ledger.expectStored(await rowsIn('evenkeel'));
+  });
+
+  it("answers the manual's reports as the ledger does", async () => {
+    const manual = readFileSync(new URL('../../docs/feed.md', import.meta.url), 'utf8');
+    const reports = [...manual.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
+    const [account] = await ledger.client.lookupAccounts([
+      (await ledger.rows()).findLast(({ debited }) => debited > 0n)!.debit_account_id!,
+    ]);
+    const answers = [];
+    for (const text of reports) answers.push(await query(text.replace('4711', `${account!.id}`)));
+    const [trialBalance, statement, byDay, stillPending] = answers;
+    const sums = trialBalance!.flatMap(({ ledger, account_code: code, debits, credits }) => [
+      [`${ledger}/${code}/debits`, BigInt(debits)],
+      [`${ledger}/${code}/credits`, BigInt(credits)],
+    ]);
+    expect(Object.fromEntries(sums)).toEqual(await ledger.postedSums());
+    const total = (rows: Record<string, string>[], name: string) =>
+      rows.reduce((sum, row) => sum + BigInt(row[name]!), 0n);
+    expect(total(statement!, 'debited')).toBe(account!.debitsPosted);
+    expect(total(statement!, 'credited')).toBe(account!.creditsPosted);
+    expect(total(byDay!, 'turnover')).toBe(total(trialBalance!, 'debits'));
+    expect(stillPending).toEqual([]);
+    const accounts = await Array.fromAsync(ledger.client.queryAccounts());
+    expect(await query('select id from evenkeel.accounts')).toHaveLength(accounts.length);
+  });
+
+  it('outlasts its target and its servers, and tells its lag', { timeout: 240_000 }, async () => {
+    const line = await startLine();
+    const file = join(tempFolder(defer), 'password');
+    writeFileSync(file, `${password}\n`);
+    const metrics = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const feed = ledger.feed([
+      ...[addressOf('postgres', line.port), '--password-file', file, '--json'],
+      ...['--name', 'later', '--from', 'now', '--metrics-listen', metrics],
+    ]);
+    const lags = () => metricOf(metrics, 'lag_seconds');
+    const before = await countIn('evenkeel');
+    await feed.says('stderr', OPENED, WITHIN_MS);
+    await until('no lag', WITHIN_MS, async () => (await lags()).join() === '0,0,0,0');
+
+    line.cut(true);
+    await ledger.book();
+    await feed.says('stderr', /the target has failed, and the feed keeps trying/, WITHIN_MS);
+    await until('a lag', WITHIN_MS, async () => Math.max(...(await lags())) > 0.5);
+    expect(await countIn('later')).toBe(0);
+    line.cut(false);
+    await feed.says('stderr', /the target is open again/, WITHIN_MS);
+
+    // The feed reads from the first server.
+    ledger.cluster.kill(1, 'SIGKILL', { hold: true });
+    await ledger.book();
+    await ledger.settle();
+    const all = await ledger.rows();
+    const booked = all.length - before;
+    await until('all events', WITHIN_MS, async () => (await countIn('later')) >= booked);
+    feed.signal('SIGTERM');
+    expect(await feed.ended, feed.stderr).toEqual({ code: 0, signal: null });
+    expect(JSON.parse(feed.stdout)).toMatchObject({ ok: true, events: booked });
+    // The sequence depends on where a feed began.
+    const keys = (rows: readonly StoredRow[]) =>
+      rows
+        .toSorted((a, b) => Number(a.unit) - Number(b.unit))
+        .map(({ unit, timestamp, id }) => [unit, timestamp, id].join());
+    expect(keys([...(await rowsIn('evenkeel')), ...(await rowsIn('later'))])).toEqual(keys(all));
+  });
+
+  it('names what it refuses, and never a password', { timeout: 120_000 }, async () => {
+    await query('update later.feed_positions set timestamp = timestamp + 1');
+    const [counted, secret] = [await countIn('later'), 'hunter2'];
+    await ledger.book();
+    const refusal = async (...args: string[]) => {
+      const feed = ledger.feed([...args, '--json'], { PGPASSWORD: password });
+      const { code } = await feed.ended;
+      expect(feed.stderr).not.toContain(secret);
+      return [code, JSON.parse(feed.stderr.trim().split('\n').at(-1)!).error.code];
+    };
+    expect(
+      await Promise.all([
+        refusal(`mysql://root:${secret}@127.0.0.1:${port}/bank`),
+        refusal(addressOf(`postgres:${secret}`)),
+        refusal(addressOf(), '--name', 'later'),
+      ]),
+    ).toEqual([
+      [2, 'unknown_target'],
+      [1, 'access_denied'],
+      [1, 'other_cluster'],
+    ]);
+    expect(await countIn('later')).toBe(counted);
+  });
+
+  describe('as a target', () => {
+    const open = async (feedName: string, { clusterId = 'one', after = 0n, login = '' } = {}) => {
+      const address = addressOf(login || `postgres:${password}`);
+      const target = await postgresTarget(address)({ clusterId, feedName, after });
+      defer(() => target.close());
+      return target;
+    };
+    const runOf = (...times: bigint[]) => [
+      { unit: 1, events: times.map((time) => transferAt(1, time)) },
+    ];
+
+    it('shuts out the feed before it, and keeps where that one began', async () => {
+      const first = await open('fenced', { after: 5n });
+      await first.write(runOf(6n, 7n));
+      const second = await open('fenced', { after: 9n });
+      expect([second.after, second.positions.get(1)?.timestamp]).toEqual([5n, 7n]);
+      await expect(first.write(runOf(8n))).rejects.toMatchObject({ code: 'superseded' });
+      await second.write(runOf(8n));
+      expect(await countIn('fenced')).toBe(3);
+    });
+
+    it('stores no position if a row is refused, and no row after a write that was lost', async () => {
+      const target = await open('whole');
+      await query('alter table whole.events add check (sequence < 8)');
+      await expect(target.write(runOf(7n, 8n))).rejects.toMatchObject({ code: 'other_form' });
+      expect(await query('table whole.feed_positions')).toEqual([]);
+      await target.write(runOf(5n));
+      await query('update whole.feed_state set writes = 0');
+      await expect(target.write(runOf(6n))).rejects.toThrow('lacks writes');
+      expect(await countIn('whole')).toBe(1);
+    });
+
+    it.each([
+      ['other_cluster', "update x.feed_state set cluster_id = 'two'", 'cluster two'],
+      [
+        'other_release',
+        'update x.feed_state set format = 2; drop table x.events cascade',
+        'format 2',
+      ],
+      ['other_form', 'alter table x.events add note text', 'a column note'],
+      ['other_form', 'alter table x.events alter reserved type bigint', 'reserved as bigint'],
+      ['other_form', 'drop table x.feed_positions', 'x.feed_positions is missing'],
+    ])('refuses with %s after: %s', async (code, change, named) => {
+      await query('drop schema if exists x cascade');
+      await open('x');
+      await query(change);
+      const state = await query('table x.feed_state');
+      const message = expect.stringContaining(named);
+      await expect(open('x')).rejects.toMatchObject({ code, message });
+      expect(await query('table x.feed_state')).toEqual(state);
+    });
+
+    it("leaves somebody else's table of the same name alone", async () => {
+      await query('create schema shop; create table shop.events (name text)');
+      await expect(open('shop')).rejects.toThrow('shop.events has no column unit');
+      expect(await query("select from pg_tables where schemaname = 'shop'")).toHaveLength(1);
+    });
+
+    it('needs no more rights than those to a schema of its own', async () => {
+      await query("create user clerk password 'p'; create schema own authorization clerk");
+      const login = 'clerk:p';
+      await (await open('own', { login })).write(runOf(1n));
+      await expect(open('more', { login })).rejects.toMatchObject({ code: 'access_denied' });
+    });
+  });
+});
