@@ -1,6 +1,6 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { account, balances, endOf, transfer, u64, u128 } from './decode.ts';
-import type { LedgerEvent } from './read-types.ts';
+import type { EventAccount, LedgerEvent } from './read-types.ts';
 import type { Account, Balances, Transfer } from './types.ts';
 
 const SIDES = ['both', 'debit', 'credit'] as const;
@@ -13,6 +13,7 @@ const KINDS = [
   'voided',
   'expired',
 ] as const;
+const NO_CURSOR = new Uint8Array(0);
 
 /** Leaves out events of kinds that only a newer server knows. */
 export function decodeEvents(bytes: Uint8Array): { events: LedgerEvent[]; isCaughtUp: boolean } {
@@ -49,7 +50,7 @@ function readFields(reader: BinaryReader, end: number): Fields {
   const fields: Fields = {
     kind: 0,
     timestamp: 0n,
-    cursor: new Uint8Array(0),
+    cursor: NO_CURSOR,
     account: null,
     transfer: null,
     requestedAmount: null,
@@ -64,7 +65,7 @@ function readFields(reader: BinaryReader, end: number): Fields {
     const tag = reader.uint32();
     if (tag === 0x08) fields.kind = reader.uint32();
     else if (tag === 0x11) fields.timestamp = u64(reader);
-    else if (tag === 0x1a) fields.cursor = Uint8Array.from(reader.bytes());
+    else if (tag === 0x1a) fields.cursor = new Uint8Array(reader.bytes());
     else if (tag === 0x22) fields.account = account(reader, endOf(reader));
     else if (tag === 0x2a) fields.transfer = transfer(reader, endOf(reader));
     else if (tag === 0x32) fields.requestedAmount = u128(reader);
@@ -87,15 +88,31 @@ function eventOf(fields: Fields): LedgerEvent | null {
     return { kind, timestamp, cursor, account: present(fields.account, 'account') };
   }
   const side = SIDES[fields.side] ?? 'both';
-  const debitAccount = fields.debitAccount && { ...fields.debitRecord, ...fields.debitAccount };
-  const creditAccount = fields.creditAccount && { ...fields.creditRecord, ...fields.creditAccount };
-  const shared = { timestamp, cursor, side, debitAccount, creditAccount };
+  const debitAccount = withBalances(fields.debitRecord, fields.debitAccount);
+  const creditAccount = withBalances(fields.creditRecord, fields.creditAccount);
   if (kind === 'expired') {
+    const shared = { timestamp, cursor, side, debitAccount, creditAccount };
     return { ...shared, kind, pendingTransfer: present(pendingTransfer, 'pending transfer') };
   }
   const booked = present(fields.transfer, 'transfer');
   const requestedAmount = fields.requestedAmount ?? booked.amount;
-  return { ...shared, kind, transfer: booked, requestedAmount, pendingTransfer };
+  // Nearly all events are made here, and a spread would take longer than all their decoding.
+  return {
+    timestamp,
+    cursor,
+    side,
+    debitAccount,
+    creditAccount,
+    kind,
+    transfer: booked,
+    requestedAmount,
+    pendingTransfer,
+  };
+}
+
+/** The record was decoded for this event alone, so it may be changed. */
+function withBalances(record: Account | null, after: Balances | null): EventAccount | null {
+  return record === null || after === null ? after : Object.assign(record, after);
 }
 
 function present<T>(value: T | null, what: string): T {
