@@ -201,6 +201,16 @@ it('lets 256 units take turns at a few streams, and ends once all have caught up
   expect(cluster.streamsMax).toBe(STREAMS_MAX);
 });
 
+it('knows the lag of idle units while busy ones, more than there are streams, wait for the target', async () => {
+  const busy = STREAMS_MAX + 1;
+  const [cluster, store] = [new FakeCluster(busy + 1), new FakeStore()];
+  store.fate = (call) => (call === 'open' ? 'works' : 'hangs');
+  for (let unit = 1; unit <= busy; unit += 1) cluster.book(unit, 3 * STORE_BATCH_EVENTS);
+  const run = await start(cluster, store);
+  await pass(30_000);
+  expect(run.lags()).toEqual([...Array.from({ length: busy }, () => 30_000), 0]);
+});
+
 it('gathers a slow trickle into few writes, and stores what waits when it is stopped', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];
   store.gatherMs = 10_000;

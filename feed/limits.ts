@@ -1,9 +1,12 @@
 /** A server gives out 32 event streams, and others need some too. More units take turns. */
 export const STREAMS_MAX = 16;
-/** A unit's turn ends this long after its first batch, if it has not caught up before. */
-export const TURN_MS = 1_000;
-/** A unit that sends nothing gives up its turn after this time. */
-export const SILENT_TURN_MS = 5_000;
+/**
+ * A unit's turn ends after so many events, if it has not caught up before. The server has sent up
+ * to 4 MiB ahead by then, which is work in vain, so turns must be much longer than that.
+ */
+export const TURN_EVENTS_MAX = 100_000;
+/** A unit gives up its turn if it has sent nothing, or found no room, for this long. */
+export const STILL_TURN_MS = 5_000;
 /** A unit that has caught up rests this long for each unit of the cluster before its next turn. */
 export const REST_MS_PER_UNIT = 8;
 

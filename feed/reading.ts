@@ -1,7 +1,7 @@
 import { ClientError, type ClientErrorCode } from '../client/index.ts';
 import type { Backlog } from './backlog.ts';
 import { type Cluster, checkCluster, checkPosition } from './history.ts';
-import { REST_MS_PER_UNIT, SILENT_TURN_MS, STREAMS_MAX, TURN_MS } from './limits.ts';
+import { REST_MS_PER_UNIT, STILL_TURN_MS, STREAMS_MAX, TURN_EVENTS_MAX } from './limits.ts';
 import type { Position, Target } from './target.ts';
 import { childOf, pause, retryMs, Turns } from './waiting.ts';
 
@@ -71,24 +71,27 @@ export class Reading {
     const takesTurns = units.length > STREAMS_MAX;
     const turn = childOf(this.#stopping.signal);
     const { signal } = turn;
-    const endIn = (ms: number) => (takesTurns ? setTimeout(() => turn.abort(), ms) : undefined);
+    const endIfStill = () => (takesTurns ? setTimeout(() => turn.abort(), STILL_TURN_MS) : undefined);
     const cursor = this.#positions.get(unit)?.cursor;
     const from = cursor === undefined ? { after: this.#after } : { cursor };
-    let timer = endIn(SILENT_TURN_MS);
+    let timer = endIfStill();
     let isFirst = true;
+    let events = 0;
     try {
       for await (const batch of cluster.watchBatches({ unit, ...from, signal })) {
         const isStale = isFirst && performance.now() - this.#heardMs.get(unit)! > TRUSTED_MS;
-        if (isFirst) clearTimeout(timer);
+        clearTimeout(timer);
         if (batch.isResumed || isStale) await this.#check(unit, this.#stopping.signal);
         if (signal.aborted) break;
-        if (isFirst) timer = endIn(TURN_MS);
+        timer = endIfStill();
         isFirst = false;
         this.#heardMs.set(unit, performance.now());
         const last = batch.events.at(-1);
         if (last !== undefined) this.#positions.set(unit, last);
         backlog.add(unit, batch);
         if (batch.isCaughtUp && (takesTurns || endsCaughtUp)) return true;
+        events += batch.events.length;
+        if (takesTurns && events >= TURN_EVENTS_MAX) break;
         await backlog.room(unit, signal);
       }
       return false;

@@ -45,6 +45,8 @@ export interface FeedBenchReport {
 
 const BATCH = 1_000;
 const CROSSINGS = 0.1;
+/** A stalled feed reads on until its buffers are full, which is not what is measured. */
+const FILL_MS = 5_000;
 const SAMPLE_MS = 250;
 /** Servers have this long for their books and audit logs after a load. */
 const SETTLE_MS_MAX = 120_000;
@@ -98,7 +100,7 @@ async function rateOf(load: LoadOptions): Promise<number> {
 async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T>): Promise<T> {
   const stall = Promise.withResolvers<void>();
   const target: Target = {
-    ...{ positions: new Map(), after: 0n, batchEvents: 10_000, gatherMs: 200 },
+    ...{ positions: new Map(), after: 0n, batchEvents: 1_000, gatherMs: 200 },
     write: () => stall.promise,
     close: () => Promise.resolve(),
   };
@@ -112,7 +114,7 @@ async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T
       stop.abort();
       stall.resolve();
     };
-    return (await Promise.all([work().finally(stopped), feed.run(stop.signal)]))[0];
+    return (await Promise.all([sleep(FILL_MS).then(work).finally(stopped), feed.run(stop.signal)]))[0];
   } finally {
     client.close();
   }
