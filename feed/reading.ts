@@ -71,7 +71,8 @@ export class Reading {
     const takesTurns = units.length > STREAMS_MAX;
     const turn = childOf(this.#stopping.signal);
     const { signal } = turn;
-    const endIfStill = () => (takesTurns ? setTimeout(() => turn.abort(), STILL_TURN_MS) : undefined);
+    const endIfStill = () =>
+      takesTurns ? setTimeout(() => turn.abort(), STILL_TURN_MS) : undefined;
     const cursor = this.#positions.get(unit)?.cursor;
     const from = cursor === undefined ? { after: this.#after } : { cursor };
     let timer = endIfStill();

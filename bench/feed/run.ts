@@ -114,7 +114,9 @@ async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T
       stop.abort();
       stall.resolve();
     };
-    return (await Promise.all([sleep(FILL_MS).then(work).finally(stopped), feed.run(stop.signal)]))[0];
+    return (
+      await Promise.all([sleep(FILL_MS).then(work).finally(stopped), feed.run(stop.signal)])
+    )[0];
   } finally {
     client.close();
   }

@@ -22,7 +22,7 @@ export class FakeCluster implements Cluster {
   refusal: Error | null = null;
   /** The events of unit 1 come first. */
   readonly events: LedgerEvent[][];
-  /** So many events were given out, and at most so many streams were open at a time. */
+  /** These count the events that were given out, and the streams that were open at a time. */
   given = 0;
   streamsMax = 0;
   streams = 0;

@@ -1,22 +1,28 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresFolder, startCluster } from '../../bench/peers/systems/postgres-cluster.ts';
+import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { postgresTarget } from '../../feed/postgres/target.ts';
 import { transferAt } from '../../feed/testing/events.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
+import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import {
   FeedLedger,
+  IS_EXHAUSTIVE,
   KILLS,
   KILLS_MS_MAX,
   metricOf,
   OPENED,
   type StoredRow,
 } from './support/feed.ts';
+import { freePortRange } from './support/ports.ts';
 
 const BIN = postgresFolder();
 const NEEDS = BIN === undefined ? ': needs the Debian package postgresql' : '';
@@ -168,6 +174,80 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
     ]);
     expect(await countIn('later')).toBe(counted);
   });
+
+  it.skipIf(!IS_EXHAUSTIVE)(
+    `follows 20 units through a move and a stop of all servers, and refuses older disks${IS_EXHAUSTIVE ? '' : ': takes long, so only with EVENKEEL_EXHAUSTIVE=1'}`,
+    { timeout: 900_000 },
+    async () => {
+      const root = tempFolder(onTestFinished);
+      const [dataDir, older] = [join(root, 'cluster'), join(root, 'older')];
+      const layout = { dataDir, units: 20, zones: 3, serversPerZone: [2, 2, 1] } as const;
+      const firstPort = await freePortRange(40);
+      const start = async () => {
+        const cluster = await LocalCluster.create({
+          ...layout,
+          firstPort,
+          command: SERVER_COMMAND,
+        });
+        onTestFinished(() => cluster.stop());
+        await cluster.start();
+        return cluster;
+      };
+      let cluster = await start();
+      const wide = await FeedLedger.start(onTestFinished, cluster);
+      const placed = async () => {
+        const { keepers, units } = await wide.client.topology();
+        return { keepers, units: units.map(({ id, placement }) => ({ id, ...placement })) };
+      };
+      const atRest = () =>
+        until('the units to rest', 4 * WITHIN_MS, async () =>
+          (await placed()).units.every(({ before, goal }) => !before?.length && goal?.length === 0),
+        );
+      await atRest();
+      // The feed knows one server alone, which lacks some units and loses another.
+      const { keepers, units } = await placed();
+      const from = [1, 2, 3, 4].find((server) => !keepers.includes(server))!;
+      const to = from % 2 === 0 ? from - 1 : from + 1;
+      const moving = units.find(({ servers }) => servers!.includes(from))!.id;
+      const flags = ['--name', 'wide', '--servers', cluster.server(from).address, '--json'];
+      const feed = new Command(onTestFinished, ['feed', addressOf(), ...flags], {
+        PGPASSWORD: password,
+      });
+      await feed.says('stderr', OPENED, WITHIN_MS);
+      await wide.underLoad(async () => {
+        // On a busy machine a server may count as sick for a while, and then takes no copy.
+        await until('the move to begin', 4 * WITHIN_MS, () =>
+          wide.client.moveUnit(moving, { from, to }).then(Boolean, (error: Error) => {
+            expect(error.message).toMatch(/no_room|server_silent/);
+            return sleep(500, false);
+          }),
+        );
+        await until('the move to show', WITHIN_MS, async () =>
+          (await placed()).units[moving - 1]!.servers!.includes(to),
+        );
+        await atRest();
+      });
+
+      await cluster.stop();
+      await feed.says('stderr', /the cluster is away/, WITHIN_MS);
+      cpSync(dataDir, older, { recursive: true });
+      cluster = await start();
+      await wide.book();
+      await wide.settle();
+      const { length } = await wide.rows();
+      await until('all events', WITHIN_MS, async () => (await countIn('wide')) >= length);
+      await wide.expectStored(await rowsIn('wide'));
+
+      await cluster.stop();
+      rmSync(dataDir, { recursive: true });
+      renameSync(older, dataDir);
+      await start();
+      await wide.book();
+      expect((await feed.ended).code).toBe(1);
+      expect(feed.stderr).toMatch(/"code":"other_cluster".*put back/);
+      expect(await countIn('wide')).toBe(length);
+    },
+  );
 
   describe('as a target', () => {
     const open = async (feedName: string, { clusterId = 'one', after = 0n, login = '' } = {}) => {

@@ -21,7 +21,8 @@ import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';
 import { seededRandom } from './seed.ts';
 
-export const KILLS = process.env.EVENKEEL_EXHAUSTIVE === '1' ? 50 : 3;
+export const IS_EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE === '1';
+export const KILLS = IS_EXHAUSTIVE ? 50 : 3;
 /** A test of `KILLS` kills may take this long on a busy machine. */
 export const KILLS_MS_MAX = 90_000 + KILLS * 15_000;
 /** The feed says this on stderr once it has opened its target. */
@@ -48,8 +49,8 @@ export class FeedLedger {
   readonly #random: Random;
   readonly #accounts = new Map<number, bigint[]>(LEDGERS.map((ledger) => [ledger, []]));
 
-  static async start(defer: Defer): Promise<FeedLedger> {
-    const ledger = new FeedLedger(defer, await startCluster(defer, tempFolder(defer)));
+  static async start(defer: Defer, given?: LocalCluster): Promise<FeedLedger> {
+    const ledger = new FeedLedger(defer, given ?? (await startCluster(defer, tempFolder(defer))));
     const own = LEDGERS.map((number) => ({
       id: spreadAccountId(BigInt(number)),
       ledger: number,
