@@ -361,7 +361,7 @@ export class EvenkeelClient {
 
   /**
    * Yields the same events as `watch`, up to 256 at a time, and tells about once a second that it
-   * has caught up, also while nothing is booked.
+   * has caught up, also while nothing is booked. It passes over servers of 0.1.0, which can't tell.
    *
    * @example
    * ```ts

@@ -139,7 +139,7 @@ export interface EventBatch {
   readonly events: readonly LedgerEvent[];
   /**
    * With this batch the watch has given all that the unit had acknowledged when the watch began, or
-   * when it last said so. A server of 0.1.0 never says it.
+   * when it last said so.
    */
   readonly isCaughtUp: boolean;
   /** A server was lost or could not be reached since the batch before, or since the beginning. */

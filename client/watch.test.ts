@@ -81,6 +81,14 @@ it('gives batches that say when the watch has caught up, and when it has lost a 
   ]);
 });
 
+it('takes batches from a newer server if the first is too old for them', async () => {
+  const refusal = { code: status.INVALID_ARGUMENT, details: 'unknown field 4' };
+  const old = await serve((_, call) => call.emit('error', refusal));
+  const newer = await serve((_, call) => send(call, 1, 2));
+  const { value } = await connect([old, newer]).watchBatches({ unit: 1 }).next();
+  expect(value?.events).toHaveLength(2);
+});
+
 describe('watching a unit that lives elsewhere', () => {
   it('follows it over servers that the client was not given, and calls none failed', async () => {
     const last = await serve((request, call) => send(call, afterOf(request) + 1, 6));

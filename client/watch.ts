@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { WatchEventsRequestSchema } from '../proto/evenkeel/v1/ledger_pb.ts';
 import { onAbort } from './abort.ts';
 import type { Call } from './connection/call.ts';
-import { type CallEnd, unavailable } from './connection/call-end.ts';
+import { type CallEnd, GrpcStatus, unavailable } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { frame } from './connection/frames.ts';
 import { decodeEvents } from './decode-events.ts';
@@ -18,6 +18,7 @@ const WAITING_MAX = 4;
 const SERVED_MS = 1_000;
 /** At most this many of the servers that a refusal names are asked. A unit has no more copies. */
 const NAMED_MAX = 8;
+const TOO_OLD = "its release can't tell when a watch has caught up: upgrade it";
 
 /**
  * Gives the events of one unit, whichever server sends them. When a server is lost, the next one
@@ -138,7 +139,7 @@ export class EventStream {
           this.#take(message, call);
           if (!isNamed) this.#options.servers.succeeded(connection.address);
         },
-        onEnd: finish,
+        onEnd: (end) => finish(isTooOld(end) ? unavailable(TOO_OLD) : end),
       });
       connection.onLeaving(leave);
       this.#call = call;
@@ -163,6 +164,11 @@ export class EventStream {
     this.#error = error;
     this.#wake?.();
   }
+}
+
+/** The server doesn't know `tell_caught_up`, but during an upgrade another one may. */
+function isTooOld({ code, details }: CallEnd): boolean {
+  return code === GrpcStatus.invalidArgument && /unknown field 4\b/.test(details);
 }
 
 export function encodeWatch({ unit, after, cursor }: WatchOptions, tellCaughtUp = false): Buffer {
