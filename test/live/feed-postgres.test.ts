@@ -6,11 +6,13 @@ import pg from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresFolder, startCluster } from '../../bench/peers/systems/postgres-cluster.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
+import { STREAMS_MAX } from '../../feed/limits.ts';
 import { postgresTarget } from '../../feed/postgres/target.ts';
 import { transferAt } from '../../feed/testing/events.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
-import { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { LocalCluster, type LocalClusterOptions } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { connect as clientOf } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import {
@@ -78,176 +80,188 @@ async function startLine() {
 }
 
 describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
-  beforeAll(async () => {
-    [ledger] = await Promise.all([FeedLedger.start(defer), startPostgres()]);
-  });
+  beforeAll(startPostgres, 4 * WITHIN_MS);
 
-  it(`loses and doubles nothing in ${KILLS} kills`, { timeout: KILLS_MS_MAX }, async () => {
-    await ledger.feedWithKills([addressOf()], { env: { PGPASSWORD: password } });
-    await ledger.expectStored(await rowsIn('evenkeel'));
-  });
+  describe('of a cluster under load', () => {
+    beforeAll(async () => {
+      ledger = await FeedLedger.start(defer);
+    }, 4 * WITHIN_MS);
 
-  it("answers the manual's reports as the ledger does", async () => {
-    const manual = readFileSync(new URL('../../docs/feed.md', import.meta.url), 'utf8');
-    const reports = [...manual.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
-    const [account] = await ledger.client.lookupAccounts([
-      (await ledger.rows()).findLast(({ debited }) => debited > 0n)!.debit_account_id!,
-    ]);
-    const answers = [];
-    for (const text of reports) answers.push(await query(text.replace('4711', `${account!.id}`)));
-    const [trialBalance, statement, byDay, stillPending] = answers;
-    const sums = trialBalance!.flatMap(({ ledger, account_code: code, debits, credits }) => [
-      [`${ledger}/${code}/debits`, BigInt(debits)],
-      [`${ledger}/${code}/credits`, BigInt(credits)],
-    ]);
-    expect(Object.fromEntries(sums)).toEqual(await ledger.postedSums());
-    const total = (rows: Record<string, string>[], name: string) =>
-      rows.reduce((sum, row) => sum + BigInt(row[name]!), 0n);
-    expect(total(statement!, 'debited')).toBe(account!.debitsPosted);
-    expect(total(statement!, 'credited')).toBe(account!.creditsPosted);
-    expect(total(byDay!, 'turnover')).toBe(total(trialBalance!, 'debits'));
-    expect(stillPending).toEqual([]);
-    const accounts = await Array.fromAsync(ledger.client.queryAccounts());
-    expect(await query('select id from evenkeel.accounts')).toHaveLength(accounts.length);
-  });
+    it(`loses and doubles nothing in ${KILLS} kills`, { timeout: KILLS_MS_MAX }, async () => {
+      await ledger.feedWithKills([addressOf()], { env: { PGPASSWORD: password } });
+      await ledger.expectStored(await rowsIn('evenkeel'));
+    });
 
-  it('outlasts its target and its servers, and tells its lag', { timeout: 240_000 }, async () => {
-    const line = await startLine();
-    const file = join(tempFolder(defer), 'password');
-    writeFileSync(file, `${password}\n`);
-    const metrics = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const feed = ledger.feed([
-      ...[addressOf('postgres', line.port), '--password-file', file, '--json'],
-      ...['--name', 'later', '--from', 'now', '--metrics-listen', metrics],
-    ]);
-    const lags = () => metricOf(metrics, 'lag_seconds');
-    const before = await countIn('evenkeel');
-    await feed.says('stderr', OPENED, WITHIN_MS);
-    await until('no lag', WITHIN_MS, async () => (await lags()).join() === '0,0,0,0');
+    it("answers the manual's reports as the ledger does", async () => {
+      const manual = readFileSync(new URL('../../docs/feed.md', import.meta.url), 'utf8');
+      const reports = [...manual.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
+      const [account] = await ledger.client.lookupAccounts([
+        (await ledger.rows()).findLast(({ debited }) => debited > 0n)!.debit_account_id!,
+      ]);
+      const answers = [];
+      for (const text of reports) answers.push(await query(text.replace('4711', `${account!.id}`)));
+      const [trialBalance, statement, byDay, stillPending] = answers;
+      const sums = trialBalance!.flatMap(({ ledger, account_code: code, debits, credits }) => [
+        [`${ledger}/${code}/debits`, BigInt(debits)],
+        [`${ledger}/${code}/credits`, BigInt(credits)],
+      ]);
+      expect(Object.fromEntries(sums)).toEqual(await ledger.postedSums());
+      const total = (rows: Record<string, string>[], name: string) =>
+        rows.reduce((sum, row) => sum + BigInt(row[name]!), 0n);
+      expect(total(statement!, 'debited')).toBe(account!.debitsPosted);
+      expect(total(statement!, 'credited')).toBe(account!.creditsPosted);
+      expect(total(byDay!, 'turnover')).toBe(total(trialBalance!, 'debits'));
+      expect(stillPending).toEqual([]);
+      const accounts = await Array.fromAsync(ledger.client.queryAccounts());
+      expect(await query('select id from evenkeel.accounts')).toHaveLength(accounts.length);
+    });
 
-    line.cut(true);
-    await ledger.book();
-    await feed.says('stderr', /the target has failed, and the feed keeps trying/, WITHIN_MS);
-    await until('a lag', WITHIN_MS, async () => Math.max(...(await lags())) > 0.5);
-    expect(await countIn('later')).toBe(0);
-    line.cut(false);
-    await feed.says('stderr', /the target is open again/, WITHIN_MS);
-
-    // The feed reads from the first server.
-    ledger.cluster.kill(1, 'SIGKILL', { hold: true });
-    await ledger.book();
-    await ledger.settle();
-    const all = await ledger.rows();
-    const booked = all.length - before;
-    await until('all events', WITHIN_MS, async () => (await countIn('later')) >= booked);
-    feed.signal('SIGTERM');
-    expect(await feed.ended, feed.stderr).toEqual({ code: 0, signal: null });
-    expect(JSON.parse(feed.stdout)).toMatchObject({ ok: true, events: booked });
-    // The sequence depends on where a feed began.
-    const keys = (rows: readonly StoredRow[]) =>
-      rows
-        .toSorted((a, b) => Number(a.unit) - Number(b.unit))
-        .map(({ unit, timestamp, id }) => [unit, timestamp, id].join());
-    expect(keys([...(await rowsIn('evenkeel')), ...(await rowsIn('later'))])).toEqual(keys(all));
-  });
-
-  it('names what it refuses, and never a password', { timeout: 120_000 }, async () => {
-    await query('update later.feed_positions set timestamp = timestamp + 1');
-    const [counted, secret] = [await countIn('later'), 'hunter2'];
-    await ledger.book();
-    const refusal = async (...args: string[]) => {
-      const feed = ledger.feed([...args, '--json'], { PGPASSWORD: password });
-      const { code } = await feed.ended;
-      expect(feed.stderr).not.toContain(secret);
-      return [code, JSON.parse(feed.stderr.trim().split('\n').at(-1)!).error.code];
-    };
-    expect(
-      await Promise.all([
-        refusal(`mysql://root:${secret}@127.0.0.1:${port}/bank`),
-        refusal(addressOf(`postgres:${secret}`)),
-        refusal(addressOf(), '--name', 'later'),
-      ]),
-    ).toEqual([
-      [2, 'unknown_target'],
-      [1, 'access_denied'],
-      [1, 'other_cluster'],
-    ]);
-    expect(await countIn('later')).toBe(counted);
-  });
-
-  it.skipIf(!IS_EXHAUSTIVE)(
-    `follows 20 units through a move and a stop of all servers, and refuses older disks${IS_EXHAUSTIVE ? '' : ': takes long, so only with EVENKEEL_EXHAUSTIVE=1'}`,
-    { timeout: 900_000 },
-    async () => {
-      const root = tempFolder(onTestFinished);
-      const [dataDir, older] = [join(root, 'cluster'), join(root, 'older')];
-      const layout = { dataDir, units: 20, zones: 3, serversPerZone: [2, 2, 1] } as const;
-      const firstPort = await freePortRange(40);
-      const start = async () => {
-        const cluster = await LocalCluster.create({
-          ...layout,
-          firstPort,
-          command: SERVER_COMMAND,
-        });
-        onTestFinished(() => cluster.stop());
-        await cluster.start();
-        return cluster;
-      };
-      let cluster = await start();
-      const wide = await FeedLedger.start(onTestFinished, cluster);
-      const placed = async () => {
-        const { keepers, units } = await wide.client.topology();
-        return { keepers, units: units.map(({ id, placement }) => ({ id, ...placement })) };
-      };
-      const atRest = () =>
-        until('the units to rest', 4 * WITHIN_MS, async () =>
-          (await placed()).units.every(({ before, goal }) => !before?.length && goal?.length === 0),
-        );
-      await atRest();
-      // The feed knows one server alone, which lacks some units and loses another.
-      const { keepers, units } = await placed();
-      const from = [1, 2, 3, 4].find((server) => !keepers.includes(server))!;
-      const to = from % 2 === 0 ? from - 1 : from + 1;
-      const moving = units.find(({ servers }) => servers!.includes(from))!.id;
-      const flags = ['--name', 'wide', '--servers', cluster.server(from).address, '--json'];
-      const feed = new Command(onTestFinished, ['feed', addressOf(), ...flags], {
-        PGPASSWORD: password,
-      });
+    it('outlasts its target and its servers, and tells its lag', { timeout: 240_000 }, async () => {
+      const line = await startLine();
+      const file = join(tempFolder(defer), 'password');
+      writeFileSync(file, `${password}\n`);
+      const metrics = `127.0.0.1:${(await freePorts(1))[0]}`;
+      const feed = ledger.feed([
+        ...[addressOf('postgres', line.port), '--password-file', file, '--json'],
+        ...['--name', 'later', '--from', 'now', '--metrics-listen', metrics],
+      ]);
+      const lags = () => metricOf(metrics, 'lag_seconds');
+      const before = await countIn('evenkeel');
       await feed.says('stderr', OPENED, WITHIN_MS);
-      await wide.underLoad(async () => {
-        // On a busy machine a server may count as sick for a while, and then takes no copy.
+      await until('no lag', WITHIN_MS, async () => (await lags()).join() === '0,0,0,0');
+
+      line.cut(true);
+      await ledger.book();
+      await feed.says('stderr', /the target has failed, and the feed keeps trying/, WITHIN_MS);
+      await until('a lag', WITHIN_MS, async () => Math.max(...(await lags())) > 0.5);
+      expect(await countIn('later')).toBe(0);
+      line.cut(false);
+      await feed.says('stderr', /the target is open again/, WITHIN_MS);
+
+      // The feed reads from the first server.
+      ledger.cluster.kill(1, 'SIGKILL', { hold: true });
+      await ledger.book();
+      await ledger.settle();
+      const all = await ledger.rows();
+      const booked = all.length - before;
+      await until('all events', WITHIN_MS, async () => (await countIn('later')) >= booked);
+      feed.signal('SIGTERM');
+      expect(await feed.ended, feed.stderr).toEqual({ code: 0, signal: null });
+      expect(JSON.parse(feed.stdout)).toMatchObject({ ok: true, events: booked });
+      // The sequence depends on where a feed began.
+      const keys = (rows: readonly StoredRow[]) =>
+        rows
+          .toSorted((a, b) => Number(a.unit) - Number(b.unit))
+          .map(({ unit, timestamp, id }) => [unit, timestamp, id].join());
+      expect(keys([...(await rowsIn('evenkeel')), ...(await rowsIn('later'))])).toEqual(keys(all));
+    });
+
+    it('names what it refuses, and never a password', { timeout: 120_000 }, async () => {
+      await query('update later.feed_positions set timestamp = timestamp + 1');
+      const [counted, secret] = [await countIn('later'), 'hunter2'];
+      await ledger.book();
+      const refusal = async (...args: string[]) => {
+        const feed = ledger.feed([...args, '--json'], { PGPASSWORD: password });
+        const { code } = await feed.ended;
+        expect(feed.stderr).not.toContain(secret);
+        return [code, JSON.parse(feed.stderr.trim().split('\n').at(-1)!).error.code];
+      };
+      expect(
+        await Promise.all([
+          refusal(`mysql://root:${secret}@127.0.0.1:${port}/bank`),
+          refusal(addressOf(`postgres:${secret}`)),
+          refusal(addressOf(), '--name', 'later'),
+        ]),
+      ).toEqual([
+        [2, 'unknown_target'],
+        [1, 'access_denied'],
+        [1, 'other_cluster'],
+      ]);
+      expect(await countIn('later')).toBe(counted);
+    });
+  });
+
+  const ONLY = IS_EXHAUSTIVE ? '' : ': takes long, so only with EVENKEEL_EXHAUSTIVE=1';
+
+  describe.skipIf(!IS_EXHAUSTIVE)(`of a cluster that changes${ONLY}`, { timeout: 900_000 }, () => {
+    async function start(layout: Omit<LocalClusterOptions, 'zones' | 'command'>) {
+      const cluster = await LocalCluster.create({ ...layout, zones: 3, command: SERVER_COMMAND });
+      onTestFinished(() => cluster.stop());
+      await cluster.start();
+      return cluster;
+    }
+
+    async function feedFrom(server: string, name: string): Promise<Command> {
+      const args = ['feed', addressOf(), '--name', name, '--servers', server, '--json'];
+      const feed = new Command(onTestFinished, args, { PGPASSWORD: password });
+      await feed.says('stderr', OPENED, WITHIN_MS);
+      return feed;
+    }
+
+    async function expectAll(of: FeedLedger, name: string): Promise<number> {
+      const { length } = await of.rows();
+      await until('all events', WITHIN_MS, async () => (await countIn(name)) >= length);
+      await of.expectStored(await rowsIn(name));
+      return length;
+    }
+
+    it('follows a unit that leaves the only server that the feed was given', async () => {
+      const dataDir = tempFolder(onTestFinished);
+      const cluster = await start({ dataDir, units: 2, serversPerZone: [2, 2, 1] });
+      const own = await FeedLedger.start(onTestFinished, cluster);
+      await until('the units to rest', 4 * WITHIN_MS, async () =>
+        (await own.client.topology()).units.every(
+          ({ placement }) => placement?.before.length === 0 && placement.goal.length === 0,
+        ),
+      );
+      const { keepers, units } = await own.client.topology();
+      const [unit, from] = units
+        .flatMap(({ id, placement }) => placement!.servers.map((server) => [id, server] as const))
+        .find(([, server]) => server < 5 && !keepers.includes(server))!;
+      const to = from % 2 === 0 ? from - 1 : from + 1;
+      const { address } = cluster.server(from);
+      const there = clientOf(onTestFinished, [address]);
+      await feedFrom(address, 'moved');
+      await own.underLoad(async () => {
+        // On a busy machine a server may count as sick for a while, and an answer may be lost.
         await until('the move to begin', 4 * WITHIN_MS, () =>
-          wide.client.moveUnit(moving, { from, to }).then(Boolean, (error: Error) => {
-            expect(error.message).toMatch(/no_room|server_silent/);
-            return sleep(500, false);
+          own.client.moveUnit(unit, { from, to }).then(Boolean, ({ message }: Error) => {
+            expect(message).toMatch(/no_room|server_silent|move_under_way/);
+            return sleep(500, message.includes('move_under_way'));
           }),
         );
-        await until('the move to show', WITHIN_MS, async () =>
-          (await placed()).units[moving - 1]!.servers!.includes(to),
-        );
-        await atRest();
+        const isGone = async () => !(await there.topology()).units[unit - 1]!.hasCopy;
+        await until('the old copy to go', 4 * WITHIN_MS, isGone);
       });
+      await own.book();
+      await own.settle();
+      await expectAll(own, 'moved');
+    });
 
+    it('lets units take turns, outlasts all servers, and refuses their older disks', async () => {
+      const root = tempFolder(onTestFinished);
+      const [dataDir, older] = [join(root, 'cluster'), join(root, 'older')];
+      const layout = { dataDir, units: STREAMS_MAX + 1, firstPort: await freePortRange(40) };
+      let cluster = await start(layout);
+      const own = await FeedLedger.start(onTestFinished, cluster);
+      const feed = await feedFrom(cluster.addresses[0]!, 'wide');
       await cluster.stop();
       await feed.says('stderr', /the cluster is away/, WITHIN_MS);
       cpSync(dataDir, older, { recursive: true });
-      cluster = await start();
-      await wide.book();
-      await wide.settle();
-      const { length } = await wide.rows();
-      await until('all events', WITHIN_MS, async () => (await countIn('wide')) >= length);
-      await wide.expectStored(await rowsIn('wide'));
+      cluster = await start(layout);
+      await own.book();
+      await own.settle();
+      const stored = await expectAll(own, 'wide');
 
       await cluster.stop();
       rmSync(dataDir, { recursive: true });
       renameSync(older, dataDir);
-      await start();
-      await wide.book();
+      await start(layout);
       expect((await feed.ended).code).toBe(1);
       expect(feed.stderr).toMatch(/"code":"other_cluster".*put back/);
-      expect(await countIn('wide')).toBe(length);
-    },
-  );
+      expect(await countIn('wide')).toBe(stored);
+    });
+  });
 
   describe('as a target', () => {
     const open = async (feedName: string, { clusterId = 'one', after = 0n, login = '' } = {}) => {
