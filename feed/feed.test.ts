@@ -211,6 +211,15 @@ it('knows the lag of idle units while busy ones, more than there are streams, wa
   expect(run.lags()).toEqual([...Array.from({ length: busy }, () => 30_000), 0]);
 });
 
+it.each([2, STREAMS_MAX + 1])('says that a cluster of %i units is away', async (units) => {
+  const [cluster, told] = [new FakeCluster(units), new Set<string>()];
+  await start(cluster, new FakeStore(), { onEvent: ({ kind }) => told.add(kind) });
+  await pass(2_000);
+  cluster.isAway = true;
+  await pass(20_000, 1_000);
+  expect([...told]).toEqual(['opened', 'cluster_failed']);
+});
+
 it('gathers a slow trickle into few writes, and stores what waits when it is stopped', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];
   store.gatherMs = 10_000;

@@ -5,7 +5,9 @@ export const STREAMS_MAX = 16;
  * to 4 MiB ahead by then, which is work in vain, so turns must be much longer than that.
  */
 export const TURN_EVENTS_MAX = 100_000;
-/** A unit gives up its turn if it has sent nothing, or found no room, for this long. */
+/** A unit counts as away if its turn begins with this much silence, in which a client tries all servers. */
+export const SILENT_TURN_MS = 15_000;
+/** Later in its turn a unit gives it up if it has sent nothing, or found no room, for this long. */
 export const STILL_TURN_MS = 5_000;
 /** A unit that has caught up rests this long for each unit of the cluster before its next turn. */
 export const REST_MS_PER_UNIT = 8;

@@ -1,7 +1,13 @@
 import { ClientError, type ClientErrorCode } from '../client/index.ts';
 import type { Backlog } from './backlog.ts';
 import { type Cluster, checkCluster, checkPosition } from './history.ts';
-import { REST_MS_PER_UNIT, STILL_TURN_MS, STREAMS_MAX, TURN_EVENTS_MAX } from './limits.ts';
+import {
+  REST_MS_PER_UNIT,
+  SILENT_TURN_MS,
+  STILL_TURN_MS,
+  STREAMS_MAX,
+  TURN_EVENTS_MAX,
+} from './limits.ts';
 import type { Position, Target } from './target.ts';
 import { childOf, pause, retryMs, Turns } from './waiting.ts';
 
@@ -71,11 +77,10 @@ export class Reading {
     const takesTurns = units.length > STREAMS_MAX;
     const turn = childOf(this.#stopping.signal);
     const { signal } = turn;
-    const endIfStill = () =>
-      takesTurns ? setTimeout(() => turn.abort(), STILL_TURN_MS) : undefined;
+    const endIn = (ms: number) => (takesTurns ? setTimeout(() => turn.abort(), ms) : undefined);
     const cursor = this.#positions.get(unit)?.cursor;
     const from = cursor === undefined ? { after: this.#after } : { cursor };
-    let timer = endIfStill();
+    let timer = endIn(SILENT_TURN_MS);
     let isFirst = true;
     let events = 0;
     try {
@@ -84,7 +89,7 @@ export class Reading {
         clearTimeout(timer);
         if (batch.isResumed || isStale) await this.#check(unit, this.#stopping.signal);
         if (signal.aborted) break;
-        timer = endIfStill();
+        timer = endIn(STILL_TURN_MS);
         isFirst = false;
         this.#heardMs.set(unit, performance.now());
         const last = batch.events.at(-1);
@@ -95,6 +100,7 @@ export class Reading {
         if (takesTurns && events >= TURN_EVENTS_MAX) break;
         await backlog.room(unit, signal);
       }
+      if (isFirst) throw new ClientError('unavailable', `no server sends anything of unit ${unit}`);
       return false;
     } finally {
       clearTimeout(timer);
