@@ -1,10 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../../client/index.ts';
 import { Feed } from '../../feed/feed.ts';
 import type { Target } from '../../feed/target.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { BenchAccounts } from '../accounts.ts';
-import { type LoadOptions, loadFully } from '../load.ts';
+import { type LoadOptions, loadCount, loadFully } from '../load.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { cpuSeconds } from '../usage.ts';
 import { FeedCommand } from './command.ts';
@@ -20,13 +21,17 @@ export interface FeedBenchOptions extends OnClusterOptions {
   readonly evenkeel: readonly string[];
 }
 
+interface Round {
+  readonly transfers_per_second: number;
+  readonly servers_cpu_seconds_per_million: number;
+}
+
 /** The `--json` line holds exactly this. */
 export interface FeedBenchReport {
   /** The target keeps the bench's events under this name. */
   readonly feed_name: string;
-  /** Each round has its transfers a second. */
-  readonly alone: readonly number[];
-  readonly beside_stalled_target: readonly number[];
+  readonly alone: readonly Round[];
+  readonly beside_stalled_target: readonly Round[];
   /** The feed hands on all that the rounds have booked, while the ledger rests. */
   readonly catching_up: {
     readonly events: number;
@@ -45,8 +50,11 @@ export interface FeedBenchReport {
 
 const BATCH = 1_000;
 const CROSSINGS = 0.1;
-/** A stalled feed reads on until its buffers are full, which is not what is measured. */
-const FILL_MS = 5_000;
+/** Each unit needs more events than a stream's buffers hold, or a stalled feed would read on. */
+const UNIT_TRANSFERS_MIN = 40_000;
+/** A feed that has received less than so many bytes in this time has stalled. */
+const STALLED_BYTES = 64 << 10;
+const STALLED_MS = 3_000;
 const SAMPLE_MS = 250;
 /** Servers have this long for their books and audit logs after a load. */
 const SETTLE_MS_MAX = 120_000;
@@ -64,11 +72,16 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
     const load = { clients, accounts, batch: BATCH, crossings: CROSSINGS, seconds };
     const rate = async () => {
       await cluster.seal(SETTLE_MS_MAX);
-      return rateOf(load);
+      const before = serversCpu(cluster);
+      const { answered, seconds } = await loadFully(load);
+      return {
+        transfers_per_second: Math.round(answered / seconds),
+        servers_cpu_seconds_per_million: perMillion(serversCpu(cluster) - before, answered),
+      };
     };
     progress('warming up');
-    await rate();
-    const [alone, stalled]: [number[], number[]] = [[], []];
+    await loadCount(load, UNIT_TRANSFERS_MIN * options.units);
+    const [alone, stalled]: [Round[], Round[]] = [[], []];
     for (let round = 1; round <= rounds; round += 1) {
       progress(`round ${round} of ${rounds}`);
       // Books grow and get slower, so the two take turns at going first.
@@ -115,23 +128,39 @@ async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T
       stall.resolve();
     };
     return (
-      await Promise.all([sleep(FILL_MS).then(work).finally(stopped), feed.run(stop.signal)])
+      await Promise.all([untilStalled().then(work).finally(stopped), feed.run(stop.signal)])
     )[0];
   } finally {
     client.close();
   }
 }
 
+/** A feed reads on until its buffers are full. Linux counts what this process receives. */
+async function untilStalled(): Promise<void> {
+  const received = () => Number(/rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))![1]);
+  let before: number;
+  do {
+    before = received();
+    await sleep(STALLED_MS);
+  } while (received() - before > STALLED_BYTES);
+}
+
+function serversCpu({ servers }: LocalCluster): number {
+  return servers.reduce((sum, { pid }) => sum + cpuSeconds(pid!), 0);
+}
+
+function perMillion(cpu: number, count: number): number {
+  return Math.round((cpu / count) * 1e7) / 10;
+}
+
 async function catchUp(cluster: LocalCluster, command: FeedCommand) {
-  const serversCpu = () => cluster.servers.reduce((sum, { pid }) => sum + cpuSeconds(pid!), 0);
-  const before = serversCpu();
+  const before = serversCpu(cluster);
   const { events, seconds, cpuSeconds: feedCpu, residentMibMax } = await command.catchUp();
-  const perMillion = (cpu: number) => Math.round((cpu / events) * 1e7) / 10;
   return {
     events,
     events_per_second: Math.round(events / seconds),
-    feed_cpu_seconds_per_million: perMillion(feedCpu),
-    servers_cpu_seconds_per_million: perMillion(serversCpu() - before),
+    feed_cpu_seconds_per_million: perMillion(feedCpu, events),
+    servers_cpu_seconds_per_million: perMillion(serversCpu(cluster) - before, events),
     feed_resident_mib_max: residentMibMax,
   };
 }

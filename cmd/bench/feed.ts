@@ -45,12 +45,17 @@ async function run(target: readonly string[], flags: Flags, signal: AbortSignal)
 
 function describe(report: FeedBenchReport): string {
   const { catching_up: catching, following } = report;
+  const rounds = (of: FeedBenchReport['alone']) =>
+    of
+      .map((one) => `${one.transfers_per_second} (${one.servers_cpu_seconds_per_million})`)
+      .join(', ');
   return [
     `catching up: ${catching.events} events, ${catching.events_per_second} a second, in at most ${catching.feed_resident_mib_max} MiB`,
     `  CPU seconds a million events: ${catching.feed_cpu_seconds_per_million} of the feed, ${catching.servers_cpu_seconds_per_million} of the servers`,
     `following: ${following.events_per_second} events a second beside ${following.transfers_per_second} transfers a second, lag at most ${following.lag_seconds_max} s`,
-    `transfers a second by round, alone: ${report.alone.join(', ')}`,
-    `  beside a stalled target: ${report.beside_stalled_target.join(', ')}`,
+    "transfers a second by round, and the servers' CPU seconds a million",
+    `  alone: ${rounds(report.alone)}`,
+    `  beside a stalled target: ${rounds(report.beside_stalled_target)}`,
     `the target keeps these events under the name ${report.feed_name}`,
   ].join('\n');
 }
