@@ -14,6 +14,7 @@ import { register as status } from './cluster/status.ts';
 import { register as survive } from './cluster/survive.ts';
 import { register as unit } from './cluster/unit.ts';
 import { register as zone } from './cluster/zone.ts';
+import { register as compare } from './compare/compare.ts';
 import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
 import { register as doctor } from './doctor/doctor.ts';
@@ -88,6 +89,7 @@ export function createProgram(json: boolean): Command {
     day,
     loan,
     replay,
+    compare,
     generateBank,
     verifyBooks,
     backup,

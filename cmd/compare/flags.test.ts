@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { parseAccounts, parseDayEnds, parseDayFlag } from './flags.ts';
+
+test.each([
+  ['24:00', 24],
+  ['00:00', 24],
+  ['18:30', 18.5],
+  ['2:00+1', 26],
+])('a day that ends at %s has %d hours behind its midnight', (dayEnds, hours) => {
+  expect(parseDayEnds({ timeZone: 'UTC', dayEnds }).endOf(0) + 1n).toBe(BigInt(hours * 3.6e12));
+});
+
+test('ranges of accounts include their ends', () => {
+  const numbers = [9n, 10n, 19n, 20n, 32n];
+  expect(numbers.filter(parseAccounts('10-19, 0x20'))).toEqual([10n, 19n, 32n]);
+});
+
+test.each<[string, () => unknown]>([
+  ['--day-ends', () => parseDayEnds({ timeZone: 'UTC', dayEnds: '25:00' })],
+  ['--day-ends', () => parseDayEnds({ timeZone: 'UTC', dayEnds: '6pm' })],
+  ['--time-zone', () => parseDayEnds({ timeZone: 'Prague', dayEnds: '24:00' })],
+  ['--accounts', () => parseAccounts('19-10')],
+  ['--accounts', () => parseAccounts('10-')],
+  ['--day', () => parseDayFlag('2026-02-30')],
+])('a wrong %s is named', (option, parse) => {
+  expect(parse).toThrow(new RegExp(`^${option}[ :]`));
+});

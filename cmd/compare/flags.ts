@@ -1,0 +1,67 @@
+import type { CompareOptions } from '../../compare/compare.ts';
+import { type Day, DayEnds, dayOfNumber } from '../../compare/days.ts';
+import type { ConnectionFlags } from '../cluster/connect.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseId, parseWhole } from '../terminal/parse.ts';
+import type { DateOrder, DecimalMark } from './file/cells.ts';
+
+export interface Flags extends ConnectionFlags {
+  readonly ledger: string;
+  readonly accountColumn: string;
+  readonly balanceColumn: string;
+  readonly dayColumn: string;
+  readonly day?: string;
+  readonly currencyColumn?: string;
+  readonly decimal?: DecimalMark;
+  readonly dateOrder?: DateOrder;
+  readonly minorUnits?: true;
+  readonly positive: 'credit' | 'debit';
+  readonly numberIn: CompareOptions['numberIn'];
+  readonly code?: string;
+  readonly accounts?: string;
+  readonly listedOnly?: true;
+  readonly timeZone: string;
+  readonly dayEnds: string;
+  readonly dayBy: CompareOptions['dayBy'];
+  readonly tolerance: string;
+}
+
+const MINUTES_PER_DAY = 1_440;
+
+export function parseDayFlag(text: string): Day {
+  const day = /^\d{4}(-?)\d\d\1\d\d$/.test(text) ? dayOfNumber(+text.replaceAll('-', '')) : null;
+  if (day === null) throw new MisuseError(`--day takes a day such as 2026-01-31, got '${text}'`);
+  return day;
+}
+
+export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'dayEnds'>): DayEnds {
+  const [, hours, minutes, nextDay] = /^(\d\d?):([0-5]\d)(\+1)?$/.exec(dayEnds) ?? [];
+  const ofDay = Number(hours) * 60 + Number(minutes);
+  // Whoever types 00:00 means the midnight that ends the day, and not the one that begins it.
+  const end = ofDay + (nextDay !== undefined || ofDay === 0 ? MINUTES_PER_DAY : 0);
+  if (!(ofDay <= MINUTES_PER_DAY && end < 2 * MINUTES_PER_DAY)) {
+    const forms = "18:00, 24:00, or 02:00+1 for the next day's morning";
+    throw new MisuseError(`--day-ends takes a time such as ${forms}, got '${dayEnds}'`);
+  }
+  try {
+    return new DayEnds(timeZone, end);
+  } catch (cause) {
+    const text = `--time-zone takes a name such as Europe/Prague, or +08:00, got '${timeZone}'`;
+    throw new MisuseError(text, { cause });
+  }
+}
+
+/** Gives a test for the numbers that `--accounts` names. Without the option all pass it. */
+export function parseAccounts(text: string | undefined): (account: bigint) => boolean {
+  if (text === undefined) return () => true;
+  const ranges = text.split(',').map((range) => {
+    const ends = range.split('-').map((end) => parseId('--accounts', end.trim()));
+    if (ends.length <= 2 && ends[0]! <= ends.at(-1)!) return [ends[0]!, ends.at(-1)!] as const;
+    throw new MisuseError(`--accounts takes ranges such as 1000-1999,5000, got '${range}'`);
+  });
+  return (account) => ranges.some(([first, last]) => account >= first && account <= last);
+}
+
+export function parseCodes(text: string | undefined): number[] {
+  return [...new Set(text?.split(',').map((code) => parseWhole('--code', code.trim(), 65_535, 1)))];
+}

@@ -1,0 +1,123 @@
+import type { Ledger } from '../../client/index.ts';
+import type { Finding, Summary } from '../../compare/compare.ts';
+import { type DayEnds, dayText } from '../../compare/days.ts';
+import type { Difference, Suspect } from '../../compare/differences.ts';
+import type { Movement } from '../../compare/histories.ts';
+import type { OldBalance } from '../../compare/worksheet.ts';
+import { formatId } from '../terminal/parse.ts';
+import { amountText, timeText } from '../terminal/show.ts';
+import type { Flags } from './flags.ts';
+
+/** What a report needs to know of the comparison. */
+export interface Context extends Pick<Flags, 'numberIn' | 'code' | 'positive' | 'dayBy'> {
+  readonly files: readonly string[];
+  readonly ledger: Ledger;
+  readonly ends: DayEnds;
+}
+
+const WOULD_AGREE: Readonly<Record<Suspect['reason'], string>> = {
+  same_amount: 'without it they would agree',
+  opposite_side: 'they would agree if it had gone the other way',
+  from_here_on: 'they would agree without it and those that follow it',
+};
+
+export function findingText(finding: Finding, context: Context): string {
+  const account = `account ${formatId(finding.account)}`;
+  const has = `this number as ${context.numberIn}`;
+  switch (finding.kind) {
+    case 'not_in_ledger': {
+      const { old } = finding;
+      const code = context.code === undefined ? '' : ` of code ${context.code}`;
+      const listed = `the old core has ${money(old.balance, context)} on ${dayText(old.day)}`;
+      const none = `no account${code} has ${has}`;
+      return `${account} is not in the ledger: ${none}; ${listed} (${placeOf(old, context)})`;
+    }
+    case 'ambiguous': {
+      const ids = finding.ids.map(formatId).join(', ');
+      return `${account} was not compared: ${ids} all have ${has}; choose by --code`;
+    }
+    case 'not_in_file': {
+      const held = `${money(finding.ledgerBalance, context)} on ${dayText(finding.day)}`;
+      return `${account}${idText(finding)} is not in the files, and the ledger has ${held}`;
+    }
+    case 'differs': {
+      const head = `${account}${idText(finding)} differs from ${dayText(finding.old.day)} on`;
+      return [head, ...differenceLines(finding, context)].join('\n  ');
+    }
+  }
+}
+
+function idText({ account, id }: { readonly account: bigint; readonly id: bigint }): string {
+  return account === id ? '' : ` (${formatId(id)})`;
+}
+
+function differenceLines(difference: Difference, context: Context): string[] {
+  const { agreedOn, old, ledgerBalance, agreesAgainOn, lastDifference } = difference;
+  const gap = money(ledgerBalance - old.balance, context);
+  return [
+    `old core  ${money(old.balance, context)} (${placeOf(old, context)})`,
+    `ledger    ${money(ledgerBalance, context)}, a difference of ${gap}`,
+    agreedOn === null
+      ? 'before    no earlier day was compared, so the difference may be older'
+      : `before    they agreed on ${dayText(agreedOn)}`,
+    ...transferLines(difference, context),
+    agreesAgainOn === null
+      ? `after     they differ by ${money(lastDifference, context)} on the account's last day`
+      : `after     they agree again on ${dayText(agreesAgainOn)}`,
+  ];
+}
+
+function transferLines(difference: Difference, context: Context): string[] {
+  const { agreedOn, transfers, firstTransfer, suspect } = difference;
+  const when = agreedOn === null ? 'on that day' : 'since then';
+  if (firstTransfer === null) {
+    const lacks = agreedOn === null ? '' : ', so it lacks what the old core has booked';
+    return [`transfer  the ledger has none ${when}${lacks}`];
+  }
+  const which = transfers === 1 ? 'the only one' : `the first of ${transfers}`;
+  const first = `transfer  ${which} ${when} is ${movementText(firstTransfer, context)}`;
+  if (suspect === null) {
+    const causes = 'an amount differs, the ledger lacks a booking, or there are several mistakes';
+    return [first, `suspect   none fits: ${causes}`];
+  }
+  const { transfer, reason, alike } = suspect;
+  const named = transfer.id === firstTransfer.id ? 'that one' : movementText(transfer, context);
+  const others = alike > 1 ? `; it is the last of ${alike} that fit` : '';
+  return [first, `suspect   ${named}: ${WOULD_AGREE[reason]}${others}`];
+}
+
+function movementText({ id, change, timestamp }: Movement, context: Context): string {
+  return `${formatId(id)}, ${money(change, context)} at ${timeText(timestamp)}`;
+}
+
+export function summaryText(summary: Summary, { ends, positive, dayBy }: Context): string {
+  const { firstDay, lastDay, balances, agree, differ, agreeAgain, endEarly } = summary;
+  const days = [...new Set([firstDay, lastDay])].map(dayText).join(' to ');
+  const counts = [
+    [differ, `differ${agreeAgain > 0 ? ` (${agreeAgain} only for a time)` : ''}`],
+    [summary.notInLedger, 'not in the ledger'],
+    [summary.notInFile, 'not in the files'],
+    [summary.ambiguous, 'ambiguous'],
+  ] as const;
+  const found = counts.filter(([count]) => count > 0).map((count) => `, ${count.join(' ')}`);
+  const end = `${timeText(ends.endOf(lastDay) + 1n).slice(0, 19)}Z`;
+  const otherSide = positive === 'credit' ? 'debit' : 'credit';
+  return [
+    `compared ${balances} balances of ${days}${dayBy === 'time' ? `, up to ${end}` : ''}`,
+    ...(endEarly > 0
+      ? [`${endEarly} accounts have no row for ${dayText(lastDay)}: each counts up to its last row`]
+      : []),
+    ...(summary.oppositeSign * 2 > differ
+      ? [`${summary.oppositeSign} accounts differ by their sign: is it --positive ${otherSide}?`]
+      : []),
+    `${summary.ok ? 'ok' : 'WRONG'}: ${agree} accounts agree${found.join('')}`,
+  ].join('\n');
+}
+
+function money(minor: bigint, { ledger }: Context): string {
+  return amountText({ ledgers: [ledger] }, ledger.number, minor);
+}
+
+function placeOf({ file, line }: OldBalance, { files }: Context): string {
+  return `${files[file]}:${line}`;
+}

@@ -1,0 +1,107 @@
+import { compare } from '../../compare/compare.ts';
+import { type DayEnds, dayText } from '../../compare/days.ts';
+import { Worksheet } from '../../compare/worksheet.ts';
+import { withClient } from '../cluster/connect.ts';
+import { colouredVerdicts } from '../terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
+import { printing, printLine } from '../terminal/output.ts';
+import { formatId, parseAmount, parseLedger } from '../terminal/parse.ts';
+import { Progress } from '../terminal/progress.ts';
+import { timeText } from '../terminal/show.ts';
+import { type FileForm, readBalances } from './file/balances.ts';
+import { FileError } from './file/file-error.ts';
+import { type Flags, parseAccounts, parseCodes, parseDayEnds, parseDayFlag } from './flags.ts';
+import { findingJson, summaryJson } from './report-json.ts';
+import { findingText, summaryText } from './report-text.ts';
+
+const PROGRESS_EVERY = 1_024;
+
+interface Scope {
+  readonly ends: DayEnds;
+  readonly isByTime: boolean;
+  readonly isWanted: (account: bigint) => boolean;
+  readonly progress: Progress;
+}
+
+/** Reads and checks all files, and only then compares and prints. */
+export async function run(files: readonly string[], flags: Flags): Promise<void> {
+  const ends = parseDayEnds(flags);
+  const isWanted = parseAccounts(flags.accounts);
+  const codes = parseCodes(flags.code);
+  const day = flags.day === undefined ? flags.dayColumn : parseDayFlag(flags.day);
+  const isListedOnly = flags.listedOnly === true;
+  // Findings come on the same terminal, where a live line would run into them.
+  const progress = new Progress({ plain: true });
+  await withClient(flags, async (client) => {
+    const ledger = parseLedger(await client.ledgers(), flags.ledger);
+    const tolerance = parseAmount(flags.tolerance, ledger);
+    const form = { ...flags, ledger, day, isMinorUnits: flags.minorUnits === true };
+    const context = { ...flags, files, ledger, ends };
+    const sheet = new Worksheet();
+    try {
+      await fill(sheet, files, form, {
+        ends,
+        isWanted,
+        progress,
+        isByTime: flags.dayBy === 'time',
+      });
+      progress.step('comparing with the ledger');
+      // A reader that closes the pipe before the verdict must not take that for agreement.
+      process.exitCode = EXIT_FAILED;
+      await printing(async (signal) => {
+        const print = (text: string) => printLine(text, signal);
+        const summary = await compare(client, sheet, {
+          ...{ ...flags, ledger: ledger.number, codes, ends, isWanted, isListedOnly, tolerance },
+          report: (finding) => print((flags.json ? findingJson : findingText)(finding, context)),
+          onProgress: (step, accounts) => {
+            if (accounts % PROGRESS_EVERY === 0) progress.update(`${step} ${accounts} accounts`);
+          },
+        });
+        if (flags.json) await print(summaryJson(summary, context));
+        else await print(colouredVerdicts(summaryText(summary, context)));
+        if (summary.ok) process.exitCode = 0;
+      });
+    } finally {
+      sheet.close();
+    }
+  });
+}
+
+async function fill(
+  sheet: Worksheet,
+  files: readonly string[],
+  form: FileForm,
+  { ends, isByTime, isWanted, progress }: Scope,
+): Promise<void> {
+  const today = ends.dayAt(BigInt(Date.now()) * 1_000_000n);
+  const rowsOf = files.map(() => 0);
+  let rows = 0;
+  progress.step("reading the old core's balances");
+  const { otherCurrencies, totals } = await readBalances(files, form, (old) => {
+    // Where transfers name their day, the old core may close it before the clock does.
+    if (old.day >= today && isByTime) {
+      const problem = `the day ${dayText(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
+      const todo = 'compare it afterwards, or see to --day-ends and --time-zone';
+      throw new FileError(files[old.file]!, old.line, `${problem}: ${todo}`);
+    }
+    if (isWanted(old.account)) sheet.addBalance(old);
+    rowsOf[old.file]! += 1;
+    rows += 1;
+    if (rows % PROGRESS_EVERY === 0) progress.update(`read ${rows} balances`);
+  });
+  for (const { path, line } of totals)
+    progress.note(`${path}:${line}: the last row names no account, and is left out as a total`);
+  if (otherCurrencies > 0) progress.note(`left out ${otherCurrencies} rows of other currencies`);
+  // An export that has failed must never pass for a day on which all was well.
+  const empty = files[rowsOf.indexOf(0)];
+  if (empty !== undefined)
+    throw new FileError(empty, null, `has no balance in ${form.ledger.currency}`);
+  sheet.sort();
+  if (sheet.span() === null) throw new MisuseError('--accounts: the files have none of these');
+  const [one, other] = sheet.contradiction() ?? [];
+  if (one === undefined || other === undefined) return;
+  const what = `account ${formatId(one.account)} has another balance for ${dayText(one.day)}`;
+  const todo = 'keep one row for an account and day, or give --currency-column';
+  const problem = `${what} in ${files[one.file]}:${one.line}: ${todo}`;
+  throw new FileError(files[other.file]!, other.line, problem);
+}
