@@ -16,7 +16,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'server/node': ['server/core', 'consensus', 'ledger', 'console', 'package', 'proto'],
   client: ['patience', 'proto'],
   bank: ['client'],
-  feed: ['client', 'proto'],
+  feed: ['backup', 'client', 'proto'],
   compare: ['client'],
   sim: ['server/core', 'consensus', 'ledger', 'patience', 'page'],
   backup: ['server/node', 'server/core', 'consensus', 'ledger'],

@@ -1,21 +1,25 @@
 import { hash } from 'node:crypto';
 import {
+  DeleteObjectCommand,
   GetObjectCommand,
+  ListObjectsV2Command,
   NoSuchKey,
   PutObjectCommand,
   paginateListObjectsV2,
   S3Client,
+  S3ServiceException,
 } from '@aws-sdk/client-s3';
-import { type Store, storeFailed } from './store.ts';
+import { type SharedStore, storeFailed } from './store.ts';
 
 const CONNECT_MS_MAX = 10_000;
 const SILENCE_MS_MAX = 60_000;
 const TRIES = 5;
+const PRECONDITION_FAILED = 412;
 const ADVICE =
   'see that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
 
-/** Keeps a backup in a bucket. Address and credentials are found as all of AWS's tools find them. */
-export class S3Store implements Store {
+/** Keeps files in a bucket. Address and credentials are found as all of AWS's tools find them. */
+export class S3Store implements SharedStore {
   readonly name: string;
   readonly #bucket: string;
   readonly #prefix: string;
@@ -65,19 +69,56 @@ export class S3Store implements Store {
     }
   }
 
-  async put(path: string, bytes: Uint8Array): Promise<void> {
-    // The store refuses what does not arrive as it was sent. Buckets with object lock insist on that.
-    const ContentMD5 = hash('md5', bytes, 'base64');
+  async names(folder: string): Promise<string[]> {
+    const Prefix = `${this.#prefix}${folder}/`;
     try {
-      const command = new PutObjectCommand({ ...this.#objectAt(path), Body: bytes, ContentMD5 });
-      await this.#client.send(command, this.#options);
+      const command = new ListObjectsV2Command({ Bucket: this.#bucket, Prefix, Delimiter: '/' });
+      const { Contents = [], CommonPrefixes = [] } = await this.#client.send(
+        command,
+        this.#options,
+      );
+      return [...Contents.map(({ Key }) => Key!), ...CommonPrefixes.map((one) => one.Prefix!)]
+        .map((key) => key.slice(Prefix.length).replace(/\/$/, ''))
+        .filter((name) => name !== '');
     } catch (error) {
-      throw storeFailed(`${path} can't be written to ${this.name}`, error, ADVICE);
+      throw storeFailed(`${folder} can't be listed in ${this.name}`, error, ADVICE);
+    }
+  }
+
+  async put(path: string, bytes: Uint8Array): Promise<void> {
+    await this.#put(path, bytes, {});
+  }
+
+  create(path: string, bytes: Uint8Array): Promise<boolean> {
+    return this.#put(path, bytes, { IfNoneMatch: '*' });
+  }
+
+  async remove(path: string): Promise<void> {
+    try {
+      await this.#client.send(new DeleteObjectCommand(this.#objectAt(path)), this.#options);
+    } catch (error) {
+      if (error instanceof Error && error.name === 'NoSuchKey') return;
+      throw storeFailed(`${path} can't be removed from ${this.name}`, error, ADVICE);
     }
   }
 
   close(): void {
     this.#client.destroy();
+  }
+
+  /** Gives false if the condition is not met. */
+  async #put(path: string, Body: Uint8Array, condition: { IfNoneMatch?: '*' }): Promise<boolean> {
+    // The store refuses what does not arrive as it was sent. Buckets with object lock insist on that.
+    const ContentMD5 = hash('md5', Body, 'base64');
+    try {
+      const put = { ...this.#objectAt(path), ...condition, Body, ContentMD5 };
+      await this.#client.send(new PutObjectCommand(put), this.#options);
+      return true;
+    } catch (error) {
+      const status = error instanceof S3ServiceException ? error.$metadata.httpStatusCode : 0;
+      if (status === PRECONDITION_FAILED && condition.IfNoneMatch !== undefined) return false;
+      throw storeFailed(`${path} can't be written to ${this.name}`, error, ADVICE);
+    }
   }
 
   #objectAt(path: string) {

@@ -16,6 +16,16 @@ export interface Store {
   close(): void;
 }
 
+/** A place that several writers share, and that others read meanwhile. Backups need none of this. */
+export interface SharedStore extends Store {
+  /** Gives the names of files and folders right within a folder: all, or at least the first 1,000. */
+  names(folder: string): Promise<string[]>;
+  /** Does as `put` if there is no such file, and else gives false. Of two at once only one wins. */
+  create(path: string, bytes: Uint8Array): Promise<boolean>;
+  /** A file that is not there is no failure. */
+  remove(path: string): Promise<void>;
+}
+
 export function storeFailed(what: string, cause: unknown, todo: string): EvenkeelError {
   const { message, code, name } = cause as Error & { code?: string };
   const text = `store_failed: ${what}: ${message || code || name}; ${todo}`;
