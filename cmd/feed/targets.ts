@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { FeedError } from '../../feed/error.ts';
 import type { OpenTarget } from '../../feed/target.ts';
+import { parseDuration } from '../terminal/parse.ts';
 
 /** The flags that belong to one kind of target. */
 export interface TargetFlags {
   readonly passwordFile?: string;
+  readonly gather?: string;
 }
 
 interface Kind {
@@ -33,6 +35,18 @@ const KINDS: readonly Kind[] = [
       ),
     prepare: async (address, flags) =>
       (await import('./postgres.ts')).preparePostgres(address, flags),
+  },
+  {
+    form: './FOLDER or s3://BUCKET/PREFIX',
+    what: 'Parquet files, in the folder that --name gives there',
+    // A word alone is more likely a mistake than a folder.
+    matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/|s3:\/\/[^/@:]+(\/|$))/,
+    addFlags: (command) =>
+      command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
+    prepare: async (address, { gather }) =>
+      (await import('../../feed/parquet/target.ts')).parquetTarget(address, {
+        gatherMs: parseDuration('--gather', gather!),
+      }),
   },
 ];
 

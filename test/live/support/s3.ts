@@ -35,14 +35,7 @@ export async function startS3(defer: Defer, bucket: string): Promise<Record<stri
   ];
   const server = new Command(defer, args, {}, folder, ['weed']);
   const endpoint = `http://127.0.0.1:${port}`;
-  const credentials = { accessKeyId, secretAccessKey };
-  const client = new S3Client({
-    endpoint,
-    credentials,
-    region: 'us-east-1',
-    forcePathStyle: true,
-    maxAttempts: 1,
-  });
+  const client = s3ClientOf(endpoint);
   const takesFiles = async () => {
     await client.send(new CreateBucketCommand({ Bucket: bucket })).catch(() => {});
     const put = new PutObjectCommand({ Bucket: bucket, Key: 'other/file', Body: 'of others' });
@@ -63,4 +56,15 @@ export async function startS3(defer: Defer, bucket: string): Promise<Record<stri
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_PROFILE: '',
   };
+}
+
+/** Gives a client of a server that `startS3` has started. */
+export function s3ClientOf(endpoint: string): S3Client {
+  return new S3Client({
+    endpoint,
+    credentials: { accessKeyId, secretAccessKey },
+    region: 'us-east-1',
+    forcePathStyle: true,
+    maxAttempts: 1,
+  });
 }

@@ -1,0 +1,94 @@
+import type { SchemaElement } from 'hyparquet-writer';
+import { COLUMNS, type Column, type ColumnType, type Row } from '../row.ts';
+
+export interface FileColumn {
+  readonly element: SchemaElement;
+  /** Gives the column's values in these rows. Decimals come as their bytes. */
+  readonly valuesIn: (rows: readonly Row[]) => unknown[];
+}
+
+type Type = Omit<SchemaElement, 'name'>;
+
+/** No reader has decimals of more than 38 digits, while 128 bits may have 39. */
+const DECIMAL_END = 10n ** 38n;
+const U64_END = 2n ** 64n;
+const AMOUNTS = COLUMNS.filter(({ type }) => type === 'amount').map(({ name }) => name);
+
+const TEXT: Type = { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } };
+/** Spark reads no timestamps in nanoseconds. */
+const MICROSECONDS: Type = {
+  type: 'INT64',
+  converted_type: 'TIMESTAMP_MICROS',
+  logical_type: { type: 'TIMESTAMP', isAdjustedToUTC: true, unit: 'MICROS' },
+};
+
+function decimal(precision: number, bytes: number): Type {
+  return {
+    ...{ type: 'FIXED_LEN_BYTE_ARRAY', type_length: bytes },
+    ...{ converted_type: 'DECIMAL', precision, scale: 0 },
+    logical_type: { type: 'DECIMAL', precision, scale: 0 },
+  };
+}
+
+/** Spark and Trino have no types without a sign, so each number gets the next wider one. */
+const TYPES: Readonly<Record<ColumnType, Type>> = {
+  u16: { type: 'INT32' },
+  u32: { type: 'INT64' },
+  i64: { type: 'INT64' },
+  u64: decimal(20, 9),
+  // Most ids that are drawn at random have 39 digits.
+  id: TEXT,
+  amount: decimal(38, 16),
+  text: TEXT,
+};
+
+function fileColumn({ name, type, isNullable }: Column): FileColumn {
+  const repetition_type = isNullable || type === 'amount' ? 'OPTIONAL' : 'REQUIRED';
+  const element = { name, repetition_type, ...TYPES[type] } as const;
+  const valuesIn = (rows: readonly Row[]) => {
+    const values = rows.map((row) => row[name]);
+    if (type === 'id') return values.map((id) => id?.toString() ?? null);
+    if (type === 'u32') return values.map((value) => BigInt(value!));
+    const width = element.type_length;
+    return width === undefined ? values : decimalsOf(values as (bigint | null)[], width);
+  };
+  return { element, valuesIn };
+}
+
+/** Writes numbers in `width` bytes, 9 to 16, the highest first. One that overflows becomes null. */
+function decimalsOf(values: readonly (bigint | null)[], width: number): (Uint8Array | null)[] {
+  const bytes = new Uint8Array(values.length * 16);
+  const view = new DataView(bytes.buffer);
+  const zero = new Uint8Array(width);
+  return values.map((value, i) => {
+    if (value === 0n) return zero;
+    if (value === null || overflows(value)) return null;
+    if (value >= U64_END) view.setBigUint64(i * 16, value >> 64n);
+    view.setBigUint64(i * 16 + 8, value);
+    return bytes.subarray(i * 16 + 16 - width, i * 16 + 16);
+  });
+}
+
+function overflows(amount: Row[keyof Row]): boolean {
+  return typeof amount === 'bigint' && amount >= DECIMAL_END;
+}
+
+/** Gives the amounts that are too large for their columns as JSON, or null if there are none. */
+function overflowOf(row: Row): string | null {
+  if (!AMOUNTS.some((name) => overflows(row[name]))) return null;
+  const large = AMOUNTS.filter((name) => overflows(row[name]));
+  return JSON.stringify(Object.fromEntries(large.map((name) => [name, `${row[name]}`])));
+}
+
+/** The ledger stands in the name of a file's folder, and so not in the file. */
+export const FILE_COLUMNS: readonly FileColumn[] = [
+  ...COLUMNS.filter(({ name }) => name !== 'ledger').map(fileColumn),
+  {
+    element: { name: 'booked_at', repetition_type: 'REQUIRED', ...MICROSECONDS },
+    valuesIn: (rows) => rows.map(({ timestamp }) => timestamp / 1_000n),
+  },
+  {
+    element: { name: 'overflow', repetition_type: 'OPTIONAL', ...TEXT },
+    valuesIn: (rows) => rows.map(overflowOf),
+  },
+];

@@ -1,0 +1,79 @@
+import { crc32 } from 'node:zlib';
+import { FeedError } from '../error.ts';
+import type { Position, Source } from '../target.ts';
+
+/** The form of records, folders and columns. A release that changes one of them raises this. */
+export const FORMAT = 1;
+
+/** A finished Parquet file, with its path in the feed's folder. */
+export interface DataFile {
+  readonly path: string;
+  readonly bytes: Uint8Array;
+}
+
+/** One step of the journal: how far the feed is once these files are in their places. */
+export interface JournalRecord extends Pick<Source, 'clusterId' | 'after'> {
+  /** Each opening of the target has a name of its own, so that no two write the same bytes. */
+  readonly writer: string;
+  readonly positions: ReadonlyMap<number, Position>;
+  readonly files: readonly DataFile[];
+}
+
+interface Head {
+  readonly clusterId: string;
+  readonly after: string;
+  readonly writer: string;
+  readonly positions: readonly { unit: number; cursor: string; timestamp: string }[];
+  readonly files: readonly { path: string; length: number }[];
+}
+
+/** Every release must begin its records so, whatever follows the number. */
+const FIRST_LINE = /^evenkeel-feed (\d+)\b(?: ([\da-f]+)\n)?/;
+
+/** A record is a line with format and checksum, a line of JSON, and then the bytes of its files. */
+export function encodeRecord(record: JournalRecord): Buffer {
+  const { clusterId, after, writer, positions, files } = record;
+  const head: Head = {
+    ...{ clusterId, after: `${after}`, writer },
+    positions: [...positions].map(([unit, { cursor, timestamp }]) => ({
+      unit,
+      cursor: Buffer.from(cursor).toString('base64'),
+      timestamp: `${timestamp}`,
+    })),
+    files: files.map(({ path, bytes }) => ({ path, length: bytes.length })),
+  };
+  const parts = [Buffer.from(`${JSON.stringify(head)}\n`), ...files.map(({ bytes }) => bytes)];
+  const check = parts.reduce((sum, part) => crc32(part, sum), 0).toString(16);
+  return Buffer.concat([Buffer.from(`evenkeel-feed ${FORMAT} ${check}\n`), ...parts]);
+}
+
+/** `name` is the record's in errors. */
+export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
+  const [line = '', format, check = ''] = FIRST_LINE.exec(bytes.toString('latin1', 0, 64)) ?? [];
+  if (format !== undefined && format !== `${FORMAT}`) {
+    const text = `${name} has format ${format}, and this release knows ${FORMAT}`;
+    throw new FeedError('other_release', `${text}: run the feed of the release that wrote it`);
+  }
+  const rest = bytes.subarray(line.length);
+  if (Number.parseInt(check, 16) !== crc32(rest)) {
+    const text = `${name} is damaged, or no record of a feed`;
+    throw new FeedError('other_form', `${text}: feed into another folder, or give another --name`);
+  }
+  let end = rest.indexOf('\n') + 1;
+  const { clusterId, after, writer, positions, files }: Head = JSON.parse(
+    rest.toString('utf8', 0, end),
+  );
+  return {
+    ...{ clusterId, after: BigInt(after), writer },
+    positions: new Map(
+      positions.map(({ unit, cursor, timestamp }) => [
+        unit,
+        { cursor: Buffer.from(cursor, 'base64'), timestamp: BigInt(timestamp) },
+      ]),
+    ),
+    files: files.map(({ path, length }) => {
+      end += length;
+      return { path, bytes: rest.subarray(end - length, end) };
+    }),
+  };
+}

@@ -1,0 +1,58 @@
+import { openStore } from '../../backup/store/open-store.ts';
+import { FeedError, type FeedErrorCode } from '../error.ts';
+import type { OpenTarget, Run } from '../target.ts';
+import { filesOf } from './files.ts';
+import { draftsOf, Lake } from './lake.ts';
+
+/** Larger batches would give larger files, but the feed holds two of them in memory. */
+const BATCH_EVENTS = 200_000;
+
+/** Waiting doesn't mend these errors of a file system or of S3. */
+const FINAL: Readonly<Record<string, FeedErrorCode>> = {
+  EACCES: 'access_denied',
+  EPERM: 'access_denied',
+  AccessDenied: 'access_denied',
+  InvalidAccessKeyId: 'access_denied',
+  SignatureDoesNotMatch: 'access_denied',
+  ENOTDIR: 'other_form',
+  EISDIR: 'other_form',
+  NotImplemented: 'other_form',
+  NoSuchBucket: 'unknown_target',
+  InvalidBucketName: 'unknown_target',
+};
+
+/**
+ * Writes Parquet files by day and ledger into the folder of the feed's name within `place`, which
+ * is a folder or s3://BUCKET/PREFIX. Events wait for `gatherMs` at most, so that files are few.
+ */
+export function parquetTarget(place: string, { gatherMs }: { gatherMs: number }): OpenTarget {
+  return async (source) => {
+    const closing = new AbortController();
+    const store = await openStore(place, closing.signal, { drafts: draftsOf(source.feedName) });
+    const close = async () => {
+      closing.abort();
+      store.close();
+    };
+    try {
+      const lake = await Lake.open(store, source);
+      const { positions, after } = lake.stored;
+      const write = async (runs: readonly Run[]) => {
+        const files = await filesOf(runs, source.clusterId);
+        const moved = new Map(runs.map(({ unit, events }) => [unit, events.at(-1)!]));
+        await lake.write(files, moved).catch((error: unknown) => Promise.reject(named(error)));
+      };
+      return { positions, after, batchEvents: BATCH_EVENTS, gatherMs, write, close };
+    } catch (error) {
+      await close();
+      throw named(error);
+    }
+  };
+}
+
+/** Turns a failure of the store that will last into a `FeedError`. */
+function named(error: unknown): unknown {
+  if (!(error instanceof Error) || !(error.cause instanceof Error)) return error;
+  const code = FINAL[(error.cause as NodeJS.ErrnoException).code ?? error.cause.name];
+  if (code === undefined) return error;
+  return new FeedError(code, error.message.replace(/^store_failed: /, ''), { cause: error });
+}
