@@ -68,6 +68,8 @@ interface Pair {
 
 /** A batch of accounts ends early once it holds this many of the old core's balances. */
 const BALANCES_AT_ONCE = 65_536;
+/** This many statements that go beyond their first page are read on side by side. */
+const STATEMENTS_AT_ONCE = 16;
 
 /** Compares the balances of a worksheet, which is sorted and not empty, with the ledger. */
 export async function compare(
@@ -156,9 +158,13 @@ async function* compared(
     const lastDay = Math.max(...batch.map(({ olds }) => olds.at(-1)!.day));
     const ids = batch.map(({ id }) => id);
     const histories = await readHistories(client, ids, { firstDay, lastDay }, options);
-    for (const [i, pair] of batch.entries()) {
-      const differences = await differencesOf(pair.olds, histories[i]!, options.tolerance);
-      yield { ...pair, differences };
+    for (let from = 0; from < batch.length; from += STATEMENTS_AT_ONCE) {
+      yield* await Promise.all(
+        batch.slice(from, from + STATEMENTS_AT_ONCE).map(async (pair, i) => ({
+          ...pair,
+          differences: await differencesOf(pair.olds, histories[from + i]!, options.tolerance),
+        })),
+      );
     }
   }
 }

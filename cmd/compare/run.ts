@@ -3,7 +3,7 @@ import { type DayEnds, dayText } from '../../compare/days.ts';
 import { Worksheet } from '../../compare/worksheet.ts';
 import { withClient } from '../cluster/connect.ts';
 import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
+import { EXIT_FAILED, FailedError, MisuseError } from '../terminal/exit.ts';
 import { printing, printLine } from '../terminal/output.ts';
 import { formatId, parseAmount, parseLedger } from '../terminal/parse.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -61,6 +61,11 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
         else await print(colouredVerdicts(summaryText(summary, context)));
         if (summary.ok) process.exitCode = 0;
       });
+    } catch (error) {
+      if (!(error instanceof Error && 'code' in error && error.code === 'SQLITE_FULL')) throw error;
+      const hint = 'name a folder with more room by SQLITE_TMPDIR';
+      const facts = { code: 'disk_full', hint, cause: error };
+      throw new FailedError('the disk on which the balances are sorted is full', facts);
     } finally {
       sheet.close();
     }

@@ -31,9 +31,9 @@ export class Journal {
 
   /** Gives the highest record, or null if there is none. */
   async last(): Promise<{ readonly number: number; readonly record: JournalRecord } | null> {
-    for (let number = await this.highest(); number > 0; ) {
+    for (let number = await this.#highest(); number > 0; ) {
       const bytes = await this.#store.get(this.#pathOf(number));
-      const highest = await this.highest();
+      const highest = await this.#highest();
       const name = `${this.#pathOf(number)} in ${this.#store.name}`;
       if (highest === number) {
         if (bytes === null) throw new Error(`${name} is listed, and can't be found`);
@@ -60,13 +60,13 @@ export class Journal {
   /** Some stores take a conditional write for a plain one. Two feeds would then double events. */
   async checkConditions(number: number, record: JournalRecord): Promise<void> {
     const isNew = await this.#store.create(this.#pathOf(number), encodeRecord(record));
-    if (!isNew || (await this.highest()) > number) return;
+    if (!isNew || (await this.#highest()) > number) return;
     const text = `${this.#store.name} ignores If-None-Match, so two feeds could store an event twice`;
     throw new FeedError('other_form', `${text}: use a store that has conditional writes`);
   }
 
   /** Gives 0 if there is no record. */
-  async highest(): Promise<number> {
+  async #highest(): Promise<number> {
     return Math.max(0, ...(await this.#numbers()));
   }
 

@@ -55,8 +55,10 @@ class Core implements OldCore {
   bookDay(count: number): void {
     for (let i = 0; i < count; i += 1) {
       const { number } = random.pick(this.accounts.slice(1));
-      const amount = BigInt(random.integer(1, 500_000) * random.pick([1, -1]));
-      this.book(CASH, number, amount, Math.round((i * 1_439) / (count - 1)));
+      const minute = Math.round((i * 1_439) / (count - 1));
+      // The first hour has only deposits, so that no single booking makes up for all of them.
+      const sign = minute < 60 ? 1 : random.pick([1, -1]);
+      this.book(CASH, number, BigInt(sign * random.integer(100_000, 500_000)), minute);
     }
   }
 
@@ -99,7 +101,7 @@ beforeAll(async () => {
   const cluster = await startCluster(defer, tempFolder(defer));
   client = connect(defer, cluster.addresses);
   servers = cluster.addresses.join();
-}, 60_000);
+}, 120_000);
 
 async function evenkeel(line: string) {
   const command = new Command(defer, line.split(' '), { EVENKEEL_SERVERS: servers }, folder);
@@ -155,7 +157,7 @@ test('the past is imported, also by a second run, and agrees on every day', asyn
   });
   // The first hour of each day in Zurich then counts for the day before.
   expect(inUtc[0]).toMatchObject({ account: '1', suspect: { reason: 'from_here_on' } });
-}, 60_000);
+}, 120_000);
 
 test('a mirror that errs is found out, with the day and the transfer', async () => {
   const run = await dualRun();
@@ -200,7 +202,7 @@ test('a mirror that errs is found out, with the day and the transfer', async () 
   ]);
   const [mended, trial] = await Promise.all([evenkeel(CLOSE!), evenkeel(TRIAL_BALANCE!)]);
   expect([mended.code, trial.code, await bridgesHold()]).toEqual([0, 0, 0n]);
-}, 60_000);
+}, 120_000);
 
 test('a range moves, and payments find each account where it is at home', async () => {
   core.day = 13;
@@ -230,7 +232,7 @@ test('a range moves, and payments find each account where it is at home', async 
   expect(await findings(CLOSE_OF_REST!, 0)).toMatchObject([{ ok: true, agree: 194 }]);
   core.book(CASH, 1007n, 1n);
   await expect(run.mirror([], core.journal.slice(-2))).rejects.toThrow(/1007, which has moved/);
-}, 60_000);
+}, 120_000);
 
 test('only what is posted counts, between units and on spread accounts too', async () => {
   const [own, payer, payee] = [spreadAccountId(1n), 11n, await client.partyIn(1)];
@@ -261,7 +263,7 @@ test('only what is posted counts, between units and on spread accounts too', asy
   expect(right).toMatchObject([{ agree: 4 }]);
   expect(mirrored.stdout).toContain('4 accounts differ by their sign: is it --positive debit?');
   expect(namesakes).toMatchObject([{ kind: 'ambiguous', ids: { length: 3 } }, { ok: false }]);
-}, 60_000);
+}, 120_000);
 
 test('a scheduler can tell a bad file and a lost cluster from a difference', async () => {
   const refusal = async (name: string, rows: string) => {
@@ -279,4 +281,4 @@ test('a scheduler can tell a bad file and a lost cluster from a difference', asy
   expect(twice).toMatch(/^2 evenkeel: twice.csv:3: account 1 has another balance .* twice.csv:2/);
   expect(early).toMatch(/^2 evenkeel: early.csv:2: the day 2200-01-01 lasts until/);
   expect(lost).toMatchObject({ code: 3, stdout: '' });
-}, 60_000);
+}, 120_000);

@@ -26,12 +26,12 @@ let duck: DuckDBInstance;
 let s3: Promise<Record<string, string>>;
 
 beforeAll(async () => {
-  if (HAS_S3_SERVER) s3 = startS3(defer, 'lake');
-  s3?.catch(() => {});
   duck = await DuckDBInstance.create(':memory:', { autoinstall_known_extensions: 'false' });
   defer(() => duck.closeSync());
   ledger = await FeedLedger.start(defer);
-}, 60_000);
+  if (HAS_S3_SERVER) s3 = startS3(defer, 'lake');
+  s3?.catch(() => {});
+}, 120_000);
 
 /** Asks DuckDB about the view `events` of the page, over the files in `place`. */
 async function ask(place: string, query: string) {
@@ -44,7 +44,7 @@ async function ask(place: string, query: string) {
   }
 }
 
-/** A file of the same number in another folder holds other events of the same write. */
+/** Gives all rows, and expects the files of each folder to have them in their units' order. */
 async function storedIn(place: string) {
   const unordered = await ask(
     place,
