@@ -24,8 +24,8 @@ export interface CompareOptions extends Convention {
   readonly isListedOnly: boolean;
   readonly tolerance: bigint;
   /** Takes the findings one by one. The comparison waits for it. */
-  report(finding: Finding): Promise<void>;
-  onProgress(step: 'listed' | 'compared', accounts: number): void;
+  readonly report: (finding: Finding) => Promise<void>;
+  readonly onProgress: (step: 'listed' | 'compared', accounts: number) => void;
 }
 
 export type Finding = { readonly account: bigint } & (

@@ -52,7 +52,9 @@ test('balances within the tolerance agree, and their gap is not laid on a transf
 
 test('a transfer that the old core lacks is found, in whatever order days were booked', async () => {
   const transfer = fc.tuple(fc.nat(9), fc.integer({ min: -50, max: 50 }).filter(Boolean));
-  const days = fc.uniqueArray(fc.integer({ min: 1, max: 8 })).map((some) => [0, ...some.sort(), 9]);
+  const days = fc
+    .uniqueArray(fc.integer({ min: 1, max: 8 }))
+    .map((some) => [0, ...some.sort((a, b) => a - b), 9]);
   await fc.assert(
     fc.asyncProperty(fc.array(transfer, { minLength: 1 }), days, fc.nat(), async (all, on, n) => {
       const balancesOf = (some: Pairs): Pairs =>

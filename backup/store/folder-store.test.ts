@@ -19,7 +19,11 @@ test('of writers that create one file at once only one wins, and no draft is lef
   expect(readdirSync(join(root, '_own/drafts'))).toEqual([]);
   await store.remove('a/b/file');
   await store.remove('a/b/file');
-  expect(await Promise.all(['a', 'a/b', 'c'].map((of) => store.names(of)))).toEqual([['b'], [], []]);
+  expect(await Promise.all(['a', 'a/b', 'c'].map((of) => store.names(of)))).toEqual([
+    ['b'],
+    [],
+    [],
+  ]);
 });
 
 test("a backup's files are its owner's alone, and those for readers are as the umask says", async () => {

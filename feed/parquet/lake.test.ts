@@ -150,6 +150,23 @@ describe('each event is stored once, and never seen twice', () => {
     expect([bucket.events, bucket.doubled]).toEqual([ALL, []]);
   });
 
+  test('when a feed opens, and the record that it was about to read is that of a sleeper', async () => {
+    const bucket = new Bucket();
+    const sleeper = await Lake.open(bucket.store(), SOURCE);
+    const running = await Lake.open(bucket.store(), SOURCE);
+    const store: SharedStore = {
+      ...bucket.store(),
+      get: async (path) => {
+        Object.assign(store, bucket.store());
+        await write(running, 1, 2);
+        await expect(write(sleeper, 1, 3)).rejects.toMatchObject({ code: 'superseded' });
+        return store.get(path);
+      },
+    };
+    await feed(store, 4);
+    expect([bucket.events, bucket.doubled]).toEqual([ALL, []]);
+  });
+
   test('when the store repeats each write whose answer it has lost', async () => {
     const bucket = new Bucket();
     const twice: Gate = async (call) => {
@@ -226,9 +243,8 @@ describe('a folder is refused, and nothing is written', () => {
     const bucket = new Bucket();
     const store = bucket.store();
     const lake = await Lake.open(store, SOURCE);
-    const { create } = bucket.store();
     store.create = (path, bytes) =>
-      path.endsWith('.parquet') ? Promise.reject(new Killed()) : create(path, bytes);
+      path.endsWith('.parquet') ? Promise.reject(new Killed()) : bucket.store().create(path, bytes);
     expect(await survives(write(lake, 1, 2))).toBe(false);
     const before = new Map(bucket.files);
     await expect(Lake.open(bucket.store(), { ...SOURCE, clusterId: 'second' })).rejects.toThrow(
