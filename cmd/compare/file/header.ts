@@ -23,7 +23,7 @@ export interface Header {
 const DELIMITERS = ['\t', ';', '|', ','];
 /** Titles and empty lines may come before the header. */
 const HEADER_LINE_MAX = 20;
-/** Of these the one is taken in which the header has the wanted names. */
+/** A file that is no UTF-8 is read in the one of these that gives its header the wanted names. */
 const LEGACY_ENCODINGS = ['windows-1252', 'windows-1250', 'windows-1251', 'gb18030'];
 
 export const CSV_OPTIONS = {
