@@ -9,6 +9,7 @@ import { file_evenkeel_v1_access_log } from './evenkeel/v1/access_log_pb.ts';
 import { file_evenkeel_v1_access } from './evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from './evenkeel/v1/audit_pb.ts';
 import { file_evenkeel_v1_cluster } from './evenkeel/v1/cluster_pb.ts';
+import { file_evenkeel_v1_feed } from './evenkeel/v1/feed_pb.ts';
 import { file_evenkeel_v1_ledger } from './evenkeel/v1/ledger_pb.ts';
 
 describe.each([
@@ -16,6 +17,7 @@ describe.each([
   file_evenkeel_v1_access_log,
   file_evenkeel_v1_audit,
   file_evenkeel_v1_cluster,
+  file_evenkeel_v1_feed,
   file_evenkeel_v1_ledger,
 ])('what `npm run proto` made of $name', (file) => {
   it('describes the messages and calls that the file has now', () => {

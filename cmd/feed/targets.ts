@@ -37,6 +37,17 @@ const KINDS: readonly Kind[] = [
       (await import('./postgres.ts')).preparePostgres(address, flags),
   },
   {
+    form: 'kafka[+tls]://[USER@]HOST:PORT[/TOPIC]',
+    what: 'messages by account; ?format=protobuf for that form',
+    matches: /^kafka(\+tls)?:\/\//,
+    addFlags: () => {},
+    prepare: async (address, { passwordFile }) =>
+      (await import('../../feed/kafka/target.ts')).kafkaTarget(address, {
+        passwordFile,
+        env: process.env,
+      }),
+  },
+  {
     form: './FOLDER or s3://BUCKET/PREFIX',
     what: 'Parquet files, in the folder that --name gives there',
     // A word alone is more likely a mistake than a folder.

@@ -1,0 +1,149 @@
+import { FeedError } from '../error.ts';
+
+export const FORMATS = ['json', 'protobuf'] as const;
+export type Format = (typeof FORMATS)[number];
+
+const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const;
+export type Mechanism = (typeof MECHANISMS)[number];
+
+export const PASSWORD_VARIABLE = 'EVENKEEL_KAFKA_PASSWORD';
+export const PASSWORD_ADVICE = `Give --password-file, or set ${PASSWORD_VARIABLE}`;
+export const CURSORS_ENDING = '.cursors';
+
+const TOPIC_CHARS_MAX = 249 - CURSORS_ENDING.length;
+const PARTITIONS_MAX = 10_000;
+const REPLICAS_MAX = 9;
+const FORM = 'kafka[+tls]://[USER@]HOST:PORT[,HOST:PORT...][/TOPIC][?OPTION=VALUE&...]';
+const OPTIONS = ['format', 'partitions', 'replicas', 'ca', 'cert', 'key', 'sasl'];
+
+/** What the address of a Kafka target says. Null stands for what it leaves open. */
+export interface KafkaAddress {
+  readonly brokers: readonly string[];
+  readonly topic: string | null;
+  readonly format: Format;
+  readonly partitions: number | null;
+  readonly replicas: number | null;
+  readonly tls: TlsFiles | null;
+  readonly sasl: Sasl | null;
+}
+
+export interface TlsFiles {
+  readonly ca: string | null;
+  readonly cert: string | null;
+  readonly key: string | null;
+}
+
+export interface Sasl {
+  readonly mechanism: Mechanism;
+  /** A bearer token names its user itself, so this is empty with one. */
+  readonly user: string;
+}
+
+/** No refusal repeats the whole address, since somebody may have put a password into it. */
+export function parseAddress(text: string): KafkaAddress {
+  // `URL` knows no list of hosts.
+  const parts = /^kafka(\+tls)?:\/\/(?:([^?]*)@)?([^/?]+)(?:\/([^?]*))?(?:\?(.*))?$/.exec(text);
+  if (parts === null) refuse(`it must have the form ${FORM}`);
+  const [, secure, user = '', hosts = '', topic = '', query = ''] = parts;
+  if (user.includes(':')) refuse(`others could read a password in it. ${PASSWORD_ADVICE}`);
+  // A password with a question mark would be taken for options, and shown in their refusal.
+  if (query.includes('@')) refuse(`it has an "@" after its "?". Write that as %40`);
+  const options = optionsOf(query);
+  const tls = tlsOf(options, secure !== undefined);
+  return {
+    brokers: hosts.split(',').map(checkedBroker),
+    topic: topic === '' ? null : checkedTopic(topic),
+    format: oneOf(options, 'format', FORMATS) ?? 'json',
+    partitions: countOf(options, 'partitions', PARTITIONS_MAX),
+    replicas: countOf(options, 'replicas', REPLICAS_MAX),
+    tls,
+    sasl: saslOf(options, decoded(user), tls !== null),
+  };
+}
+
+export function topicOf(address: KafkaAddress, feedName: string): string {
+  return address.topic ?? checkedTopic(`${feedName}.events`);
+}
+
+export function refuse(problem: string): never {
+  throw new FeedError('unknown_target', `the Kafka address can't be used: ${problem}`);
+}
+
+type Options = ReadonlyMap<string, string>;
+
+function optionsOf(query: string): Options {
+  const options = new Map<string, string>();
+  for (const pair of query === '' ? [] : query.split('&')) {
+    const [name = '', ...rest] = pair.split('=');
+    const value = decoded(rest.join('='));
+    if (!OPTIONS.includes(name)) refuse(`"${name}" is no option. There are ${OPTIONS.join(', ')}`);
+    if (options.has(name)) refuse(`it has ${name} twice`);
+    if (value === '') refuse(`${name} has no value`);
+    options.set(name, value);
+  }
+  return options;
+}
+
+function tlsOf(options: Options, isSecure: boolean): TlsFiles | null {
+  const [ca = null, cert = null, key = null] = ['ca', 'cert', 'key'].map((n) => options.get(n));
+  if (!isSecure && (ca ?? cert ?? key) !== null) refuse('ca, cert and key need kafka+tls://');
+  if ((cert === null) !== (key === null)) refuse('cert and key must be given together');
+  return isSecure ? { ca, cert, key } : null;
+}
+
+function saslOf(options: Options, user: string, isSecure: boolean): Sasl | null {
+  const given = oneOf(options, 'sasl', MECHANISMS);
+  if (given === null && user === '') return null;
+  const mechanism = given ?? 'scram-sha-512';
+  if (mechanism === 'oauthbearer') {
+    if (user !== '') refuse('sasl=oauthbearer takes no user, since the token names one');
+  } else if (user === '')
+    refuse(`sasl=${mechanism} needs a user, as in kafka+tls://USER@HOST:PORT`);
+  if (!isSecure && !mechanism.startsWith('scram')) {
+    refuse(`sasl=${mechanism} sends the password as it is, and so needs kafka+tls://`);
+  }
+  return { mechanism, user };
+}
+
+function checkedBroker(broker: string): string {
+  const port = Number(/^(?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(broker)?.[1] ?? 0);
+  if (port < 1 || port > 65_535) refuse(`the broker "${broker}" must be HOST:PORT`);
+  return broker;
+}
+
+function checkedTopic(topic: string): string {
+  if (!/^[a-z\d][\w.-]*$/i.test(topic) || topic.length > TOPIC_CHARS_MAX) {
+    refuse(
+      `the topic "${topic}" must be up to ${TOPIC_CHARS_MAX} letters, digits, ".", "_" and "-", ` +
+        'with a letter or digit first',
+    );
+  }
+  if (topic.endsWith(CURSORS_ENDING)) {
+    refuse(`the topic "${topic}" ends in ${CURSORS_ENDING}, as only those for cursors may`);
+  }
+  return topic;
+}
+
+function oneOf<T extends string>(options: Options, name: string, all: readonly T[]): T | null {
+  const value = options.get(name);
+  if (value === undefined) return null;
+  return (
+    all.find((one) => one === value.toLowerCase()) ??
+    refuse(`${name} is "${value}", and must be one of ${all.join(', ')}`)
+  );
+}
+
+function countOf(options: Options, name: string, max: number): number | null {
+  const value = options.get(name);
+  if (value === undefined) return null;
+  if (/^[1-9]\d*$/.test(value) && Number(value) <= max) return Number(value);
+  return refuse(`${name} is "${value}", and must be a whole number from 1 to ${max}`);
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return refuse('it has a "%" that begins no escape. Write it as %25');
+  }
+}

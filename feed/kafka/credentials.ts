@@ -1,0 +1,67 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
+import type { ConnectionOptions, SASLOptions } from '@platformatic/kafka';
+import {
+  type KafkaAddress,
+  PASSWORD_ADVICE,
+  PASSWORD_VARIABLE,
+  refuse,
+  type Sasl,
+  type TlsFiles,
+} from './address.ts';
+
+/** The password or token of a login comes from the file if there is one, else from `env`. */
+export interface Secrets {
+  readonly passwordFile?: string | undefined;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** Reads the files that the address names, and refuses those that can't be used. */
+export function credentialsOf({ tls, sasl }: KafkaAddress, secrets: Secrets): ConnectionOptions {
+  if (sasl === null && secrets.passwordFile !== undefined) {
+    refuse('--password-file needs a user in it, as in kafka+tls://USER@HOST:PORT');
+  }
+  return { ...(tls && { tls: tlsOf(tls) }), ...(sasl && { sasl: saslOf(sasl, secrets) }) };
+}
+
+function tlsOf(files: TlsFiles): NonNullable<ConnectionOptions['tls']> {
+  const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((option) => {
+    const path = files[option];
+    return path === null ? undefined : read(`${option}=`, path);
+  });
+  // Node takes a file without any certificate as a list of authorities, and then trusts nobody.
+  if (ca !== undefined)
+    attempt(`ca=${files.ca} is no PEM certificate`, () => new X509Certificate(ca));
+  const secureContext = attempt('cert and key are no PEM certificate with its key', () =>
+    createSecureContext({ ca, cert, key }),
+  );
+  return { secureContext };
+}
+
+function saslOf({ mechanism, user }: Sasl, { passwordFile, env }: Secrets): SASLOptions {
+  // Each login reads the file anew, so that a token can be replaced while the feed runs.
+  const password = (): string => {
+    if (passwordFile === undefined) {
+      return env[PASSWORD_VARIABLE] || refuse(`its login has no password. ${PASSWORD_ADVICE}`);
+    }
+    const text = read('--password-file ', passwordFile).replace(/\r?\n$/, '');
+    return text || refuse(`--password-file ${passwordFile} is empty`);
+  };
+  password();
+  if (mechanism === 'oauthbearer') return { mechanism: 'OAUTHBEARER', token: password };
+  const name = mechanism.toUpperCase() as Uppercase<typeof mechanism>;
+  return { mechanism: name, username: user, password };
+}
+
+function read(option: string, path: string): string {
+  return attempt(`${option}${path} can't be read`, () => readFileSync(path, 'utf8'));
+}
+
+function attempt<T>(problem: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    return refuse(`${problem} (${(error as Error).message})`);
+  }
+}

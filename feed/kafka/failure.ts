@@ -1,0 +1,89 @@
+import { FeedError } from '../error.ts';
+
+/** The client wraps what went wrong in errors of its own, several deep. */
+interface Nested extends Error {
+  readonly code?: string;
+  /** Kafka's name for a broker's refusal. */
+  readonly apiId?: string;
+  readonly serverErrorMessage?: string | null;
+  readonly errors?: readonly unknown[];
+}
+
+const NO_LOGIN = /^(SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL_MECHANISM|ILLEGAL_SASL_STATE)$/;
+const NO_RIGHT = /_AUTHORIZATION_FAILED$/;
+const FENCED = /^(PRODUCER_FENCED|INVALID_PRODUCER_EPOCH)$/;
+const NO_SUCH_FORM =
+  /^(POLICY_VIOLATION|INVALID_(REPLICATION_FACTOR|PARTITIONS|CONFIG|TOPIC_EXCEPTION)|MESSAGE_TOO_LARGE|RECORD_LIST_TOO_LARGE)$/;
+const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|ALERT_UNKNOWN_CA/;
+
+/** Whether a broker has refused something with this error code of Kafka's protocol. */
+export function wasRefused(error: unknown, apiId: string): boolean {
+  return causesOf(error).some((cause) => cause.apiId === apiId);
+}
+
+/** Says in one line what went wrong, as a `FeedError` if trying again would not help. */
+export function failureOf(error: unknown, topic: string): Error {
+  const causes = causesOf(error);
+  const ours = causes.find((cause) => cause instanceof FeedError);
+  if (ours !== undefined) return ours;
+  const options = { cause: error };
+  const refusal = (ids: RegExp) => causes.find(({ apiId }) => ids.test(apiId ?? ''));
+
+  const login = refusal(NO_LOGIN);
+  if (login !== undefined) {
+    const text = `Kafka refuses the login (${describe(login)}). Check the user, the password and sasl=`;
+    return new FeedError('access_denied', text, options);
+  }
+  if (causes.some(({ message }) => message === 'Broker requires TLS.')) {
+    return new FeedError(
+      'access_denied',
+      'Kafka wants TLS on that port. Use kafka+tls://',
+      options,
+    );
+  }
+  const certificate = causes.find(({ code }) => BAD_CERTIFICATE.test(code ?? ''));
+  if (certificate !== undefined) {
+    const text = `TLS with Kafka fails (${certificate.code}). Check the host's name, ca=, cert= and key=`;
+    return new FeedError('access_denied', text, options);
+  }
+  const right = refusal(NO_RIGHT);
+  if (right !== undefined) {
+    const text =
+      `Kafka denies the feed a right (${right.apiId}). Allow it Read, Write, DescribeConfigs and ` +
+      `Create on the topics that begin with ${topic}, and Write on the transactional id ${topic}`;
+    return new FeedError('access_denied', text, options);
+  }
+  const form = refusal(NO_SUCH_FORM);
+  if (form !== undefined) {
+    const text =
+      `Kafka refuses the form of ${topic} or its cursors (${describe(form)}). ` +
+      'Change partitions= or replicas=, or make both topics yourself';
+    return new FeedError('other_form', text, options);
+  }
+  // The broker fences after a time-out just as for a later feed. The next opening tells them apart.
+  if (refusal(FENCED) !== undefined) {
+    const text = 'Kafka has fenced the feed: another one has started, or a transaction timed out';
+    return new Error(text, options);
+  }
+  const innermost = causes.filter((cause) => innerOf(cause).length === 0);
+  return new Error(`Kafka: ${[...new Set(innermost.map(describe))].join('; ')}`, options);
+}
+
+function describe({ apiId, serverErrorMessage, message, code }: Nested): string {
+  if (apiId !== undefined) return `${apiId}: ${serverErrorMessage || message}`;
+  if (message === 'Connection closed') {
+    return 'the broker has hung up: it went down, or its port wants a certificate or a login';
+  }
+  if (message.includes('before secure TLS connection')) {
+    return 'the broker has hung up: it went down, or its port has no TLS';
+  }
+  return message.trim() || `${code}`;
+}
+
+function causesOf(error: unknown): Nested[] {
+  return error instanceof Error ? [error, ...innerOf(error).flatMap(causesOf)] : [];
+}
+
+function innerOf(error: Nested): unknown[] {
+  return [...(error.errors ?? []), error.cause].filter((inner) => inner instanceof Error);
+}

@@ -1,0 +1,141 @@
+import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
+import type { Position, Run, Source, Target } from '../target.ts';
+import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
+import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
+import { failureOf } from './failure.ts';
+import { inspect, type Wanted, type Writer } from './inspect.ts';
+import { messagesOf } from './messages.ts';
+import { TransactionalProducer } from './producer.ts';
+import { type Topic, Topics } from './topics.ts';
+
+const PARTITIONS = 12;
+/** Compaction leaves the newest segment alone, which by default grows to 1 GiB. */
+const CURSOR_SEGMENT_BYTES = 64 << 20;
+
+/** The feed tries again by itself, so the client need only sit out a broker's short refusals. */
+const PATIENCE = {
+  connectTimeout: 10_000,
+  requestTimeout: 30_000,
+  timeout: 30_000,
+  metadataMaxAge: 60_000,
+  retries: 8,
+  retryDelay: (_client: object, _operation: string, attempt: number) => 2 ** (attempt + 1),
+};
+
+export async function openKafka(
+  address: KafkaAddress,
+  credentials: ConnectionOptions,
+  source: Source,
+  writer: Writer,
+): Promise<Target> {
+  const topic = topicOf(address, source.feedName);
+  const wanted = { ...address, ...source, topic, writer };
+  const options: BaseOptions = {
+    ...PATIENCE,
+    ...credentials,
+    clientId: `evenkeel-feed-${source.feedName}`,
+    bootstrapBrokers: [...address.brokers],
+  };
+  const topics = new Topics(options);
+  // A topic has one feed, so its name as the id lets all who could write to it fence each other.
+  const producer = new TransactionalProducer(options, topic);
+  try {
+    return await takeOver(topics, producer, wanted, address.replicas);
+  } catch (error) {
+    await producer.close();
+    throw failureOf(error, topic);
+  } finally {
+    await topics.close();
+  }
+}
+
+async function takeOver(
+  topics: Topics,
+  producer: TransactionalProducer,
+  wanted: Wanted,
+  replicas: number | null,
+): Promise<Target> {
+  // A feed that is refused, or superseded, must not fence the one that rightly runs.
+  const before = await inspect(topics, wanted);
+  await producer.fence();
+  const cursorTopic =
+    before.cursorTopic ??
+    (await topics.create({
+      name: wanted.topic + CURSORS_ENDING,
+      partitions: 1,
+      replicas,
+      configs: { 'cleanup.policy': 'compact', 'segment.bytes': `${CURSOR_SEGMENT_BYTES}` },
+    }));
+  const topic =
+    before.topic ??
+    (await topics.create({
+      name: wanted.topic,
+      partitions: wanted.partitions ?? PARTITIONS,
+      replicas,
+      configs: { 'cleanup.policy': 'delete' },
+    }));
+  // Only now can the earlier feed commit no more, so only what is read now counts.
+  await topics.settle(cursorTopic);
+  const { cursors, ...now } = await inspect(topics, wanted);
+  // A broker that is behind may not know the topics, which must not pass for a new target.
+  if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
+    throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
+  }
+  const target = new KafkaTarget(producer, topic, {
+    clusterId: wanted.clusterId,
+    feedName: wanted.feedName,
+    writerId: wanted.writer.id,
+    format: wanted.format,
+    topicId: topic.id,
+    partitions: topic.partitions,
+    after: cursors?.after ?? wanted.after,
+    positions: cursors?.positions ?? new Map(),
+  });
+  await target.write([]);
+  wanted.writer.hasTakenOver = true;
+  return target;
+}
+
+class KafkaTarget implements Target {
+  readonly batchEvents = 8_192;
+  readonly gatherMs = 100;
+  readonly positions: ReadonlyMap<number, Position>;
+  readonly after: bigint;
+  readonly #producer: TransactionalProducer;
+  readonly #topic: Topic;
+  #cursors: Cursors;
+
+  constructor(producer: TransactionalProducer, topic: Topic, cursors: Cursors) {
+    this.positions = cursors.positions;
+    this.after = cursors.after;
+    this.#producer = producer;
+    this.#topic = topic;
+    this.#cursors = cursors;
+  }
+
+  async write(runs: readonly Run[]): Promise<void> {
+    const positions = new Map(this.#cursors.positions);
+    for (const { unit, events } of runs) {
+      const { cursor, timestamp } = events.at(-1)!;
+      positions.set(unit, { cursor, timestamp });
+    }
+    const cursors = { ...this.#cursors, positions };
+    const messages = messagesOf(runs, cursors.format, this.#topic);
+    messages.push({
+      topic: this.#topic.name + CURSORS_ENDING,
+      partition: 0,
+      key: Buffer.from(CURSORS_KEY),
+      value: encodeCursors(cursors),
+    });
+    try {
+      await this.#producer.commit(messages, this.#topic.batchBytesMax);
+    } catch (error) {
+      throw failureOf(error, this.#topic.name);
+    }
+    this.#cursors = cursors;
+  }
+
+  close(): Promise<void> {
+    return this.#producer.close();
+  }
+}

@@ -1,0 +1,93 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { parseAddress, topicOf } from './address.ts';
+import { credentialsOf } from './credentials.ts';
+import { kafkaTarget } from './target.ts';
+
+const env = {};
+
+function refusal(text: string): object {
+  return expect.objectContaining({
+    code: 'unknown_target',
+    message: expect.stringContaining(text),
+  });
+}
+
+describe('the address of a Kafka target', () => {
+  it('needs only a broker', () => {
+    const address = parseAddress('kafka://broker:9092');
+    expect(address).toMatchObject({ format: 'json', tls: null, sasl: null, partitions: null });
+    expect(topicOf(address, 'fraud')).toBe('fraud.events');
+  });
+
+  it('can say all of this', () => {
+    const options = 'format=protobuf&partitions=48&replicas=4&ca=/a%20b+c&cert=c&key=k&sasl=PLAIN';
+    expect(parseAddress(`kafka+tls://a%40bank@b-1.x:1,[::1]:2/core.moves?${options}`)).toEqual({
+      brokers: ['b-1.x:1', '[::1]:2'],
+      topic: 'core.moves',
+      format: 'protobuf',
+      partitions: 48,
+      replicas: 4,
+      tls: { ca: '/a b+c', cert: 'c', key: 'k' },
+      sasl: { mechanism: 'plain', user: 'a@bank' },
+    });
+  });
+
+  it.each([
+    ['kafka://', 'must have the form'],
+    ['kafka://b', '"b" must be HOST:PORT'],
+    ['kafka://b:1,c:65536', '"c:65536" must be HOST:PORT'],
+    ['kafka://b:1/a/b', 'the topic "a/b"'],
+    [`kafka://b:1/${'t'.repeat(242)}`, 'up to 241'],
+    ['kafka://b:1/t.cursors', 'ends in .cursors'],
+    ['kafka://b:1?formt=json', '"formt" is no option'],
+    ['kafka://b:1?format=avro', 'one of json, protobuf'],
+    ['kafka://b:1?format=json&format=json', 'format twice'],
+    ['kafka://b:1?format', 'format has no value'],
+    ['kafka://b:1?partitions=0', 'from 1 to 10000'],
+    ['kafka://b:1?replicas=1.5', 'from 1 to 9'],
+    ['kafka://b:1?ca=x', 'need kafka+tls://'],
+    ['kafka+tls://b:1?ca=%', 'begins no escape'],
+    ['kafka+tls://b:1?cert=x', 'together'],
+    ['kafka+tls://b:1?ca=no-such-file', "ca=no-such-file can't be read"],
+    ['kafka+tls://b:1?ca=LICENSE', 'no PEM certificate'],
+    ['kafka+tls://b:1?cert=LICENSE&key=LICENSE', 'no PEM certificate with its key'],
+    ['kafka+tls://b:1?sasl=gssapi', 'one of scram-sha-512'],
+    ['kafka+tls://b:1?sasl=plain', 'needs a user'],
+    ['kafka+tls://u@b:1?sasl=oauthbearer', 'takes no user'],
+    ['kafka://u@b:1?sasl=plain', 'needs kafka+tls://'],
+    ['kafka://u@b:1', 'set EVENKEEL_KAFKA_PASSWORD'],
+  ])('is refused as %s', (address, text) => {
+    expect(() => kafkaTarget(address, { env })).toThrow(refusal(text));
+  });
+
+  it.each(['u:secret@b:1', 'u:a/secret@b:1', 'u:secret?secret@b:1', 'b:1?password=secret'])(
+    'is refused without showing the password in %s',
+    (rest) => {
+      const open = () => kafkaTarget(`kafka://${rest}`, { env });
+      expect(open).toThrow(refusal(''));
+      expect(open).not.toThrow(refusal('secret'));
+    },
+  );
+});
+
+it('reads the file of a password anew for each login', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'evenkeel-kafka-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const passwordFile = join(folder, 'password');
+  writeFileSync(passwordFile, 'first\r\n');
+  const secrets = { passwordFile, env: { EVENKEEL_KAFKA_PASSWORD: 'other' } };
+  const password = credentialsOf(parseAddress('kafka://u@b:1'), secrets).sasl?.password;
+  expect((password as () => string)()).toBe('first');
+  writeFileSync(passwordFile, 'second');
+  expect((password as () => string)()).toBe('second');
+  expect(() => kafkaTarget('kafka://b:1', secrets)).toThrow(refusal('needs a user'));
+});
+
+it('names the releases of Node that the client needs', () => {
+  const on = (version: string) => () => kafkaTarget('kafka://b:1', { env }, version);
+  for (const old of ['22.19.0', '22.21.1', '24.5.0']) expect(on(old)).toThrow(refusal(old));
+  for (const good of ['22.22.0', '24.6.0', '26.0.0']) expect(on(good)).not.toThrow();
+});
