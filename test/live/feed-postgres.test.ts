@@ -105,7 +105,8 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
         [`${ledger}/${code}/debits`, BigInt(debits)],
         [`${ledger}/${code}/credits`, BigInt(credits)],
       ]);
-      expect(Object.fromEntries(sums)).toEqual(await ledger.postedSums());
+      const moved = sums.filter(([, sum]) => sum !== 0n);
+      expect(Object.fromEntries(moved)).toEqual(await ledger.postedSums());
       const total = (rows: Record<string, string>[], name: string) =>
         rows.reduce((sum, row) => sum + BigInt(row[name]!), 0n);
       expect(total(statement!, 'debited')).toBe(account!.debitsPosted);
