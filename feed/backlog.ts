@@ -31,6 +31,7 @@ export class Backlog {
   readonly #news = new Bell();
   #gathering: Gathering = { batchEvents: 0, gatherMs: 0 };
   #count = 0;
+  #writingCount = 0;
   #oldestCameMs = 0;
 
   /** Nothing is known of the time before the start, so the lag counts from then at first. */
@@ -43,6 +44,7 @@ export class Backlog {
   restart({ batchEvents, gatherMs }: Gathering): void {
     this.#gathering = { batchEvents, gatherMs };
     this.#count = 0;
+    this.#writingCount = 0;
     for (const of of this.#units.values()) {
       of.readToMs = oldestMs(of) ?? of.readToMs;
       of.state = 'reading';
@@ -95,17 +97,24 @@ export class Backlog {
       of.writingSinceMs = oldestMs(of);
       of.waiting = [];
     }
+    this.#writingCount = this.#count;
     this.#count = 0;
     this.#room.ring();
     return runs;
   }
 
   stored(runs: readonly Run[]): void {
+    this.#writingCount = 0;
     for (const { unit, events } of runs) {
       const of = this.#units.get(unit)!;
       of.writingSinceMs = null;
       of.events += events.length;
     }
+  }
+
+  /** Counts the events that are being written too. */
+  get waitingEvents(): number {
+    return this.#count + this.#writingCount;
   }
 
   get status(): UnitStatus[] {

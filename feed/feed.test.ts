@@ -232,6 +232,25 @@ it('gathers a slow trickle into few writes, and stores what waits when it is sto
   expectAll(cluster, store);
 });
 
+it('counts the events that it gathers or writes as waiting, and each once', async () => {
+  const [cluster, store] = [new FakeCluster(2), new FakeStore()];
+  store.gatherMs = 10_000;
+  store.fate = (call) => (call === 'write' ? 'hangs' : 'works');
+  cluster.book(1, 3);
+  const { feed } = await start(cluster, store);
+  await pass(2_000);
+  expect(feed.status.waitingEvents).toBe(3);
+  await pass(10_000);
+  cluster.book(2, 4);
+  await pass(2_000);
+  expect(feed.status.waitingEvents).toBe(7);
+  store.fate = () => 'works';
+  await pass(TARGET_MS_MAX - 2_000, 1_000);
+  expect([feed.status.waitingEvents, store.count]).toEqual([7, 0]);
+  await pass(20_000, 1_000);
+  expect([feed.status.waitingEvents, store.count]).toEqual([0, 7]);
+});
+
 it('stops soon although its target hangs', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];
   store.fate = (call) => (call === 'open' ? 'works' : 'hangs');

@@ -27,6 +27,8 @@ export interface FeedStatus {
   /** The target is open, and has not failed since. */
   readonly isTargetUp: boolean;
   readonly targetFailures: number;
+  /** Counts the events that were read, and are not stored yet. */
+  readonly waitingEvents: number;
   readonly units: readonly UnitStatus[];
 }
 
@@ -62,6 +64,7 @@ export class Feed {
       clusterId: this.#source.clusterId,
       isTargetUp: this.#isTargetUp,
       targetFailures: this.#failures,
+      waitingEvents: this.#backlog.waitingEvents,
       units: this.#backlog.status,
     };
   }

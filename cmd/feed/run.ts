@@ -31,10 +31,14 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     const startMs = performance.now();
     let before = 0;
     const showing = setInterval(() => {
-      const { events, lagSeconds } = summaryOf(feed.status);
-      const rate = Math.round(((events - before) * 1_000) / SHOW_MS);
-      before = events;
-      progress.update(`${events} events stored, ${rate} a second, lag ${lagSeconds.toFixed(1)} s`);
+      const { status } = feed;
+      const { events, lagSeconds } = summaryOf(status);
+      // A target that gathers for minutes stores in leaps, so the rate is that of reading.
+      const read = events + status.waitingEvents;
+      const rate = Math.round((Math.max(0, read - before) * 1_000) / SHOW_MS);
+      before = read;
+      const counts = `${events} events stored, ${status.waitingEvents} waiting`;
+      progress.update(`${counts}, ${rate} read a second, lag ${lagSeconds.toFixed(1)} s`);
     }, SHOW_MS);
     try {
       const hasCaughtUp = await feed.run(signal);
