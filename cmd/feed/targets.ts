@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { FeedError } from '../../feed/error.ts';
 import type { OpenTarget } from '../../feed/target.ts';
+import { MisuseError } from '../terminal/exit.ts';
 import { parseDuration } from '../terminal/parse.ts';
 
 /** The flags that belong to one kind of target. */
@@ -22,6 +23,9 @@ interface Kind {
    */
   readonly prepare: (address: string, flags: TargetFlags) => Promise<OpenTarget>;
 }
+
+/** A file holds one day, so a longer wait would not make it larger. */
+const GATHER_MS_MAX = 86_400_000;
 
 const KINDS: readonly Kind[] = [
   {
@@ -50,13 +54,13 @@ const KINDS: readonly Kind[] = [
   {
     form: './FOLDER or s3://BUCKET/PREFIX',
     what: 'Parquet files, in the folder that --name gives there',
-    // A word alone is more likely a mistake than a folder.
-    matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/|s3:\/\/[^/@:]+(\/|$))/,
+    // A word alone is more likely a mistake than a folder, and `kafka//host` lacks its colon.
+    matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/(?!\/)[^@:]*$|s3:\/\/[^/@:]+(\/|$))/,
     addFlags: (command) =>
       command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
     prepare: async (address, { gather }) =>
       (await import('../../feed/parquet/target.ts')).parquetTarget(address, {
-        gatherMs: parseDuration('--gather', gather!),
+        gatherMs: parseGather(gather!),
       }),
   },
 ];
@@ -76,4 +80,10 @@ export function prepareTarget(address: string, flags: TargetFlags): Promise<Open
   const what = scheme === undefined ? 'this address' : `'${scheme}'`;
   const forms = KINDS.map(({ form }) => form).join(', ');
   throw new FeedError('unknown_target', `${what} names no kind of target: write one of ${forms}`);
+}
+
+function parseGather(text: string): number {
+  const ms = parseDuration('--gather', text);
+  if (ms > GATHER_MS_MAX) throw new MisuseError(`--gather takes 24h at most, got '${text}'`);
+  return ms;
 }
