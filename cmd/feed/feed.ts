@@ -1,20 +1,13 @@
 import { type Command, Option } from 'commander';
 import { FeedError } from '../../feed/error.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { afterOf } from '../ledger/watch.ts';
-import { EXIT_MISUSE, MisuseError } from '../terminal/exit.ts';
+import { EXIT_MISUSE } from '../terminal/exit.ts';
 import { exitWith } from '../terminal/exit-with.ts';
+import { checkFlags, checkOneTarget, type FeedFlags } from './flags.ts';
 import { prepareTarget, type TargetFlags, withTargets } from './targets.ts';
 
-interface Flags extends ConnectionFlags, TargetFlags {
-  readonly name: string;
-  readonly from?: string;
-  readonly until?: 'now';
-  readonly metricsListen?: string;
-}
+interface Flags extends ConnectionFlags, FeedFlags, TargetFlags {}
 
-/** Such a name can stand as it is in the name of a schema, a topic and a file. */
-const NAME = /^[a-z][a-z0-9_]{0,39}$/;
 /** The sockets of a target that hangs must not keep the process alive for longer than this. */
 const LINGER_MS = 2_000;
 
@@ -25,6 +18,7 @@ export function register(program: Command): void {
       "hand on every event once, in each unit's order, and go on where the target stands",
     )
     .argument('<target>', 'where the events go')
+    .allowExcessArguments()
     .option('--name <name>', 'tells several feeds into one place apart', 'evenkeel')
     .option('--from <time>', "a new target begins at that day or time, or 'now' (default: all)")
     .addOption(
@@ -35,6 +29,7 @@ export function register(program: Command): void {
     .option('--metrics-listen <host:port>', 'serve lag and counts for Prometheus at /metrics');
   withConnection(withTargets(command)).action(async (address: string, flags: Flags) => {
     try {
+      checkOneTarget(command.args);
       await feed(address, flags);
     } catch (error) {
       exitWith(error, flags.json === true);
@@ -47,14 +42,7 @@ export function register(program: Command): void {
 
 async function feed(address: string, flags: Flags): Promise<void> {
   const { name: feedName, from, metricsListen } = flags;
-  if (!NAME.test(feedName)) {
-    throw new MisuseError(
-      `--name takes a small letter, then up to 39 small letters, digits and _, got '${feedName}'`,
-    );
-  }
-  if (metricsListen !== undefined && !/^.+:\d{1,5}$/.test(metricsListen))
-    throw new MisuseError(`--metrics-listen takes host:port, got '${metricsListen}'`);
-  const after = afterOf(from === 'now' ? undefined : (from ?? '0'));
+  const { after } = checkFlags(flags);
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
   await withClient(flags, (cluster) =>
