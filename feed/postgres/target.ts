@@ -11,6 +11,7 @@ const CONNECT_MS_MAX = 30_000;
 
 /** Writes events and positions into tables of the schema that has the feed's name. */
 export function postgresTarget(connectionString: string): OpenTarget {
+  checkAddress(connectionString);
   return async (source) => {
     const client = new pg.Client({
       connectionString,
@@ -28,6 +29,19 @@ export function postgresTarget(connectionString: string): OpenTarget {
       throw explained(error);
     }
   };
+}
+
+/** The client reads the address and its certificates when it is made, and connects only later. */
+function checkAddress(connectionString: string): void {
+  const refuse = (problem: string, cause?: unknown) =>
+    new FeedError('unknown_target', `the PostgreSQL address can't be used: ${problem}`, { cause });
+  let port: number;
+  try {
+    ({ port } = new pg.Client({ connectionString }));
+  } catch (error) {
+    throw refuse((error as Error).message, error);
+  }
+  if (!(port >= 1 && port <= 65_535)) throw refuse('its port must be 1 to 65535');
 }
 
 interface Taken extends Pick<Target, 'positions' | 'after'> {
@@ -162,6 +176,8 @@ function columnArrays(runs: readonly Run[]): string[] {
 /** These are the SQLSTATEs of a refused login, a missing database, right or name for the schema. */
 const DENIED = /^(28...|3D000|42501|42939)$/;
 const BROKEN_CONSTRAINT = /^23...$/;
+const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/;
+const NO_TLS = 'The server does not support SSL connections';
 
 /** Makes those errors final that another try would only repeat. */
 function explained(error: unknown): unknown {
@@ -169,6 +185,13 @@ function explained(error: unknown): unknown {
   const code = error instanceof pg.DatabaseError ? (error.code ?? '') : '';
   if (BROKEN_CONSTRAINT.test(code))
     return otherForm(`PostgreSQL refuses the rows (${error.message})`, error);
+  if (
+    error.message === NO_TLS ||
+    BAD_CERTIFICATE.test((error as NodeJS.ErrnoException).code ?? '')
+  ) {
+    const text = `TLS with PostgreSQL fails (${error.message}): check the host's name, sslmode and sslrootcert`;
+    return new FeedError('access_denied', text, { cause: error });
+  }
   const lacksPassword = /^SASL: .*password must be/.test(error.message);
   if (!lacksPassword && !DENIED.test(code)) return error;
   const what = lacksPassword ? 'it asks for a password' : error.message;
