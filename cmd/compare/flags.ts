@@ -27,6 +27,8 @@ export interface Flags extends ConnectionFlags {
 }
 
 const MINUTES_PER_DAY = 1_440;
+/** Node takes other abbreviations for zones that few would expect: BST for Dhaka, CST for Chicago. */
+const PLAIN_ABBREVIATIONS = ['UTC', 'GMT', 'WET', 'CET', 'EET'];
 
 export function parseDayFlag(text: string): Day {
   const day = /^\d{4}(-?)\d\d\1\d\d$/.test(text) ? dayOfNumber(+text.replaceAll('-', '')) : null;
@@ -43,10 +45,12 @@ export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'da
     const forms = "18:00, 24:00, or 02:00+1 for the next day's morning";
     throw new MisuseError(`--day-ends takes a time such as ${forms}, got '${dayEnds}'`);
   }
+  const text = `--time-zone takes a name such as Europe/Prague, or +08:00, got '${timeZone}'`;
+  if (/^[a-z]{3}$/i.test(timeZone) && !PLAIN_ABBREVIATIONS.includes(timeZone.toUpperCase()))
+    throw new MisuseError(`${text}: such an abbreviation may stand for several zones`);
   try {
     return new DayEnds(timeZone, end);
   } catch (cause) {
-    const text = `--time-zone takes a name such as Europe/Prague, or +08:00, got '${timeZone}'`;
     throw new MisuseError(text, { cause });
   }
 }
