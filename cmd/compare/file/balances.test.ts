@@ -122,6 +122,7 @@ test.each<[string, Form?]>([
   ['2026年2月3日'],
   ['03/02/2026', { dateOrder: 'dmy' }],
   ['2/3/26 12:00:00 AM', { dateOrder: 'mdy' }],
+  ['02.03.2026', { dateOrder: 'mdy' }],
   ['03-Feb-26', { dateOrder: 'dmy' }],
   ['260203', { dateOrder: 'ymd' }],
 ])('the day %s is 3 February', async (cell, form) => {

@@ -143,7 +143,7 @@ class Reader {
 
   #dateOf(cell: string): Row['date'] {
     if (this.#dates.size >= DATES_MAX) this.#dates.clear();
-    const date = this.#dates.get(cell) ?? dateOf(cell);
+    const date = this.#dates.get(cell) ?? dateOf(cell, this.#form.dateOrder);
     this.#dates.set(cell, date);
     return date;
   }

@@ -91,7 +91,7 @@ export function minorUnitsOf(
 }
 
 /** Gives a day, or its readings if it depends on the order of day, month and year. */
-export function dateOf(cell: string): Day | Readings<DateOrder, Day> {
+export function dateOf(cell: string, given?: DateOrder): Day | Readings<DateOrder, Day> {
   const text = cell
     .normalize('NFKC')
     .replace(EDGE_OF_DAY, '')
@@ -101,8 +101,10 @@ export function dateOf(cell: string): Day | Readings<DateOrder, Day> {
   const [, one, mark, two = '', three = ''] =
     /^(\d\d?)([-/. ]) ?(\d\d?|[a-z]{3,9})[-/. ]+(\d\d|\d{4})$/i.exec(text) ?? [];
   const isNamed = /^[a-z]/i.test(two);
-  // With a named month, or with points, the day always comes before a year of four digits.
-  if (one === undefined || (three.length === 4 && (isNamed || mark === '.'))) {
+  // With a named month the day comes first if the year has four digits. With points it does too,
+  // unless the command line says otherwise.
+  const isDayFirst = isNamed || (mark === '.' && given !== 'mdy');
+  if (one === undefined || (three.length === 4 && isDayFirst)) {
     const spelled = spelledDay(text.replace(/\/(?=[a-z])|(?<=[a-z])\//gi, '-'));
     if ('why' in spelled) throw new CellError(spelled.why);
     const [year, month, date] = spelled.plain.split('-').map(Number);
