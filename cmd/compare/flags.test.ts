@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseAccounts, parseDayEnds, parseDayFlag } from './flags.ts';
+import { parseAccounts, parseDayEnds, parseDayFlag, parseTolerance } from './flags.ts';
 
 test.each([
   ['24:00', 24],
@@ -23,6 +23,7 @@ test.each<[string, () => unknown]>([
   ['--time-zone', () => parseDayEnds({ timeZone: 'cst', dayEnds: '24:00' })],
   ['--accounts', () => parseAccounts('19-10')],
   ['--accounts', () => parseAccounts('10-')],
+  ['--tolerance', () => parseTolerance('-1', { number: 978, currency: 'EUR', scale: 2 })],
   ['--day', () => parseDayFlag('2026-02-30')],
 ])('a wrong %s is named', (option, parse) => {
   expect(parse).toThrow(new RegExp(`^${option}[ :]`));

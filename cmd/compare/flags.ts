@@ -1,8 +1,9 @@
+import type { Ledger } from '../../client/index.ts';
 import type { CompareOptions } from '../../compare/compare.ts';
 import { type Day, DayEnds, dayOfNumber } from '../../compare/days.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
 import { MisuseError } from '../terminal/exit.ts';
-import { parseId, parseWhole } from '../terminal/parse.ts';
+import { parseAmount, parseId, parseWhole } from '../terminal/parse.ts';
 import type { DateOrder, DecimalMark } from './file/cells.ts';
 
 export interface Flags extends ConnectionFlags {
@@ -68,4 +69,12 @@ export function parseAccounts(text: string | undefined): (account: bigint) => bo
 
 export function parseCodes(text: string | undefined): number[] {
   return [...new Set(text?.split(',').map((code) => parseWhole('--code', code.trim(), 65_535, 1)))];
+}
+
+export function parseTolerance(text: string, ledger: Ledger): bigint {
+  try {
+    return parseAmount(text, ledger);
+  } catch (cause) {
+    throw new MisuseError(`--tolerance: ${(cause as Error).message}`, { cause });
+  }
 }

@@ -5,12 +5,19 @@ import { withClient } from '../cluster/connect.ts';
 import { colouredVerdicts } from '../terminal/colour.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../terminal/exit.ts';
 import { printing, printLine } from '../terminal/output.ts';
-import { formatId, parseAmount, parseLedger } from '../terminal/parse.ts';
+import { formatId, parseLedger } from '../terminal/parse.ts';
 import { Progress } from '../terminal/progress.ts';
 import { timeText } from '../terminal/show.ts';
 import { type FileForm, readBalances } from './file/balances.ts';
 import { FileError } from './file/file-error.ts';
-import { type Flags, parseAccounts, parseCodes, parseDayEnds, parseDayFlag } from './flags.ts';
+import {
+  type Flags,
+  parseAccounts,
+  parseCodes,
+  parseDayEnds,
+  parseDayFlag,
+  parseTolerance,
+} from './flags.ts';
 import { findingJson, summaryJson } from './report-json.ts';
 import { findingText, summaryText } from './report-text.ts';
 
@@ -34,7 +41,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
   const progress = new Progress({ plain: true });
   await withClient(flags, async (client) => {
     const ledger = parseLedger(await client.ledgers(), flags.ledger);
-    const tolerance = parseAmount(flags.tolerance, ledger);
+    const tolerance = parseTolerance(flags.tolerance, ledger);
     const form = { ...flags, ledger, day, isMinorUnits: flags.minorUnits === true };
     const context = { ...flags, files, ledger, ends };
     const sheet = new Worksheet();
