@@ -12,6 +12,7 @@ import { shown, useLoaded } from '../parts/loaded.ts';
 import { facts, goTo, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
+import { parseTime } from '../text/time.ts';
 import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
 import { pages } from './pages.ts';
 import {
@@ -28,7 +29,7 @@ import {
 interface Props {
   readonly session: Session;
   readonly id: string;
-  /** A time of the browser's zone, as its input gives it, or nothing for now. */
+  /** This is a time that `parseTime` reads, or empty for now. */
   readonly at: string;
 }
 
@@ -75,7 +76,7 @@ function Found({ session, id, at }: Props): Markup {
           <button class="primary">Show</button>
           ${at !== '' && html`<a href=${path}>Back to now</a>`}
         </form>`,
-        at !== '' && h(Then, { key: at, session, account, at }),
+        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, at }),
       ),
       section(
         at === '' ? 'Statement' : 'Statement up to that time',
@@ -91,7 +92,7 @@ interface AccountProps extends Omit<Props, 'id'> {
 
 function Then({ session, account, at }: AccountProps): Markup {
   const loaded = useLoaded(async (signal) => {
-    const request = { accountId: account.id, timestamp: timestampOf(at) };
+    const request = { accountId: account.id, timestamp: parseTime(at) };
     try {
       return await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
     } catch (error) {
@@ -100,24 +101,16 @@ function Then({ session, account, at }: AccountProps): Markup {
     }
   });
   return shown(loaded, (then) => {
-    if (then === null) return html`<p class="note">The account was not open yet at that time.</p>`;
+    const time = moment(session.format, parseTime(at));
+    if (then === null) return html`<p class="note">The account was not open yet at ${time}.</p>`;
     const finality = then.final
       ? 'These are final: nothing can be booked at that time any more.'
       : 'These may still change: nothing later is booked in its unit yet.';
     return [
       balanceTiles(session, account.ledger, then.balances!),
-      html`<p class="quiet">${finality}</p>`,
+      html`<p class="quiet">At ${time}. ${finality}</p>`,
     ];
   });
-}
-
-/** A time counts to the last nanosecond of its second. Throws RangeError. */
-function timestampOf(at: string): bigint {
-  if (at === '') return 0n;
-  const seconds = Math.floor(Date.parse(at) / 1_000);
-  const ns = seconds >= 0 ? BigInt(seconds) * 1_000_000_000n + 999_999_999n : -1n;
-  if (ns > 0n && ns < 2n ** 63n) return ns;
-  throw new RangeError(`“${at}” is no time between 1970 and 2262.`);
 }
 
 function balanceTiles(
@@ -173,12 +166,13 @@ function Statement({ session, account, at }: AccountProps): Markup {
         pendingOf(balances!) !== 0n && format.money(pendingOf(balances!), currency),
     },
   ];
+  const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
   return pages({
-    ...{ name: 'Statement', none: 'The account has no transfers.', columns, format },
+    ...{ name: 'Statement', none, columns, format },
     read: async (page, signal) => {
       const query = {
         accountId: account.id,
-        toTimestamp: timestampOf(at),
+        toTimestamp: at === '' ? 0n : parseTime(at),
         reversed: true,
         balances: true,
       };

@@ -256,6 +256,19 @@ describe('the console', BUDGET, () => {
     ]);
   });
 
+  test('says which time it shows, and refuses one that there is not', async () => {
+    const at = (time: string) => `${accountPath(alice)}?at=${time}`;
+    const page = await open(at('2020-01-31T12:00Z'), { timezoneId: 'Europe/Berlin' });
+    await sees(page.locator('.note')).toEqual([
+      'The account was not open yet at 01/31/2020, 01:00:00.999 PM.',
+    ]);
+    await page.getByText('Nothing was booked until then.').waitFor();
+    for (const time of ['2020-02-31T12:00', '2020-03-29T02:30']) {
+      await goTo(page, at(time));
+      await sees(page.getByRole('alert').first()).toEqual([`There is no such time as “${time}”.`]);
+    }
+  });
+
   test('pages through a statement of 10,000 rows, each once', async () => {
     const page = await open(accountPath(busy));
     await page.getByLabel('Rows').selectOption('1000');

@@ -1,0 +1,26 @@
+const TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d)(?:(:\d\d)(?:\.(\d{1,9}))?)?(Z?)$/;
+
+/**
+ * Reads a time of the browser's zone, or of UTC if it ends in Z, as a timestamp of the ledger. A
+ * time counts to the last nanosecond of its second, or of its last decimal. Throws RangeError.
+ */
+export function parseTime(text: string): bigint {
+  const [, minute, second = ':00', decimals = '', zone] = TIME.exec(text) ?? [];
+  if (minute === undefined) {
+    throw new RangeError(
+      `“${text}” is no time. Write it as 2026-01-31T12:00:00, with Z behind it for UTC.`,
+    );
+  }
+  const time = new Date(`${minute}${second}${zone}`);
+  const ms = time.getTime();
+  // Date takes 31 February, or an hour that summer time skips, for a later time.
+  const [day, hour] =
+    zone === 'Z' ? [time.getUTCDate(), time.getUTCHours()] : [time.getDate(), time.getHours()];
+  if (day !== Number(minute.slice(8, 10)) || hour !== Number(minute.slice(11, 13))) {
+    throw new RangeError(`There is no such time as “${text}”.`);
+  }
+  const ns = BigInt(ms) * 1_000_000n + BigInt(decimals.padEnd(9, '9'));
+  // The API takes the timestamp 0 for now.
+  if (ns > 0n && ns < 2n ** 63n) return ns;
+  throw new RangeError(`“${text}” is no time between 1970 and 2262.`);
+}
