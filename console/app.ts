@@ -1,5 +1,5 @@
 import { h } from 'preact';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Consoles } from './cluster/consoles.ts';
 import { Ledgers } from './cluster/ledgers.ts';
 import { BLIND, type Sight, Watch } from './cluster/watch.ts';
@@ -105,6 +105,10 @@ function useRoute(): Route {
     if (!isFirst.current) focusHeading();
     isFirst.current = false;
   }, [route.view, route.id]);
+  // A field keeps what was typed, so after Back it would stand above the answer to something else.
+  useLayoutEffect(() => {
+    for (const form of document.forms) form.reset();
+  }, [route]);
   return route;
 }
 

@@ -24,7 +24,7 @@ export function FindView({ session, by, value }: Props): Markup {
     <label>Find by
       <select name="by">
         <option value="id">id</option>
-        ${USER_DATA.map((bits) => html`<option value=${bits} selected=${bits === by}>user data ${bits}</option>`)}
+        ${USER_DATA.map((bits) => html`<option value=${bits} defaultSelected=${bits === by}>user data ${bits}</option>`)}
       </select>
     </label>
     <label class="wide">Number, in decimal or in hex after 0x

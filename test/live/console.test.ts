@@ -269,6 +269,20 @@ describe('the console', BUDGET, () => {
     }
   });
 
+  test('has in its fields what the address asks, also after Back', async () => {
+    const page = await open('#/find?by=64&value=4711');
+    const [by, value] = [page.locator('select[name=by]'), page.locator('input[name=value]')];
+    const fields = () => Promise.all([by.inputValue(), value.inputValue()]);
+    await by.selectOption('32');
+    await value.fill('5');
+    await value.press('Enter');
+    await page.getByText('No account carries this.').waitFor();
+    expect(await fields()).toEqual(['32', '5']);
+    await page.goBack();
+    await seesRows(page, 'Accounts').toHaveLength(2);
+    expect(await fields()).toEqual(['64', '4711']);
+  });
+
   test('pages through a statement of 10,000 rows, each once', async () => {
     const page = await open(accountPath(busy));
     await page.getByLabel('Rows').selectOption('1000');
