@@ -16,6 +16,11 @@ it('reads a line for each run', () => {
   ]);
 });
 
+it('reads runs between empty lines, and those that are spread over many', () => {
+  const text = `${line({})}\r\n\r\n${JSON.stringify({ ...RUN, seed: 8 }, null, 2)}\n`;
+  expect(drillReportsOf(text).map(({ seed }) => seed)).toEqual([7, 8]);
+});
+
 it.each([
   ['', /holds no JSON/],
   ['<html>hello</html>', /holds no JSON/],

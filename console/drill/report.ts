@@ -67,8 +67,9 @@ export function drillReportsOf(text: string): DrillReport[] {
 }
 
 function runsOf(text: string): DrillReport[] {
-  const lines = list(text.trim().split('\n'), 'runs', RUNS_MAX);
-  return lines.map((line) => reportOf(JSON.parse(line as string)));
+  // An object begins at the start of a line, also where a tool such as jq has spread it over many.
+  const runs = list(text.trim().split(/\n(?=\{)/), 'runs', RUNS_MAX);
+  return runs.map((run) => reportOf(JSON.parse(run as string)));
 }
 
 function between(text: string, start: string, end: string): string | null {
