@@ -203,7 +203,7 @@ async function portsFor(count: number, firstPort: number | undefined): Promise<P
       client: from(client),
       peer: from(peer),
       control: from(control),
-      console: from(PORT_OFFSETS.console),
+      console: await orFree(from(PORT_OFFSETS.console)),
       metrics: from(metrics),
     };
   }
@@ -215,4 +215,10 @@ async function portsFor(count: number, firstPort: number | undefined): Promise<P
     console: free.slice(3 * count),
     metrics: [],
   };
+}
+
+/** A console's address is printed and no program relies on it, so a taken port stops no cluster. */
+async function orFree(wanted: readonly number[]): Promise<number[]> {
+  const others = await freePorts(wanted.length);
+  return Promise.all(wanted.map(async (port, i) => ((await isFree(port)) ? port : others[i]!)));
 }

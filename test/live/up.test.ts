@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -17,6 +19,7 @@ const STOP_MS_MAX = 12_000;
 const RESTART_MS_MAX = 1_000;
 const USERS = [7401, 7402, 7403];
 const PEERS = [7411, 7412, 7413];
+const CONSOLES = [7426, 7427, 7428];
 const ADDRESSES = USERS.map((port) => `127.0.0.1:${port}`);
 const LEDGER = 978;
 
@@ -28,7 +31,7 @@ let paid = 0n;
 let taken: number | undefined;
 beforeEach(async ({ skip }) => {
   taken = undefined;
-  for (const port of [...USERS, ...PEERS]) if (!(await isFree(port))) taken ??= port;
+  for (const port of [...USERS, ...PEERS, ...CONSOLES]) if (!(await isFree(port))) taken ??= port;
   skip(taken !== undefined, `port ${taken} is in use on this machine`);
 });
 
@@ -75,7 +78,7 @@ describe('evenkeel up', () => {
       ]);
       expect(command.stdout).toContain(dataDir);
       const consoles = command.stdout.match(/http:\S+\//g) ?? [];
-      expect(consoles).toEqual([7426, 7427, 7428].map((port) => `http://127.0.0.1:${port}/`));
+      expect(consoles).toEqual(CONSOLES.map((port) => `http://127.0.0.1:${port}/`));
       for (const url of consoles) expect((await fetch(url)).status).toBe(200);
       const accounts = [alice, bob].map((account) => ({ id: account, ledger: LEDGER, code: 1 }));
       await connect(onTestFinished, ADDRESSES).createAccounts(accounts);
@@ -85,6 +88,22 @@ describe('evenkeel up', () => {
       command.signalGroup('SIGINT');
       expect(await command.ended).toEqual({ code: 0, signal: null });
       expect(command.members()).toEqual([]);
+    },
+    BUDGET_MS,
+  );
+
+  test(
+    "takes another port for a console if another program has the console's own",
+    async () => {
+      const other = createServer().listen(CONSOLES[0], '127.0.0.1');
+      onTestFinished(() => void other.close());
+      await once(other, 'listening');
+      const command = await up();
+      const first = new URL(/console: (\S+)/.exec(command.stdout)![1]!);
+      expect(Number(first.port)).not.toBe(CONSOLES[0]);
+      expect(await (await fetch(first)).text()).toContain('<title>Evenkeel</title>');
+      command.signalGroup('SIGINT');
+      expect((await command.ended).code).toBe(0);
     },
     BUDGET_MS,
   );
