@@ -10,7 +10,7 @@ interface FeedEnd {
   readonly residentMibMax: number;
 }
 
-interface Scraped {
+export interface Scraped {
   readonly isTargetUp: boolean;
   readonly events: number;
   readonly lagSeconds: number;

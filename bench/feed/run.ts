@@ -5,10 +5,10 @@ import { Feed } from '../../feed/feed.ts';
 import type { Target } from '../../feed/target.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { BenchAccounts } from '../accounts.ts';
-import { type LoadOptions, loadCount, loadFully } from '../load.ts';
+import { type LoadOptions, loadAtRate, loadCount, loadFully } from '../load.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { cpuSeconds } from '../usage.ts';
-import { FeedCommand } from './command.ts';
+import { FeedCommand, type Scraped } from './command.ts';
 
 export interface FeedBenchOptions extends OnClusterOptions {
   /** The target and its flags, as `evenkeel feed` takes them. */
@@ -17,6 +17,8 @@ export interface FeedBenchOptions extends OnClusterOptions {
   /** In each round the ledger books alone for `seconds`, and as long beside a stalled feed. */
   readonly rounds: number;
   readonly seconds: number;
+  /** The feed first follows a ledger that books so many transfers a second. */
+  readonly rate: number;
   /** This command runs `evenkeel`. */
   readonly evenkeel: readonly string[];
 }
@@ -24,6 +26,13 @@ export interface FeedBenchOptions extends OnClusterOptions {
 interface Round {
   readonly transfers_per_second: number;
   readonly servers_cpu_seconds_per_million: number;
+}
+
+interface Following {
+  readonly transfers_per_second: number;
+  readonly events_per_second: number;
+  readonly lag_seconds_max: number;
+  readonly lag_seconds_at_end: number;
 }
 
 /** The `--json` line holds exactly this. */
@@ -40,12 +49,8 @@ export interface FeedBenchReport {
     readonly servers_cpu_seconds_per_million: number;
     readonly feed_resident_mib_max: number;
   };
-  /** The ledger books as fast as it can, and the feed follows it. */
-  readonly following: {
-    readonly transfers_per_second: number;
-    readonly events_per_second: number;
-    readonly lag_seconds_max: number;
-  };
+  /** The feed follows a ledger that books at the given rate, and then as fast as it can. */
+  readonly following: { readonly at_rate: Following; readonly at_full_speed: Following };
 }
 
 const BATCH = 1_000;
@@ -92,8 +97,12 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
     await cluster.seal(SETTLE_MS_MAX);
     progress('the feed catches up');
     const caughtUp = await catchUp(cluster, command);
-    progress('the feed follows the ledger at full speed');
-    const following = await follow(command, load);
+    const following = await command.following(async (scrape) => {
+      progress(`the feed follows ${options.rate} transfers a second`);
+      const atRate = await follow(scrape, () => reachedRate(load, options.rate));
+      progress('the feed follows the ledger at full speed');
+      return { at_rate: atRate, at_full_speed: await follow(scrape, () => rateOf(load)) };
+    });
     return {
       feed_name: feedName,
       alone,
@@ -107,6 +116,12 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
 async function rateOf(load: LoadOptions): Promise<number> {
   const { answered, seconds } = await loadFully(load);
   return Math.round(answered / seconds);
+}
+
+async function reachedRate(load: LoadOptions, perSecond: number): Promise<number> {
+  const startMs = performance.now();
+  const { length: requests } = await loadAtRate(load, perSecond);
+  return Math.round((requests * load.batch) / ((performance.now() - startMs) / 1_000));
 }
 
 /** The feed's target takes no write until the work is done. */
@@ -165,19 +180,24 @@ async function catchUp(cluster: LocalCluster, command: FeedCommand) {
   };
 }
 
-function follow(command: FeedCommand, load: LoadOptions) {
-  return command.following(async (scrape) => {
-    const startMs = performance.now();
-    const booking = rateOf(load);
-    const isDone = booking.then(() => true);
-    let lagSeconds = 0;
-    while (!(await Promise.race([isDone, sleep(SAMPLE_MS, false)])))
-      lagSeconds = Math.max(lagSeconds, (await scrape()).lagSeconds);
-    const { events } = await scrape();
-    return {
-      transfers_per_second: await booking,
-      events_per_second: Math.round(events / ((performance.now() - startMs) / 1_000)),
-      lag_seconds_max: Math.round(lagSeconds * 10) / 10,
-    };
-  });
+/** `book` loads the ledger, and gives the transfers a second that it has reached. */
+async function follow(
+  scrape: () => Promise<Scraped>,
+  book: () => Promise<number>,
+): Promise<Following> {
+  const before = await scrape();
+  const startMs = performance.now();
+  const booking = book();
+  const isDone = booking.then(() => true);
+  let lagSecondsMax = 0;
+  while (!(await Promise.race([isDone, sleep(SAMPLE_MS, false)])))
+    lagSecondsMax = Math.max(lagSecondsMax, (await scrape()).lagSeconds);
+  const { events, lagSeconds } = await scrape();
+  const seconds = (performance.now() - startMs) / 1_000;
+  return {
+    transfers_per_second: await booking,
+    events_per_second: Math.round((events - before.events) / seconds),
+    lag_seconds_max: Math.round(Math.max(lagSecondsMax, lagSeconds) * 10) / 10,
+    lag_seconds_at_end: Math.round(lagSeconds * 10) / 10,
+  };
 }

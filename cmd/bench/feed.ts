@@ -15,6 +15,7 @@ import {
 interface Flags extends LoadFlags, FolderFlags {
   readonly rounds: string;
   readonly seconds: string;
+  readonly rate: string;
 }
 
 export function register(bench: Command): void {
@@ -25,7 +26,8 @@ export function register(bench: Command): void {
         .description("the feed's speed, lag and CPU, and what a stalled target costs the ledger")
         .argument('<target...>', "as for 'feed', with its flags after --; the events stay in it")
         .option('--rounds <n>', 'of the ledger alone, and beside a stalled target', '4')
-        .option('--seconds <n>', 'of each half of a round, and of the feed under load', '10'),
+        .option('--seconds <n>', 'of each half of a round, and of the feed under each load', '10')
+        .option('--rate <n>', 'transfers a second that the feed follows first', '10000'),
     ),
   ).action((target: string[], flags: Flags) =>
     interruptible((signal) => run(target, flags, signal)),
@@ -37,6 +39,7 @@ async function run(target: readonly string[], flags: Flags, signal: AbortSignal)
     target,
     rounds: parseWhole('--rounds', flags.rounds, 100, 1),
     seconds: parseWhole('--seconds', flags.seconds, 100, 1),
+    rate: parseWhole('--rate', flags.rate, 1_000_000, 1_000),
     ...loadOf(flags, 256),
     evenkeel: SERVER_COMMAND.slice(0, -1),
   };
@@ -52,7 +55,10 @@ function describe(report: FeedBenchReport): string {
   return [
     `catching up: ${catching.events} events, ${catching.events_per_second} a second, in at most ${catching.feed_resident_mib_max} MiB`,
     `  CPU seconds a million events: ${catching.feed_cpu_seconds_per_million} of the feed, ${catching.servers_cpu_seconds_per_million} of the servers`,
-    `following: ${following.events_per_second} events a second beside ${following.transfers_per_second} transfers a second, lag at most ${following.lag_seconds_max} s`,
+    ...[following.at_rate, following.at_full_speed].map(
+      (one) =>
+        `following ${one.transfers_per_second} transfers a second: ${one.events_per_second} events a second, lag at most ${one.lag_seconds_max} s, ${one.lag_seconds_at_end} s at the end`,
+    ),
     "transfers a second by round, and the servers' CPU seconds a million",
     `  alone: ${rounds(report.alone)}`,
     `  beside a stalled target: ${rounds(report.beside_stalled_target)}`,
