@@ -118,8 +118,12 @@ const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
 function otherParts(part: string, isTest: boolean) {
   const allowed = [part, ...MAY_IMPORT[part]!, ...((isTest && MAY_IMPORT_IN_TESTS[part]) || [])];
   const closed = [...Object.keys(MAY_IMPORT), 'test'].filter((other) => !allowed.includes(other));
-  // Within server/ the way to the neighbour doesn't lead through the folder that they share.
-  const paths = closed.map((other) => other.replace(/^server\//, '(server/)?'));
+  // Within server/ the way to the neighbour doesn't lead through the folder that they share. Other
+  // parts lie two steps up at least, while `../feed/` is a room of the server's own.
+  const further = part.startsWith('server/') ? '\\.\\./' : '';
+  const paths = closed.map((other) =>
+    other.startsWith('server/') ? other.replace('server/', '(server/)?') : further + other,
+  );
   const message = `${part} may import ${MAY_IMPORT[part]!.join(', ') || 'nothing else of ours'}: see MAY_IMPORT.`;
   return { regex: `^(\\.\\./)+(${paths.join('|')})/`, message };
 }
