@@ -16,21 +16,27 @@ export async function runPlans(
 ): Promise<void> {
   // All workers share this iterator, and each takes the next plan from it.
   const left = Iterator.from(tasks);
+  const failure = new AbortController();
+  const stopped = AbortSignal.any([signal, failure.signal]);
   const worker = async () => {
     let child: ChildProcess | null = null;
     try {
       for (let next = left.next(); next.done !== true; next = left.next()) {
         child ??= fork(PLAN_CHILD, { execArgv: [] });
-        const result = await runTask(child, next.value, signal);
+        const result = await runTask(child, next.value, stopped);
         take(result ?? lost(next.value, child));
         // The child has ended, so the next plan gets a new one.
         if (result === null) child = null;
       }
+    } catch (error) {
+      // The other workers must not go on by themselves, or the process would never end.
+      failure.abort(error);
     } finally {
       child?.kill('SIGKILL');
     }
   };
   await Promise.all(Array.from({ length: jobs }, worker));
+  failure.signal.throwIfAborted();
 }
 
 /** Gives null if the child ended, or had to be ended. */
@@ -43,7 +49,8 @@ async function runTask(
   const exit = new AbortController();
   const exited = () => exit.abort();
   child.once('exit', exited);
-  child.send(task);
+  // Sending fails only if the child is ending, and its end tells why.
+  child.send(task, () => {});
   try {
     const [result] = (await once(child, 'message', {
       signal: AbortSignal.any([signal, limit, exit.signal]),

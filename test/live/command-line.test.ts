@@ -117,3 +117,14 @@ test('Ctrl-C, which ends the children of a swarm too, fails no drill', BUDGET, a
   expect(await swarm.ended).toEqual({ code: 130, signal: null });
   expect(readdirSync(kept)).toEqual([]);
 });
+
+test('Ctrl-C that is heard from one child first ends the whole swarm', BUDGET, async () => {
+  const kept = tempFolder(onTestFinished);
+  const words = ['drill', 'swarm', '--seeds', '1000', '--jobs', '2', '--keep', kept];
+  const swarm = new Command(onTestFinished, words);
+  const children = () => swarm.members().filter(({ command }) => command.includes('plan-child'));
+  await until('both children to run', BUDGET.timeout, () => children().length === 2);
+  process.kill(children()[0]!.pid, 'SIGINT');
+  expect(await swarm.ended).toEqual({ code: 130, signal: null });
+  expect(readdirSync(kept)).toEqual([]);
+});
