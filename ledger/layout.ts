@@ -120,6 +120,8 @@ export const RuleVersion = {
    * and placements, and can do without a copy of a unit.
    */
   layout: 17,
+  /** The books go over to format 12, which older servers don't open. */
+  accountChanges: 17,
   /** This release can apply no newer rules. */
   last: 17,
 } as const;

@@ -1,7 +1,15 @@
 import { createHash } from 'node:crypto';
-import Database from 'better-sqlite3';
-import { AccountWord, Leg, RECORD_WORDS, TransferRowWord } from '../../ledger/layout.ts';
-import { showWholeRows } from '../../server/node/books/file/stored-row.ts';
+import type { Database } from 'better-sqlite3';
+import {
+  ACCOUNT_ROW_WORDS,
+  AccountWord,
+  Leg,
+  RECORD_WORDS,
+  TransferRowWord,
+  WORD_BYTES,
+} from '../../ledger/layout.ts';
+import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
+import { readAccounts } from '../../server/node/books/read/image-reader.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 
@@ -20,7 +28,6 @@ const CLEARING_PARTY = 2n ** 64n - 1n;
  * its row, whose form depends on when each server has folded.
  */
 const TABLES = [
-  'SELECT rowid, id, row FROM account_row ORDER BY rowid',
   'SELECT timestamp, row FROM transfer_row ORDER BY timestamp',
   'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',
   'SELECT timestamp, state, deadline, resolved FROM pending_row ORDER BY timestamp',
@@ -35,7 +42,7 @@ const TABLES = [
 ] as const;
 
 /**
- * Reads the SQLite files of a stopped cluster as anyone can: whether all servers have the same
+ * Reads the SQLite files of a stopped cluster: whether all servers have the same
  * books, whether debits equal credits in each unit and over all customers' accounts, and whether
  * every acknowledged id stands there once.
  */
@@ -68,16 +75,17 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let balanced = true;
   let ownDebits = 0n;
   for (const file of files) {
-    const books = new Database(file, { readonly: true });
-    // One replica may have stored a row short that another has stored whole.
-    showWholeRows(books);
+    // This reader hides where a replica has stored a row short, or has let a change wait.
+    const opened = new CheckedFile(file, { numbers: false });
+    const books = opened.database;
+    for (const row of accountsOf(opened)) digest.update(row);
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)
           digest.update(Buffer.isBuffer(value) ? value : `${String(value)};`);
       }
     }
-    const sums = sumAccounts(books);
+    const sums = sumAccounts(opened);
     balanced &&= sums.posted === 0n && sums.pending === 0n;
     ownDebits += sums.own;
     countTransfers(books, seen);
@@ -93,11 +101,11 @@ function readCopy(files: readonly string[]): CopyOfBooks {
  * Gives the debits less the credits of a unit: posted, pending, and posted without the clearing
  * accounts.
  */
-function sumAccounts(books: Database.Database): { posted: bigint; pending: bigint; own: bigint } {
+function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; own: bigint } {
   let posted = 0n;
   let pending = 0n;
   let own = 0n;
-  for (const row of rowsOf(books, 'account_row')) {
+  for (const row of accountsOf(file)) {
     const debits = u128At(row, AccountWord.debitsPosted) - u128At(row, AccountWord.creditsPosted);
     posted += debits;
     pending += u128At(row, AccountWord.debitsPending) - u128At(row, AccountWord.creditsPending);
@@ -106,7 +114,7 @@ function sumAccounts(books: Database.Database): { posted: bigint; pending: bigin
   return { posted, pending, own };
 }
 
-function countTransfers(books: Database.Database, seen: Map<bigint, number>): void {
+function countTransfers(books: Database, seen: Map<bigint, number>): void {
   for (const row of rowsOf(books, 'transfer_row')) {
     const leg = row.readUInt32LE(TransferRowWord.leg * 4) & 0xff;
     // The far leg of a crossing and rows that are no transfers have the higher numbers.
@@ -116,7 +124,15 @@ function countTransfers(books: Database.Database, seen: Map<bigint, number>): vo
   }
 }
 
-function* rowsOf(books: Database.Database, table: string): Generator<Buffer> {
+function* accountsOf(file: CheckedFile): Generator<Buffer> {
+  const rowBytes = ACCOUNT_ROW_WORDS * WORD_BYTES;
+  for (const { buffer, byteOffset, byteLength } of readAccounts(file, () => {})) {
+    for (let at = 0; at < byteLength; at += rowBytes)
+      yield Buffer.from(buffer, byteOffset + at, rowBytes);
+  }
+}
+
+function* rowsOf(books: Database, table: string): Generator<Buffer> {
   for (const row of books
     .prepare(`SELECT row FROM ${table}`)
     .pluck()

@@ -15,6 +15,7 @@ import { addNumbers, openToBuild } from '../file/connection.ts';
 import {
   assertIdentity,
   createSchema,
+  hasAccountChanges,
   hasSchema,
   readMeta,
   upgradeFormat,
@@ -194,10 +195,12 @@ export class CopyWriter {
 
   /**
    * Tables whose rows change come whole, so nothing of an earlier copy may stay. Accounts never go:
-   * each row is overwritten.
+   * each row is overwritten, and a change that had waited would hide it.
    */
   #dropChanging(): void {
     for (const table of CHANGING) this.#database.exec(`DELETE FROM ${table}`);
+    if (hasAccountChanges(this.#format))
+      this.#database.exec('DELETE FROM account_change; DELETE FROM account_group');
     // Deleting burnt ids reads all ids, so this is done only if there are any.
     if (this.#has.burntCount > 0) this.#database.exec('DELETE FROM transfer_id WHERE burnt <> 0');
   }

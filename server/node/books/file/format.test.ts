@@ -49,7 +49,7 @@ function booksOf(...ruleVersions: number[]) {
 const FORMAT_10 = { format: '10', lengths: '152', difference: null };
 
 test('the views of format 10 are those that the first release wrote', () => {
-  expect(crc32(Object.values(viewsOf(false)).join())).toBe(1_550_879_335);
+  expect(crc32(Object.values(viewsOf(false, false)).join())).toBe(1_550_879_335);
 });
 
 test('books go over to short rows with the rules, and read as they would without', () => {
@@ -79,6 +79,7 @@ test('a commit that fails leaves the format as it was', () => {
 test.each([
   [OLDER, '10'],
   [NEWER, '11'],
+  [RuleVersion.accountChanges, '12'],
 ])('a copy of books with rules %i has format %s', async (ruleVersion, format) => {
   const source = new CopyReader(booksOf(ruleVersion).file, null, null);
   const file = newFile();

@@ -12,8 +12,10 @@ export const FIRST_FORMAT_VERSION = 10;
  * Rows of transfers may be short (stored-row.ts), and the views read both forms. Ids may be in runs
  * (ids/runs.ts).
  */
-export const FORMAT_VERSION = 11;
-const FORMATS = [FIRST_FORMAT_VERSION, FORMAT_VERSION];
+export const COMPACT_FORMAT_VERSION = 11;
+/** Changes of accounts may wait in a table of their own (account-changes.ts). */
+export const FORMAT_VERSION = 12;
+const FORMATS = [FIRST_FORMAT_VERSION, COMPACT_FORMAT_VERSION, FORMAT_VERSION];
 
 /**
  * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
@@ -130,6 +132,28 @@ const ID_RUNS = `CREATE TABLE transfer_id_run (
     entries BLOB NOT NULL
   ) STRICT`;
 
+/**
+ * A change has ACCOUNT_ROW_WORDS and their seal, and `account` is the rowid of its account_row.
+ * account_group counts the changes of each group that has some, so that a lost one shows.
+ */
+const ACCOUNT_CHANGES = `
+  CREATE TABLE account_change (
+    place INTEGER PRIMARY KEY,
+    account INTEGER NOT NULL,
+    row BLOB NOT NULL
+  ) STRICT;
+  CREATE TABLE account_group (
+    number INTEGER PRIMARY KEY,
+    changes INTEGER NOT NULL
+  ) STRICT;
+`;
+
+/** Each later format comes with a unit's rules, and adds tables. */
+export const UPGRADES = [
+  { format: COMPACT_FORMAT_VERSION, ruleVersion: RuleVersion.compactBooks, tables: ID_RUNS },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.accountChanges, tables: ACCOUNT_CHANGES },
+] as const;
+
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
 export interface Meta extends RowSums {
   unit: number;
@@ -190,23 +214,29 @@ export function isCompact(format: number): boolean {
   return format > FIRST_FORMAT_VERSION;
 }
 
+export function hasAccountChanges(format: number): boolean {
+  return format > COMPACT_FORMAT_VERSION;
+}
+
 function putViews(database: Database, format: number): void {
-  for (const [name, sql] of Object.entries(viewsOf(isCompact(format)))) {
+  const views = viewsOf(isCompact(format), hasAccountChanges(format));
+  for (const [name, sql] of Object.entries(views)) {
     database.exec(`DROP VIEW IF EXISTS ${name}`);
     database.exec(sql);
   }
 }
 
 /**
- * Takes the books to the newest format once the unit's rules keep older releases out anyway, so
+ * Takes the books to a newer format once the unit's rules keep older releases out anyway, so
  * that a server can go back until then. No row is rewritten. Gives the format, which the caller
  * must write into `meta` in the same transaction.
  */
 export function upgradeFormat(database: Database, format: number, ruleVersion: number): number {
-  if (format === FORMAT_VERSION || ruleVersion < RuleVersion.compactBooks) return format;
-  database.exec(ID_RUNS);
-  putViews(database, FORMAT_VERSION);
-  return FORMAT_VERSION;
+  const due = UPGRADES.filter((next) => next.format > format && next.ruleVersion <= ruleVersion);
+  if (due.length === 0) return format;
+  for (const { tables } of due) database.exec(tables);
+  putViews(database, due.at(-1)!.format);
+  return due.at(-1)!.format;
 }
 
 /** Throws unless the file holds the books of this unit in this cluster. */
@@ -295,7 +325,7 @@ function foreign(message: string): EvenkeelError {
 
 function otherFormat({ name }: Database, format: number): EvenkeelError {
   return foreign(
-    `${name} has books of format ${format}, this release reads format ${FORMAT_VERSION} and format ${FIRST_FORMAT_VERSION}`,
+    `${name} has books of format ${format}, this release reads format ${FORMAT_VERSION} and those back to format ${FIRST_FORMAT_VERSION}`,
   );
 }
 

@@ -13,10 +13,10 @@ import { GAP_END_WORD, GAP_WORD, SHORT_ROW_BYTES, WHOLE_ROW_BYTES } from './stor
  * sqlite3 shell of any age (3.8.3 and later) reads the books without our code.
  * `verify-books` compares their text, so that of a format must never change.
  */
-export function viewsOf(hasShortRows: boolean): Record<string, string> {
+export function viewsOf(hasShortRows: boolean, hasAccountChanges: boolean): Record<string, string> {
   const cut = hasShortRows ? ofEitherForm : ofWholeRow;
   return {
-    account: accountView(ofWholeRow),
+    account: accountView(ofWholeRow, hasAccountChanges ? NEWEST_ACCOUNT_ROWS : 'account_row'),
     transfer: transferView(cut),
     pending: pendingView(cut),
     expiry: expiryView(cut),
@@ -40,7 +40,14 @@ function ofEitherForm(word: number, byte: number, count = 1): string {
   return `CASE length(row) WHEN ${SHORT_ROW_BYTES} THEN x'${'00'.repeat(count)}' ELSE ${whole} END`;
 }
 
-function accountView(cut: Cut): string {
+/** Beside max(), SQLite takes other columns from the row that has the maximum. */
+const NEWEST_ACCOUNT_ROWS = `(
+      SELECT account_row.rowid AS rowid, coalesce(newest.row, account_row.row) AS row
+      FROM account_row LEFT JOIN
+        (SELECT account, row, max(place) FROM account_change GROUP BY account) AS newest
+        ON newest.account = account_row.rowid)`;
+
+function accountView(cut: Cut, rows: string): string {
   const columns = [
     `${bigEndianHex(cut, AccountWord.id)} AS id`,
     `${amount(cut, AccountWord.debitsPending)} AS debits_pending`,
@@ -56,7 +63,7 @@ function accountView(cut: Cut): string {
     `${u64(cut, AccountWord.timestamp)} AS timestamp`,
     'rowid - 1 AS handle',
   ];
-  return view('account', columns, 'account_row');
+  return view('account', columns, rows);
 }
 
 const legBytes = (leg: number): string => `x'0${leg}'`;

@@ -9,14 +9,15 @@ import {
   SealRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
+import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { readMeta } from '../file/schema.ts';
+import { hasAccountChanges, readMeta } from '../file/schema.ts';
 import { unsealRow, wordsOf } from '../file/sealed.ts';
 import { IdReader } from './id-reader.ts';
 import type { PendingReader } from './pending-reader.ts';
 
-/** A piece of an image holds this many accounts, which take 2.25 MiB. */
+/** A piece of an image holds this many accounts, which take 2.25 MiB and lie in one group. */
 const PIECE_ROWS = 16_384;
 
 /** CAST and group_concat join blobs without looking at them, so a whole piece is one value. */
@@ -70,6 +71,8 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
   const last = file.database.prepare('SELECT max(rowid) FROM account_row').pluck();
   const piece = file.database.prepare(ACCOUNT_PIECE).pluck();
   const total = file.reading('account_row', () => last.get() as number | null) ?? 0;
+  const { formatVersion } = file.reading('meta', () => readMeta(file.database));
+  const changes = new ChangeOverlay(file.database, hasAccountChanges(formatVersion));
   for (let from = 0; from < total; from += PIECE_ROWS) {
     const to = Math.min(total, from + PIECE_ROWS);
     const blob = file.reading('account_row', () => piece.get(from, to) as Uint8Array | null);
@@ -77,7 +80,10 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
     if (blob?.byteLength !== (to - from) * ACCOUNT_ROW_WORDS * WORD_BYTES) {
       throw file.damage('account_row', `rows are missing between ${from + 1} and ${to}`);
     }
-    yield checkAccounts(file, wordsOf(blob), from);
+    const rows = checkAccounts(file, wordsOf(blob), from);
+    file.reading(CHANGES_TABLE, () => changes.applyTo(rows));
+    assertIndex();
+    yield rows;
   }
 }
 

@@ -6,13 +6,16 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { u64At } from '../../../core/words.ts';
+import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { putId } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
+import { hasAccountChanges, readMeta } from '../file/schema.ts';
 import { VerifiedAccounts } from './accounts.ts';
 import { differ } from './difference.ts';
 import { hexWord } from './words.ts';
 
+/** A chunk lies in one group of accounts. */
 const CHUNK_ROWS = 16_384;
 const ROW_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const TABLE = 'account_row';
@@ -60,7 +63,7 @@ export function compareAccounts(
   }
 }
 
-/** Yields account rows in the order of their handles, after checking each by itself. */
+/** Yields the newest rows of accounts in the order of their handles, after checking each. */
 function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   const next = file.database
     .prepare(
@@ -68,6 +71,8 @@ function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
     )
     .raw()
     .safeIntegers();
+  const { formatVersion } = readMeta(file.database);
+  const changes = new ChangeOverlay(file.database, hasAccountChanges(formatVersion));
   let last = -(2n ** 63n);
   let expected = 1n;
   for (;;) {
@@ -84,6 +89,7 @@ function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
       checkRow(rows, at, Number(rowid) - 1, id);
       expected += 1n;
     }
+    file.reading(CHANGES_TABLE, () => changes.applyTo(rows));
     yield rows;
     last = expected - 1n;
   }

@@ -1,7 +1,6 @@
 import Sqlite from 'better-sqlite3';
-import { RuleVersion } from '../../../../ledger/layout.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { createSchema, FIRST_FORMAT_VERSION, isCompact, upgradeFormat } from '../file/schema.ts';
+import { createSchema, FIRST_FORMAT_VERSION, UPGRADES, upgradeFormat } from '../file/schema.ts';
 import { differ, mustEqual } from './difference.ts';
 
 const INDEXED_TABLES = `SELECT DISTINCT tbl_name FROM sqlite_schema WHERE type = 'index'`;
@@ -40,7 +39,8 @@ function modelObjects(format: number): Map<string, string> {
   if (known !== undefined) return known;
   const database = new Sqlite(':memory:');
   createSchema(database, 1, 'model');
-  if (isCompact(format)) upgradeFormat(database, FIRST_FORMAT_VERSION, RuleVersion.compactBooks);
+  const upgrade = UPGRADES.find((known) => known.format === format);
+  if (upgrade !== undefined) upgradeFormat(database, FIRST_FORMAT_VERSION, upgrade.ruleVersion);
   const model = objectsOf(database);
   models.set(format, model);
   database.close();

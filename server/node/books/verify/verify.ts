@@ -6,7 +6,8 @@ import { EvenkeelError } from '../../../core/error.ts';
 import { u64At } from '../../../core/words.ts';
 import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
 import { isLocked, PAGE_BYTES } from '../file/connection.ts';
-import { hasSchema, type Meta, readMeta } from '../file/schema.ts';
+import { hasAccountChanges, hasSchema, type Meta, readMeta } from '../file/schema.ts';
+import { checkAccountChanges } from './account-changes.ts';
 import { compareAccounts, loadAccounts } from './account-rows.ts';
 import { rowChunks } from './chunk.ts';
 import { CrossingCheck } from './crossings.ts';
@@ -102,6 +103,7 @@ function verify(
   checkMeta(file, meta);
   const accounts = loadAccounts(file, (done) => onProgress('accounts', done, 0));
   seen.accounts = accounts.count;
+  if (hasAccountChanges(meta.formatVersion)) checkAccountChanges(file, accounts.count);
   const history = new HistoryCheck(file, accounts);
   const crossings = new CrossingCheck(file);
   const replay = new Replay(accounts, history, crossings);

@@ -27,7 +27,7 @@ import {
   limitWriterCache,
   openToWrite,
 } from '../file/connection.ts';
-import { readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
+import { hasAccountChanges, readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
@@ -35,6 +35,7 @@ import { BulkIds } from './bulk-ids.ts';
 import { BulkPending } from './bulk-pending.ts';
 import { BulkTransfers } from './bulk-transfers.ts';
 import { BulkUserData } from './bulk-user-data.ts';
+import { ChangedAccounts } from './changed-accounts.ts';
 
 /**
  * Another program holds a lock on the file. Nothing was done, so the same call can be made again
@@ -59,6 +60,8 @@ export class BooksWriter {
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
   readonly #dropSeals: Statement;
+  /** Its tables come with a later format. */
+  #changedAccounts: ChangedAccounts | null = null;
 
   /** Throws `BooksLocked` while another program has locked the file. */
   constructor(file: string, unit: number) {
@@ -119,9 +122,13 @@ export class BooksWriter {
   #write(fold: Fold): void {
     const meta = readMeta(this.#database);
     if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
-    assertDenseHandles(fold, this.#accountCount.get() as number);
+    const known = this.#accountCount.get() as number;
+    assertDenseHandles(fold, known);
     const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
-    this.#bulk.putAccounts(fold.accounts);
+    if (hasAccountChanges(formatVersion)) {
+      this.#changedAccounts ??= new ChangedAccounts(this.#database, this.#bulk);
+      this.#changedAccounts.put(fold.accounts, known);
+    } else this.#bulk.putAccounts(fold.accounts);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
     this.#ids.insert(fold.transfers, formatVersion);
     this.#userData.insert(fold.transfers);
