@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { BLOCK, ChangingTree, type NodeRow } from './changing-tree.ts';
+import { ChangingTree, type NodeRow, ROW_NODES } from './changing-tree.ts';
 import { root } from './testing/expected-seal.ts';
 
 /** Any function will do for which it matters what is left and what is right. */
@@ -8,12 +8,17 @@ const join = (left: number, right: number) => (Math.imul(left, 31) + (right ^ 0x
 
 class NumberRow implements NodeRow {
   readonly nodeWords = 1;
-  readonly words = new Uint32Array(4 + BLOCK);
+  readonly words = new Uint32Array(4 + ROW_NODES);
   readonly start = 4;
   readonly leaves: number[] = [];
+  readonly #picked = new Uint32Array(ROW_NODES);
 
-  writeLeaves(first: number, count: number): void {
-    this.words.set(this.leaves.slice(first, first + count), this.start);
+  pickLeaves(first: number, count: number, place: number): void {
+    this.#picked.set(this.leaves.slice(first, first + count), place);
+  }
+
+  writeLeaves(count: number): void {
+    this.words.set(this.#picked.subarray(0, count), this.start);
   }
 
   joinPairs(pairs: number): void {

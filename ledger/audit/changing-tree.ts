@@ -2,19 +2,25 @@ import { copyWords } from '../words.ts';
 import { NodePages } from './node-pages.ts';
 
 /**
- * One node is kept for so many of the level below. Those between are worked out again each time.
+ * One node is kept for so many of the level below. Those between are worked out again each time, so
+ * larger blocks take less memory, and more hashes for a change.
  */
-export const BLOCK = 16;
-const BLOCK_SHIFT = 4;
+const BLOCK = 4;
+const BLOCK_SHIFT = 2;
+/** So many blocks are worked on together, for a hasher is fast only with many messages. */
+const ROW_BLOCKS = 64;
+export const ROW_NODES = ROW_BLOCKS * BLOCK;
 
-/** A kind of tree tells how its nodes are made, in a row of BLOCK nodes. */
+/** A kind of tree tells how its nodes are made, in a row of ROW_NODES. */
 export interface NodeRow {
   readonly nodeWords: number;
   readonly words: Uint32Array;
   /** The row starts at this word. */
   readonly start: number;
-  /** Puts the nodes of leaves from number `first` on into the row; BLOCK at the most. */
-  writeLeaves(first: number, count: number): void;
+  /** Picks the leaves of one block, from number `first` on, for the row's nodes from `place` on. */
+  pickLeaves(first: number, count: number, place: number): void;
+  /** Puts the nodes of all leaves that were picked into the row. */
+  writeLeaves(count: number): void;
   /** Joins the first two nodes, the next two and so on. The results stand at the row's start. */
   joinPairs(pairs: number): void;
 }
@@ -45,15 +51,8 @@ export class ChangingTree {
       if (level === this.#levels.length) this.#levels.push(new NodePages(this.#row.nodeWords));
       const nodes = this.#levels[level]!;
       nodes.grow(Math.ceil(below / BLOCK));
-      for (const block of blocks) {
-        const first = block * BLOCK;
-        const count = Math.min(BLOCK, below - first);
-        if (level === 0) this.#row.writeLeaves(first, count);
-        else this.#writeNodes(this.#levels[level - 1]!, first, count);
-        this.#join(count);
-        const { words, start, nodeWords } = this.#row;
-        copyWords(words, start, nodes.pageOf(block), nodes.offsetOf(block), nodeWords);
-      }
+      for (let from = 0; from < blocks.length; from += ROW_BLOCKS)
+        this.#renew(level, below, blocks.slice(from, from + ROW_BLOCKS));
       if (nodes.count === 1) return;
       below = nodes.count;
       blocks = blocksOf(blocks);
@@ -65,15 +64,35 @@ export class ChangingTree {
     return this.#levels.at(-1)!.pageOf(0).slice(0, this.#row.nodeWords);
   }
 
-  #writeNodes(nodes: NodePages, first: number, count: number): void {
+  /** Only the last block of a level can be short, so no pair reaches from one block into the next. */
+  #renew(level: number, below: number, blocks: readonly number[]): void {
     const { words, start, nodeWords } = this.#row;
-    copyWords(nodes.pageOf(first), nodes.offsetOf(first), words, start, count * nodeWords);
+    const [lower, nodes] = [level === 0 ? null : this.#levels[level - 1]!, this.#levels[level]!];
+    let place = 0;
+    for (const block of blocks) {
+      const first = block * BLOCK;
+      const count = Math.min(BLOCK, below - first);
+      const to = start + place * nodeWords;
+      if (lower === null) this.#row.pickLeaves(first, count, place);
+      else copyWords(lower.pageOf(first), lower.offsetOf(first), words, to, count * nodeWords);
+      place += count;
+    }
+    if (lower === null) this.#row.writeLeaves(place);
+    this.#joinBlocks(place);
+    for (const [i, block] of blocks.entries())
+      copyWords(
+        words,
+        start + i * nodeWords,
+        nodes.pageOf(block),
+        nodes.offsetOf(block),
+        nodeWords,
+      );
   }
 
-  /** Joins all nodes of the row. One without a partner goes up as it is. */
-  #join(count: number): void {
+  /** Leaves one node for each block of the row. A node without a partner goes up as it is. */
+  #joinBlocks(count: number): void {
     const { words, start, nodeWords } = this.#row;
-    for (let left = count; left > 1; left = (left + 1) >>> 1) {
+    for (let round = 0, left = count; round < BLOCK_SHIFT; round += 1, left = (left + 1) >>> 1) {
       const pairs = left >>> 1;
       const isOdd = left % 2 === 1;
       // Joining may write over the last node.

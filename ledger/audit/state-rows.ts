@@ -1,7 +1,7 @@
 import { HASH_BYTES, STATE_WORDS } from '../audit-layout.ts';
 import { copyWords } from '../words.ts';
 import type { AccountStates } from './account-states.ts';
-import { BLOCK, type NodeRow } from './changing-tree.ts';
+import { type NodeRow, ROW_NODES } from './changing-tree.ts';
 import { HASHER_START, type Hasher } from './hasher.ts';
 import type { NodePages } from './node-pages.ts';
 import { addSums, SUM_NODE_WORDS, SumNodeWord, writeAccountSums } from './sum-node.ts';
@@ -13,8 +13,8 @@ const HASH_WORDS = HASH_BYTES / 4;
 
 // These are words of the hasher's memory: states in hand, hashes of them or of pairs, and the row.
 const STATES = HASHER_START / 4;
-const HASHES = STATES + BLOCK * STATE_WORDS;
-const ROW = HASHES + BLOCK * HASH_WORDS;
+const HASHES = STATES + ROW_NODES * STATE_WORDS;
+const ROW = HASHES + ROW_NODES * HASH_WORDS;
 
 /** The nodes are those of the tree over the states of all accounts. */
 export class AccountRow implements NodeRow {
@@ -30,15 +30,13 @@ export class AccountRow implements NodeRow {
     this.#hasher = hasher;
   }
 
-  writeLeaves(first: number, count: number): void {
+  pickLeaves(first: number, count: number, place: number): void {
     const states = this.#states;
-    copyWords(
-      states.pageOf(first),
-      states.offsetOf(first),
-      this.words,
-      STATES,
-      count * STATE_WORDS,
-    );
+    const to = STATES + place * STATE_WORDS;
+    copyWords(states.pageOf(first), states.offsetOf(first), this.words, to, count * STATE_WORDS);
+  }
+
+  writeLeaves(count: number): void {
     this.#hasher.hash(LEAF, STATE_WORDS * 4, STATES * 4, ROW * 4, count);
   }
 
@@ -64,16 +62,20 @@ export class SumRow implements NodeRow {
     this.#hasher = hasher;
   }
 
-  writeLeaves(first: number, count: number): void {
+  pickLeaves(first: number, count: number, place: number): void {
     const { words } = this;
     const states = this.#states;
     const members = this.#members.pageOf(first);
     const at = this.#members.offsetOf(first);
     for (let i = 0; i < count; i += 1) {
       const account = members[at + i]!;
-      const to = STATES + i * STATE_WORDS;
+      const to = STATES + (place + i) * STATE_WORDS;
       copyWords(states.pageOf(account), states.offsetOf(account), words, to, STATE_WORDS);
     }
+  }
+
+  writeLeaves(count: number): void {
+    const { words } = this;
     this.#hasher.hash(LEAF, STATE_WORDS * 4, STATES * 4, HASHES * 4, count);
     for (let i = 0; i < count; i += 1) {
       const node = ROW + i * SUM_NODE_WORDS;
