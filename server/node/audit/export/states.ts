@@ -40,8 +40,11 @@ export function* exportStates(
   }
   const sealed = new SealedStates(pick());
   const numbers = picked.subarray(0, count);
-  for (const number of numbers) {
-    yield { path: `${path}.bin`, bytes: bytesOf(store.stateAt(number, epoch)!) };
+  for (const states of store.statesAt(epoch, accounts)) {
+    for (let at = 0; at < states.length; at += STATE_WORDS) {
+      if (!includesState(scope, states, at)) continue;
+      yield { path: `${path}.bin`, bytes: bytesOf(states.slice(at, at + STATE_WORDS)) };
+    }
   }
   const beside = sealed.besideAccounts(numbers);
   yield { path: `${path}.proof`, bytes: rowsProof(accounts, numbers, beside) };

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
 import { afterAll, describe, expect, it } from 'vitest';
 import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { MemoryHashes } from '../../../../ledger/audit/memory-hashes.ts';
@@ -118,6 +119,33 @@ describe('seals', () => {
     expect(store.sealOf(2)?.epoch).toBe(4);
     expect(store.sealOf(5)).toBeNull();
     store.close();
+  });
+
+  it('of a file of version 1 are read as they are, and stay with its checkpoints', () => {
+    const file = newFile();
+    let store = open(file);
+    store.addSeal(sealFold(1, 10, []), 0);
+    store.addCheckpoint({ size: 11, timestamp: 5, note: 'signed' });
+    store.close();
+    const first = new Sqlite(file);
+    first.exec('DROP TABLE states; PRAGMA user_version = 1');
+    for (const account of [0, 1, 2])
+      first.prepare('INSERT INTO state VALUES (?, 1, ?)').run(account, Buffer.alloc(128, 9));
+    first.close();
+    const reader = AuditStore.openToRead(file, 'key');
+    const of = (epoch: number) =>
+      [...reader.statesAt(epoch, 3)].flatMap((states) =>
+        [0, 32, 64].map((at) => states[at]! & 0xff),
+      );
+    expect(of(1)).toEqual([9, 9, 9]);
+    store = open(file);
+    store.addSeal(sealFold(2, 20, [1]), 0);
+    expect([of(1), of(2)]).toEqual([
+      [9, 9, 9],
+      [9, 2, 9],
+    ]);
+    expect(store.newestCheckpoint()?.note).toBe('signed');
+    for (const opened of [reader, store]) opened.close();
   });
 });
 

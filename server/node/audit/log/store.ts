@@ -2,38 +2,24 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database, type Statement, type Transaction } from 'better-sqlite3';
-import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { AuditImage, SealFold } from '../../../../ledger/audit/seal-fold.ts';
 import type { AuditCursor } from '../../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { rootAt, type TreeHead } from '../../../../ledger/audit/tree.ts';
-import { STATE_WORDS } from '../../../../ledger/audit-layout.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
+import { STATES_TABLE, StateStore } from './state-store.ts';
 import { TileStore } from './tile-store.ts';
 
-/** A file of another version is removed and made anew from the books. */
-const STORE_VERSION = 1;
+/** Version 1 lacks the table `states`. A file of an unknown version is made anew from the books. */
+const STORE_VERSION = 2;
+const VERSIONS = [1, STORE_VERSION];
 const FILE_ENDS = ['', '-wal', '-shm'];
 const CACHE_KIB = 2 * 1_024;
 const PAGE_BYTES = 4_096;
 /** The WAL may take 4 MiB. */
 const WAL_PAGES = 1_024;
-/** This many states are read at once. */
-const STATES_READ = 4_096;
-
-/**
- * The statement gives one row for each account, which is null if the account has no state. A
- * statement for each account would take seven times as long.
- */
-const STATES_AT = `
-  WITH RECURSIVE wanted (number) AS (
-    SELECT :from UNION ALL SELECT number + 1 FROM wanted WHERE number + 1 < :to
-  )
-  SELECT (SELECT state FROM state WHERE account = number AND epoch <= :epoch ORDER BY epoch DESC LIMIT 1)
-  FROM wanted
-`;
 
 /**
  * - log: the first key of the log, as C2SP's vkey. With another secret nothing in the file would be
@@ -41,7 +27,8 @@ const STATES_AT = `
  * - tile: hashes of 32 bytes, 256 in a full tile. Level 0 has the leaves, and hash n of level l + 1
  *   is the root of tile n of level l.
  * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
- * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row.
+ * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
+ *   version 1 wrote them here (state-store.ts).
  * - seal: the fields of `SealFold`, and the generation of the log's key at the seal.
  * - checkpoint: cosigned checkpoints. The newest ones stay, and the first one that covers each
  *   seal.
@@ -123,9 +110,8 @@ export class AuditStore {
   readonly tiles: TileStore;
   readonly #database: Database;
   readonly #inTransaction: Transaction<(work: () => unknown) => unknown>;
+  readonly #states: StateStore;
   readonly #addMark: Statement;
-  readonly #addState: Statement;
-  readonly #stateAt: Statement;
   readonly #newestCheckpoint: Statement;
   readonly #checkpointBefore: Statement;
   readonly #sealBetween: Statement;
@@ -138,13 +124,8 @@ export class AuditStore {
     this.#database = database;
     this.#inTransaction = database.transaction((work: () => unknown) => work());
     this.tiles = new TileStore(database);
+    this.#states = new StateStore(database);
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
-    this.#addState = database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
-    this.#stateAt = database
-      .prepare(
-        'SELECT state FROM state WHERE account = ? AND epoch <= ? ORDER BY epoch DESC LIMIT 1',
-      )
-      .pluck();
     // Servers with many units keep hundreds of checkpoints a second, so these statements are
     // prepared once.
     const newest = 'SELECT * FROM checkpoint ORDER BY size DESC LIMIT 1';
@@ -159,7 +140,7 @@ export class AuditStore {
   }
 
   /**
-   * Makes the file if there is none, or one of another version. `firstKey` is the log's first
+   * Makes the file if there is none, or one of an unknown version. `firstKey` is the log's first
    * verifier key. Throws `other_secret` if the file was made with another one.
    */
   static openToWrite(file: string, firstKey: string): AuditStore {
@@ -169,8 +150,8 @@ export class AuditStore {
     // An empty file needs no sync.
     database.pragma('synchronous = OFF');
     database.pragma('journal_mode = WAL');
-    const version = database.pragma('user_version', { simple: true });
-    if (version !== 0 && version !== STORE_VERSION) {
+    const version = versionOf(database);
+    if (version !== 0 && !VERSIONS.includes(version)) {
       database.close();
       removeStore(file);
       return AuditStore.openToWrite(file, firstKey);
@@ -178,7 +159,7 @@ export class AuditStore {
     const create = database.transaction(() => {
       database.exec(TABLES);
       database.prepare('INSERT INTO log VALUES (?)').run(firstKey);
-      database.pragma(`user_version = ${STORE_VERSION}`);
+      addStates(database);
     });
     if (version === 0) create.immediate();
     // SQLite syncs only at checkpoints of the WAL. These are rare, because transfers wait for the
@@ -187,16 +168,17 @@ export class AuditStore {
     database.pragma(`wal_autocheckpoint = ${WAL_PAGES}`);
     database.pragma(`journal_size_limit = ${WAL_PAGES * PAGE_BYTES}`);
     assertKey(database, firstKey);
+    if (version === 1) database.transaction(addStates).immediate(database);
     return new AuditStore(database);
   }
 
   /**
    * Opens the file for exports and proofs, even while a server writes it. Throws `other_secret`,
-   * and `other_release` if the file has another version.
+   * and `other_release` if the file has an unknown version.
    */
   static openToRead(file: string, firstKey: string): AuditStore {
     const database = open(file, true);
-    if (database.pragma('user_version', { simple: true }) !== STORE_VERSION) {
+    if (!VERSIONS.includes(versionOf(database))) {
       database.close();
       const text = `${file} is of another release; a server of this one makes it anew`;
       throw new EvenkeelError('other_release', `other_release: ${text}`);
@@ -253,12 +235,7 @@ export class AuditStore {
   /** Also writes all hashes up to the seal, so that a log can continue from here. */
   addSeal(seal: SealFold, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
-    for (const { accounts, states } of changed) {
-      for (const [i, account] of accounts.entries()) {
-        const state = states.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS);
-        this.#addState.run(account, epoch, bytesOf(state));
-      }
-    }
+    this.#states.add(epoch, accountCount, changed);
     this.tiles.flush();
     const add = `INSERT OR REPLACE INTO seal VALUES (:epoch, :after, :leaf, :timestamp, :accountCount,
       :row, :event, :generation, :record, :content)`;
@@ -323,28 +300,12 @@ export class AuditStore {
     return { leaf, record, cursor, states: this.statesAt(epoch, accounts) };
   }
 
-  /** Gives the STATE_WORDS of an account at the seal of an epoch, or null if it did not exist. */
-  stateAt(account: number, epoch: number): Uint32Array | null {
-    const state = this.#stateAt.get(account, epoch) as Buffer | undefined;
-    return state === undefined ? null : wordsOf(state);
-  }
-
   /**
    * Yields the states of the accounts 0 to count - 1 at the seal of an epoch, some thousands at a
    * time.
    */
-  *statesAt(epoch: number, count: number): Iterable<Uint32Array> {
-    const statesAt = this.#database.prepare(STATES_AT).pluck();
-    for (let from = 0; from < count; from += STATES_READ) {
-      const to = Math.min(from + STATES_READ, count);
-      const found = statesAt.all({ from, to, epoch }) as (Buffer | null)[];
-      const missing = found.indexOf(null);
-      if (missing !== -1) {
-        const text = `${this.#database.name} lacks account ${from + missing}`;
-        throw new AuditError('audit_damaged', text);
-      }
-      yield wordsOf(Buffer.concat(found as Buffer[]));
-    }
+  statesAt(epoch: number, count: number): Iterable<Uint32Array> {
+    return this.#states.at(epoch, count);
   }
 
   /**
@@ -412,6 +373,15 @@ function assertKey(database: Database, firstKey: string): void {
   database.close();
   const text = `${database.name} was made with another secret: put the former first line of audit.secretFile back, or remove the folder, which begins a new audit log`;
   throw new EvenkeelError('other_secret', `other_secret: ${text}`);
+}
+
+function versionOf(database: Database): number {
+  return database.pragma('user_version', { simple: true }) as number;
+}
+
+function addStates(database: Database): void {
+  database.exec(STATES_TABLE);
+  database.pragma(`user_version = ${STORE_VERSION}`);
 }
 
 function open(file: string, readonly: boolean): Database {

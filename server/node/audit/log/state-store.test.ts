@@ -1,0 +1,99 @@
+import Sqlite from 'better-sqlite3';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
+import { STATE_WORDS } from '../../../../ledger/audit-layout.ts';
+import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
+
+const FIRST_TABLE = `CREATE TABLE state (account, epoch, state, PRIMARY KEY (account, epoch))`;
+
+/** A state's first and last word tell the account, and the epoch of its change. */
+function statesOf(accounts: readonly number[], epochOf: (account: number) => number): Uint32Array {
+  const states = new Uint32Array(accounts.length * STATE_WORDS);
+  for (const [i, account] of accounts.entries()) {
+    states[i * STATE_WORDS] = account;
+    states[(i + 1) * STATE_WORDS - 1] = epochOf(account);
+  }
+  return states;
+}
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
+/** The first `firstSeals` are stored as the first version of a file did. */
+function sealing(firstSeals = 0) {
+  const database = new Sqlite(':memory:');
+  database.exec(FIRST_TABLE);
+  const store = new StateStore(database);
+  const single = database.prepare('INSERT INTO state VALUES (?, ?, ?)');
+  /** For each seal, these are the epochs in which its accounts last changed. */
+  const seals: number[][] = [];
+  const seal = (count: number, isChanged: (account: number) => boolean): void => {
+    const [before, epoch] = [seals.at(-1) ?? [], seals.length + 1];
+    const changed = upTo(count).filter((account) => account >= before.length || isChanged(account));
+    const now = [...before];
+    for (const account of changed) now[account] = epoch;
+    seals.push(now);
+    if (epoch <= firstSeals) {
+      for (const account of changed)
+        single.run(account, epoch, bytesOf(statesOf([account], () => epoch)));
+      return;
+    }
+    if (epoch === firstSeals + 1) database.exec(STATES_TABLE);
+    const chunks = upTo(Math.ceil(changed.length / 3_000))
+      .map((i) => changed.slice(i * 3_000, (i + 1) * 3_000))
+      .map((some) => ({ accounts: Uint32Array.from(some), states: statesOf(some, () => epoch) }));
+    store.add(epoch, count, chunks);
+  };
+  const expectAllSeals = (): void => {
+    for (const [i, epochs] of seals.entries()) {
+      const read = Buffer.concat([...store.at(i + 1, epochs.length)].map(bytesOf));
+      const expected = statesOf(upTo(epochs.length), (account) => epochs[account]!);
+      expect(read.equals(bytesOf(expected)), `epoch ${i + 1}`).toBe(true);
+    }
+  };
+  const whole = (): unknown[] =>
+    database.prepare('SELECT epoch, region FROM states WHERE behind = 0 ORDER BY 1, 2').raw().all();
+  return { database, store, seal, expectAllSeals, whole };
+}
+
+test('the states of every seal can be read, also those that the first version stored', () => {
+  const step = fc.record({
+    added: fc.nat(6),
+    every: fc.integer({ min: 1, max: 5 }),
+    at: fc.nat(4),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 25, size: 'max' }), fc.nat(3), (steps, firstSeals) => {
+      const { seal, expectAllSeals } = sealing(firstSeals);
+      let count = 0;
+      for (const { added, every, at } of steps) {
+        count += count < 20 ? added : added >> 2;
+        seal(count, (account) => account % every === at);
+      }
+      expectAllSeals();
+    }),
+    { numRuns: 60 },
+  );
+});
+
+test('regions that fall due together are written whole one after the other', () => {
+  const { seal, expectAllSeals, whole } = sealing();
+  for (let i = 0; i < 7; i += 1) seal(REGION_ACCOUNTS + 100, (account) => account % 2 === i % 2);
+  expect(whole()).toEqual([
+    [1, 0],
+    [1, 1],
+    [5, 0],
+    [6, 1],
+  ]);
+  expectAllSeals();
+});
+
+test.each([
+  ['DELETE FROM states WHERE epoch = 1', 'lacks account 1'],
+  [`UPDATE states SET states = x'01020304' WHERE epoch = 2`, 'has broken states'],
+])('states are not made up after %s', (sql, text) => {
+  const { database, store, seal } = sealing();
+  for (let i = 0; i < 2; i += 1) seal(3, (account) => account === 0);
+  database.exec(sql);
+  expect(() => [...store.at(2, 3)]).toThrow(text);
+});

@@ -1,0 +1,180 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { AuditError } from '../../../../ledger/audit/error.ts';
+import type { StateChunk } from '../../../../ledger/audit/seal-fold.ts';
+import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
+import { STATE_WORDS } from '../../../../ledger/audit-layout.ts';
+import { copyWords } from '../../../../ledger/words.ts';
+import { wordsOf } from '../../books/file/sealed.ts';
+
+/** Accounts form regions by their numbers. All states of a region take 1 MiB. */
+export const REGION_ACCOUNTS = 8_192;
+/** A row has all states of its region once so many times as many have changed since the last. */
+const DUE_TIMES = 2;
+/** Regions fall due together. A seal writes one of them whole, and others only when they are here. */
+const OVERDUE_TIMES = 3;
+
+/**
+ * A row has those accounts of a region that changed with a seal: their numbers and their STATE_WORDS.
+ * Rows are only appended, for a row of each account would rewrite a page for each change. `behind`
+ * counts the states since the region's last row with all of them, which ends a reader's way back.
+ */
+export const STATES_TABLE = `CREATE TABLE states (
+    region INTEGER NOT NULL,
+    epoch INTEGER NOT NULL,
+    behind INTEGER NOT NULL,
+    accounts BLOB NOT NULL,
+    states BLOB NOT NULL,
+    PRIMARY KEY (region, epoch)
+  ) STRICT`;
+
+const NEWEST_FIRST = 'FROM states WHERE region = ? AND epoch <= ? ORDER BY epoch DESC';
+const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
+
+/**
+ * Reads what a file's first version stored. It gives one row for each account, which is null if the
+ * account has no state. A statement for each account would take seven times as long.
+ */
+const SINGLE_STATES = `
+  WITH RECURSIVE wanted (number) AS (
+    SELECT :from UNION ALL SELECT number + 1 FROM wanted WHERE number + 1 < :to
+  )
+  SELECT (SELECT state FROM state WHERE account = number AND epoch <= :epoch ORDER BY epoch DESC LIMIT 1)
+  FROM wanted
+`;
+
+/** Keeps the states of a unit's accounts at each of its seals. */
+export class StateStore {
+  readonly #database: Database;
+  /** Whoever only reads may have a file of the first version, so these are prepared late. */
+  #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** The unit has `count` accounts at this seal. */
+  add(epoch: number, count: number, changed: Iterable<StateChunk>): void {
+    this.#writing ??= {
+      behind: this.#database.prepare(`SELECT behind ${NEWEST_FIRST} LIMIT 1`).pluck(),
+      add: this.#database.prepare('INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)'),
+    };
+    const { behind: behindOf, add } = this.#writing;
+    let dueTimes = DUE_TIMES;
+    for (const { accounts, states } of byRegion(changed)) {
+      const region = regionOf(accounts[0]!);
+      const size = sizeOf(region, count);
+      const before = (behindOf.get(region, epoch - 1) as number | undefined) ?? 0;
+      const behind = accounts.length === size ? 0 : before + accounts.length;
+      if (behind < size * dueTimes) {
+        add.run(region, epoch, behind, bytesOf(accounts), bytesOf(states));
+        continue;
+      }
+      const all = new Region(region, size);
+      all.fill({ accounts, states });
+      this.#complete(all, epoch - 1);
+      const numbers = Uint32Array.from({ length: size }, (_, i) => all.first + i);
+      add.run(region, epoch, 0, bytesOf(numbers), bytesOf(all.states));
+      dueTimes = OVERDUE_TIMES;
+    }
+  }
+
+  /** Yields the states of the accounts 0 to count - 1 at the seal of an epoch, region by region. */
+  *at(epoch: number, count: number): Generator<Uint32Array> {
+    for (let number = 0; number * REGION_ACCOUNTS < count; number += 1) {
+      const region = new Region(number, sizeOf(number, count));
+      this.#complete(region, epoch);
+      yield region.states;
+    }
+  }
+
+  #complete(region: Region, epoch: number): void {
+    const database = this.#database;
+    if (database.prepare(HAS_TABLE).get() !== undefined) {
+      const rows = database.prepare(`SELECT accounts, states ${NEWEST_FIRST}`).raw();
+      for (const row of rows.iterate(region.number, epoch) as Iterable<[Buffer, Buffer]>) {
+        if (row[0].length % 4 !== 0 || row[1].length !== row[0].length * STATE_WORDS)
+          throw this.#damage(`has broken states from account ${region.first} on`);
+        region.fill({ accounts: wordsOf(row[0]), states: wordsOf(row[1]) });
+        if (region.missing === 0) return;
+      }
+    }
+    const range = { from: region.first, to: region.first + region.size, epoch };
+    const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
+    for (const [i, state] of single.entries()) {
+      if (region.has(i)) continue;
+      if (state?.length !== STATE_WORDS * 4)
+        throw this.#damage(`lacks account ${region.first + i}`);
+      region.states.set(wordsOf(state), i * STATE_WORDS);
+    }
+  }
+
+  #damage(text: string): AuditError {
+    return new AuditError('audit_damaged', `${this.#database.name} ${text}`);
+  }
+}
+
+/** Collects the states of a region from the newest change back, so the first of each stays. */
+class Region {
+  readonly number: number;
+  readonly first: number;
+  readonly size: number;
+  readonly states: Uint32Array;
+  readonly #filled: Uint8Array;
+  missing: number;
+
+  constructor(number: number, size: number) {
+    this.number = number;
+    this.first = number * REGION_ACCOUNTS;
+    this.size = size;
+    this.states = new Uint32Array(size * STATE_WORDS);
+    this.#filled = new Uint8Array(size);
+    this.missing = size;
+  }
+
+  has(place: number): boolean {
+    return this.#filled[place] === 1;
+  }
+
+  fill({ accounts, states }: StateChunk): void {
+    for (let i = 0; i < accounts.length; i += 1) {
+      const place = accounts[i]! - this.first;
+      if (this.#filled[place] !== 0) continue;
+      copyWords(states, i * STATE_WORDS, this.states, place * STATE_WORDS, STATE_WORDS);
+      this.#filled[place] = 1;
+      this.missing -= 1;
+    }
+  }
+}
+
+function regionOf(account: number): number {
+  return Math.floor(account / REGION_ACCOUNTS);
+}
+
+function sizeOf(region: number, count: number): number {
+  return Math.min(count - region * REGION_ACCOUNTS, REGION_ACCOUNTS);
+}
+
+/** Cuts chunks anew, so that each has all changes of one region. It is good until the next one. */
+function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
+  let length = 0;
+  const taken = (): StateChunk => ({
+    accounts: ACCOUNTS.subarray(0, length),
+    states: STATES.subarray(0, length * STATE_WORDS),
+  });
+  for (const { accounts, states } of changed) {
+    for (let i = 0; i < accounts.length; i += 1) {
+      if (length > 0 && regionOf(accounts[i]!) !== regionOf(ACCOUNTS[0]!)) {
+        yield taken();
+        length = 0;
+      }
+      ACCOUNTS[length] = accounts[i]!;
+      copyWords(states, i * STATE_WORDS, STATES, length * STATE_WORDS, STATE_WORDS);
+      length += 1;
+    }
+  }
+  if (length > 0) yield taken();
+}
+
+/** All stores of a thread share these, for a seal is added without a pause. */
+const ACCOUNTS = new Uint32Array(REGION_ACCOUNTS);
+const STATES = new Uint32Array(REGION_ACCOUNTS * STATE_WORDS);
