@@ -8,8 +8,12 @@ const V8_FLAGS = [
   // Little survives a minor collection, and on a busy machine helpers would only be waited for.
   '--no-parallel-scavenge',
 ];
-/** A Node that doesn't know a flag doesn't start, so this one is given only where it was tried. */
-const V8_FLAGS_OF_NODE_26 = ['--external-memory-accounted-in-global-limit'];
+/** A Node that doesn't know a flag doesn't start, so these are given only where they were tried. */
+const V8_FLAGS_OF_NODE_26 = [
+  '--external-memory-accounted-in-global-limit',
+  // Thousands of lukewarm functions would keep the optimising compiler busy for minutes.
+  '--invocation-count-for-turbofan=20000',
+];
 const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128 << 20}`];
 
 /** Whoever sizes the heap by these flags keeps all settings as they are. */
