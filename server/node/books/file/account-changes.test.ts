@@ -62,7 +62,7 @@ test('accounts read as without the table, while changes wait and after they were
   const { file, maker, book } = booksOf(1_100);
   const older = booksOf(1_100, RuleVersion.accountChanges - 1);
   const waiting: number[] = [];
-  for (const transfers of [40, 40, 40, 40, 40, 400, 1]) {
+  for (const transfers of [90, 90, 90, 90, 90, 400, 1]) {
     book(transfers, 3);
     older.book(transfers, 3);
     waiting.push(waitingIn(file)[0] ?? 0);
@@ -81,9 +81,9 @@ test('changes of a few accounts never wait', () => {
 
 test('each group has its own changes, and a commit takes in one of those that are due', () => {
   const { file, maker, book } = booksOf(GROUP_ACCOUNTS + 4_096);
-  for (let i = 0; i < 3; i += 1) book(2_600);
+  for (let i = 0; i < 3; i += 1) book(5_500);
   expect(waitingIn(file)).toHaveLength(2);
-  book(2_600);
+  book(5_500);
   expect(all(file, 'SELECT number FROM account_group')).toEqual([[1n]]);
   expectSound(file, maker);
 });

@@ -17,16 +17,18 @@ import type { BulkTables } from './bulk.ts';
 
 /** The accounts of a smaller group take so few pages that waiting would save nothing. */
 export const WAITING_ACCOUNTS_MIN = 1_024;
+/** A commit that changes this share of a group's accounts meets each page a dozen times anyway. */
+const DENSE_SHARE = 1 / 4;
 /**
- * A group's changes go into account_row once there are as many as this share of its accounts. Each
- * page then takes a dozen of them, and a start reads a quarter more rows at most.
+ * A group's changes go into account_row once there are as many as this share of its accounts. More
+ * would save writes, and make each start read more.
  */
-const DUE_SHARE = 1 / 4;
+const DUE_SHARE = 1 / 2;
 /**
  * Groups fall due together. A commit takes in one of them, which is up to 10 MiB, and others only once
  * they have this share.
  */
-const OVERDUE_SHARE = 1 / 2;
+const OVERDUE_SHARE = 3 / 4;
 
 const SEALED_BYTES = SEALED_CHANGE_WORDS * WORD_BYTES;
 const APPEND = `INSERT OR FAIL INTO ${CHANGES_TABLE} (place, account, row)
@@ -71,7 +73,7 @@ export class ChangedAccounts {
       const waiting = (this.#waiting.get(group) as number | undefined) ?? 0;
       const mayWait =
         accounts >= WAITING_ACCOUNTS_MIN &&
-        count < accounts * DUE_SHARE &&
+        count < accounts * DENSE_SHARE &&
         waiting + count < accounts * dueShare;
       if (mayWait) this.#add(group, waiting, changed);
       else if (waiting === 0) this.#bulk.putAccounts(changed);
