@@ -29,8 +29,11 @@ export const UNFOLDED_BYTES_SLOW = 32 << 20;
  */
 export const FOLD_BYTES = 8 << 20;
 export const FOLD_AGE_MS = 500;
-/** A unit that applies this much in FOLD_AGE_MS is busy, and waits as long again, up to so often. */
-export const FOLD_BUSY_BYTES = 1 << 20;
+/**
+ * A unit that applies this much in FOLD_AGE_MS is busy, and waits as long again, up to so often. Some
+ * hundred rows with scattered ids or user data already make each commit rewrite whole indexes.
+ */
+export const FOLD_BUSY_BYTES = 64 << 10;
 export const FOLD_DELAYS_MAX = 3;
 /** A gateway holds this much of unanswered requests; beyond that it reads no more. */
 export const GATEWAY_BYTES_MAX = 64 << 20;
@@ -123,8 +126,11 @@ export const READ_HISTORY_ROWS_MAX = 512;
 /** For a page over many units each unit gives at least this many rows, or twice its even share. */
 export const READ_UNIT_ROWS_MIN = 512;
 
-/** Reads of a unit are answered for this long in each turn; the others wait for the next turn. */
-export const READ_TURN_MS = 5;
+/**
+ * Reads of a unit are answered for this long in each turn; the others wait for the next turn. A
+ * transfer takes several turns, and may wait for this long in each.
+ */
+export const READ_TURN_MS = 1;
 /**
  * A feed gives at most this many events at once, and reads at most this many rows of the books for
  * their balances, which takes some 8 ms.
