@@ -268,6 +268,20 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
   );
 
   test(
+    'with a damaged row in its books',
+    async () => {
+      const { root, config } = await copy();
+      const file = join(config.dataDir, 'books', 'unit-1.sqlite');
+      const books = new Database(file);
+      books.exec(`INSERT INTO account_row (id, row) VALUES (x'01', zeroblob(144))`);
+      books.pragma('wal_checkpoint(TRUNCATE)');
+      books.close();
+      await expectRefused(root, config, `${file}: table account_row`);
+    },
+    BUDGET_MS,
+  );
+
+  test(
     'that does not tell any more with which disks its peers came',
     async () => {
       const { root, config } = await copy();

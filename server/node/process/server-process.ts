@@ -11,7 +11,6 @@ import type { LogLine } from '../../core/log-line.ts';
 import { RELEASE, type Release } from '../../core/release.ts';
 import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
-import type { Topology } from '../../core/topology.ts';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
 import { TokenKeys } from '../access/token-keys.ts';
 import { Audit } from '../audit/audit.ts';
@@ -19,6 +18,7 @@ import { AuditCalls } from '../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
 import { AuditKeys } from '../audit/signing/keys.ts';
 import { troublesOf } from '../audit/troubles.ts';
+import { BooksDamage } from '../books/file/checked-file.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { waitForLocks } from '../books/file/wait-for-locks.ts';
 import { openFeed } from '../books/storage/commit-feed.ts';
@@ -35,21 +35,18 @@ import type { Figures } from '../metrics/metrics.ts';
 import { scrape } from '../metrics/scrape.ts';
 import { bind, checkFree } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
-import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
-import { KnownDisks } from '../peers/known-disks.ts';
-import { KnownLogs } from '../peers/known-logs.ts';
-import { PeerLinks } from '../peers/links.ts';
+import type { PeerLinks } from '../peers/links.ts';
 import { Front } from '../services/front.ts';
 import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
 import { feedsOf } from './feeds.ts';
-import { FormerMembers } from './former-members.ts';
-import { memberChannels, membersOf, type NamedServer, openTls, peersAmong } from './members.ts';
+import { memberChannels, openTls } from './members.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
 import { Readiness } from './readiness.ts';
 import { assertRestoredBooks } from './restored-books.ts';
+import { ServerPeers } from './server-peers.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 import { databaseBytes, usageOf } from './usage.ts';
@@ -90,8 +87,7 @@ export class ServerProcess {
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
-  readonly #former = new FormerMembers();
-  readonly #knownLogs: KnownLogs;
+  readonly #peers: ServerPeers;
   readonly #peersTimer: NodeJS.Timeout;
   /** The files of these copies are being deleted. */
   readonly #removals = new Set<Promise<void>>();
@@ -99,8 +95,6 @@ export class ServerProcess {
   #metrics: { close(): void } | null = null;
   #console: { close(): void } | null = null;
   #address = '';
-  #knownTopology: Topology | null = null;
-  #members: readonly NamedServer[];
   #stopping = false;
 
   /**
@@ -182,13 +176,17 @@ export class ServerProcess {
     this.#folder = folder;
     this.#onFatal = onFatal;
     this.#tls = tls;
-    this.#members = membersOf(config, null);
-    this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#members });
+    this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#peers.members });
     const reserveBytes = config.limits.diskReserveBytes;
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log });
-    this.#knownLogs = new KnownLogs(folder.path);
     const epoch = randomInt(1, 2 ** 32);
-    this.links = this.#createLinks(epoch, release, log);
+    this.#peers = new ServerPeers({
+      ...{ config, release, folder, tls, epoch, log },
+      core: () => this.#core,
+      input: (run) => this.#input(run),
+      fatal: (error) => this.#fatal(error),
+    });
+    this.links = this.#peers.links;
     const { enabled, secretFile } = config.audit;
     const audit = enabled && secretFile !== undefined ? { secretFile, ...openFeed() } : null;
     // A thread that nobody closes keeps the process alive, so it starts only after everything that
@@ -201,7 +199,7 @@ export class ServerProcess {
       turn: () =>
         this.#guarded(() => {
           this.#core.turn();
-          this.#knowPeers();
+          this.#peers.followRegistry();
           this.links.flush();
         }),
     });
@@ -213,9 +211,10 @@ export class ServerProcess {
     } catch (error) {
       this.#turns.stop();
       void this.#storage.close();
-      throw error;
+      if (!(error instanceof BooksDamage)) throw error;
+      throw new EvenkeelError('books_rotten', error.message, { cause: error });
     }
-    const channels = memberChannels(() => this.#members, tls);
+    const channels = memberChannels(() => this.#peers.members, tls);
     this.#calls = new ServerCalls(channels);
     this.#audit =
       audit &&
@@ -228,7 +227,7 @@ export class ServerProcess {
       );
     this.#access = openAccess({
       ...{ config, tls, tokenKeys, log, core: this.#core, dataFolder: folder.path },
-      calls: new ServerCalls(memberChannels(() => this.#members, tls)),
+      calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
     this.#gate = new Gate(this.#front, this.#access);
     this.#clientServer = createUserServer(this.#gate);
@@ -251,7 +250,7 @@ export class ServerProcess {
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
       CUT_OFF_POLL_MS,
     );
-    this.#peersTimer = setInterval(() => this.#lookAtPeers(), PEERS_LOOK_MS);
+    this.#peersTimer = setInterval(() => this.#peers.look(), PEERS_LOOK_MS);
   }
 
   /** Gives the host:port of the gRPC services. */
@@ -315,7 +314,7 @@ export class ServerProcess {
     await this.#audit?.close();
     await this.#storage.close();
     await Promise.all(this.#removals);
-    await this.#noteLogs();
+    await this.#peers.noteLogs();
     this.#folder.release();
   }
 
@@ -343,7 +342,7 @@ export class ServerProcess {
     const tls = this.#tls;
     const gate =
       tls !== null && isGuarded(metricsListen)
-        ? { access: this.#access, tls, members: () => this.#members }
+        ? { access: this.#access, tls, members: () => this.#peers.members }
         : null;
     this.#metrics = await serveEndpoint(metricsListen, tls, {
       whyNotReady: () =>
@@ -361,7 +360,7 @@ export class ServerProcess {
     this.#console = await serveConsole(consoleListen, {
       config: this.#config,
       tls: this.#tls,
-      members: () => this.#members,
+      members: () => this.#peers.members,
       askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
       gate: this.#gate,
       services: this.#services,
@@ -429,76 +428,6 @@ export class ServerProcess {
         commitIndex: group?.raft.commit ?? 0,
       })),
     };
-  }
-
-  #createLinks(epoch: number, { protocol }: Release, log: LogLine): PeerLinks {
-    const { server: self, zone, clusterId, links, limits } = this.#config;
-    const knownDisks = new KnownDisks(this.#folder.path);
-    return new PeerLinks({
-      self,
-      zone,
-      epoch,
-      clusterId,
-      protocol,
-      disk: this.#folder.disk,
-      // The folder keeps the founders of the first start. The configuration may have changed since.
-      founders: [...this.#folder.founders].sort((a, b) => a - b),
-      diskRefusal: (hello) =>
-        knownDisks.refusalOf(hello.serverId, hello.disk) ?? this.#olderLogRefusal(hello),
-      logEnd: () => this.#core.logEnd,
-      peers: peersAmong(this.#members, self),
-      tls: this.#tls,
-      links,
-      bulkQueueBytesMax: limits.peerQueueBytes,
-      receive: (from, message) => {
-        if (!this.#former.has(from)) this.#input(() => this.#core.receive(from, message));
-      },
-      onPeerDown: (id) => this.#input(() => this.#core.serverDown(id)),
-      onDisowned: (by, reason) =>
-        this.#fatal(
-          new EvenkeelError(
-            'disk_replaced',
-            `disk_replaced: server ${by} refuses this one: ${reason}`,
-          ),
-        ),
-      onPeerUp: (id) => this.#input(() => this.#core.serverReconnected(id)),
-      log,
-    });
-  }
-
-  #lookAtPeers(): void {
-    void this.#noteLogs();
-    // Without TLS a removed server could say that it is any other.
-    if (this.#tls === null) return;
-    const { registry, units } = this.#core;
-    const groups = [registry, ...units].map(({ group }) => group);
-    const { removed = [], layout } = registry.topology ?? {};
-    this.#former.look(removed, groups, layout?.placements ?? []);
-  }
-
-  #noteLogs(): Promise<void> {
-    return this.#knownLogs.note(this.#core.health.peers);
-  }
-
-  #olderLogRefusal({ serverId, epoch, logEnd }: Hello): HelloRefusal | null {
-    const hasOlder =
-      this.#core.hasOlderLog(serverId, epoch, logEnd) || this.#knownLogs.hasOlder(serverId, logEnd);
-    if (!hasOlder) return null;
-    return otherDisk(
-      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Remove it ('evenkeel member remove') and add it under a new id`,
-    );
-  }
-
-  /**
-   * The registry's log brings new servers. Connections to servers that leave stay open, for these
-   * may have yet to learn of it.
-   */
-  #knowPeers(): void {
-    const { topology } = this.#core.registry;
-    if (topology === this.#knownTopology) return;
-    this.#knownTopology = topology;
-    this.#members = membersOf(this.#config, topology);
-    for (const peer of peersAmong(this.#members, this.#config.server)) this.links.add(peer);
   }
 
   #environment(epoch: number, log: LogLine): Environment {

@@ -1,0 +1,123 @@
+import { EvenkeelError } from '../../core/error.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import type { Release } from '../../core/release.ts';
+import type { Server } from '../../core/server/server.ts';
+import type { Topology } from '../../core/topology.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { DataFolder } from '../files/data-folder.ts';
+import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
+import { KnownDisks } from '../peers/known-disks.ts';
+import { KnownLogs } from '../peers/known-logs.ts';
+import { PeerLinks } from '../peers/links.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
+import { FormerMembers } from './former-members.ts';
+import { membersOf, type NamedServer, peersAmong } from './members.ts';
+
+export interface ServerPeersOptions {
+  readonly config: ServerConfig;
+  readonly release: Release;
+  readonly folder: DataFolder;
+  readonly tls: ServerTls | null;
+  readonly epoch: number;
+  readonly log: LogLine;
+  /** The core sends while it opens, so it is made after the links. */
+  core(): Server;
+  /** Runs a call into the core, and asks for a turn. */
+  input(run: () => void): void;
+  fatal(error: Error): void;
+}
+
+/** Keeps a server's links to the other members, and decides whom of them it still believes. */
+export class ServerPeers {
+  readonly links: PeerLinks;
+  readonly #options: ServerPeersOptions;
+  readonly #former = new FormerMembers();
+  readonly #knownLogs: KnownLogs;
+  #knownTopology: Topology | null = null;
+  #members: readonly NamedServer[];
+
+  constructor(options: ServerPeersOptions) {
+    this.#options = options;
+    this.#members = membersOf(options.config, null);
+    this.#knownLogs = new KnownLogs(options.folder.path);
+    this.links = this.#createLinks();
+  }
+
+  get members(): readonly NamedServer[] {
+    return this.#members;
+  }
+
+  /**
+   * The registry's log brings new servers. Connections to servers that leave stay open, for these
+   * may have yet to learn of it.
+   */
+  followRegistry(): void {
+    const { config, core } = this.#options;
+    const { topology } = core().registry;
+    if (topology === this.#knownTopology) return;
+    this.#knownTopology = topology;
+    this.#members = membersOf(config, topology);
+    for (const peer of peersAmong(this.#members, config.server)) this.links.add(peer);
+  }
+
+  /** Call this every few seconds. */
+  look(): void {
+    void this.noteLogs();
+    // Without TLS a removed server could say that it is any other.
+    if (this.#options.tls === null) return;
+    const { registry, units } = this.#options.core();
+    const groups = [registry, ...units].map(({ group }) => group);
+    const { removed = [], layout } = registry.topology ?? {};
+    this.#former.look(removed, groups, layout?.placements ?? []);
+  }
+
+  noteLogs(): Promise<void> {
+    return this.#knownLogs.note(this.#options.core().health.peers);
+  }
+
+  #createLinks(): PeerLinks {
+    const { config, release, folder, tls, epoch, log, core, input, fatal } = this.#options;
+    const { server: self, zone, clusterId, links, limits } = config;
+    const knownDisks = new KnownDisks(folder.path);
+    return new PeerLinks({
+      self,
+      zone,
+      epoch,
+      clusterId,
+      protocol: release.protocol,
+      disk: folder.disk,
+      // The folder keeps the founders of the first start. The configuration may have changed since.
+      founders: [...folder.founders].sort((a, b) => a - b),
+      diskRefusal: (hello) =>
+        knownDisks.refusalOf(hello.serverId, hello.disk) ?? this.#olderLogRefusal(hello),
+      logEnd: () => core().logEnd,
+      peers: peersAmong(this.#members, self),
+      tls,
+      links,
+      bulkQueueBytesMax: limits.peerQueueBytes,
+      receive: (from, message) => {
+        if (!this.#former.has(from)) input(() => core().receive(from, message));
+      },
+      onPeerDown: (id) => input(() => core().serverDown(id)),
+      onDisowned: (by, reason) =>
+        fatal(
+          new EvenkeelError(
+            'disk_replaced',
+            `disk_replaced: server ${by} refuses this one: ${reason}`,
+          ),
+        ),
+      onPeerUp: (id) => input(() => core().serverReconnected(id)),
+      log,
+    });
+  }
+
+  #olderLogRefusal({ serverId, epoch, logEnd }: Hello): HelloRefusal | null {
+    const hasOlder =
+      this.#options.core().hasOlderLog(serverId, epoch, logEnd) ||
+      this.#knownLogs.hasOlder(serverId, logEnd);
+    if (!hasOlder) return null;
+    return otherDisk(
+      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Remove it ('evenkeel member remove') and add it under a new id`,
+    );
+  }
+}
