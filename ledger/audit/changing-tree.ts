@@ -7,7 +7,7 @@ import { NodePages } from './node-pages.ts';
  */
 const BLOCK = 4;
 const BLOCK_SHIFT = 2;
-/** So many blocks are worked on together, for a hasher is fast only with many messages. */
+/** The tree works on this many blocks together, for a hasher is fast only with many messages. */
 const ROW_BLOCKS = 64;
 export const ROW_NODES = ROW_BLOCKS * BLOCK;
 

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import Sqlite from 'better-sqlite3';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
@@ -18,6 +19,7 @@ class Bank {
   readonly storeFile = join(folder, `${++files}.sqlite`);
   readonly told: string[] = [];
   released = 0;
+  areUpgraded = false;
   nowMs = 1_000_000;
   /** Reading the books fails with this error. */
   failure: Error | null = null;
@@ -51,6 +53,7 @@ class Bank {
         },
         transfers: () => this.#transfers,
         transfersAfter: (row) => (row === 0n ? this.#transfers : 0),
+        areUpgraded: () => this.areUpgraded,
         close: () => {},
       }),
     });
@@ -88,6 +91,20 @@ describe('a follower', () => {
     expect(bank.follow()).toEqual(whole);
     expect(bank.told).toEqual([expect.stringMatching(/^warn unit 1: .*damaged, and made anew/)]);
     expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
+  });
+
+  it('keeps a store that the first release opens, for as long as that opens the books', () => {
+    const bank = new Bank();
+    const versionAfterFollowing = () => {
+      bank.follower.news();
+      bank.follow();
+      const file = new Sqlite(bank.storeFile, { readonly: true });
+      onTestFinished(() => void file.close());
+      return file.pragma('user_version', { simple: true });
+    };
+    expect(versionAfterFollowing()).toBe(1);
+    bank.areUpgraded = true;
+    expect(versionAfterFollowing()).toBe(2);
   });
 
   it('says once that it stands still, and tries again, also when the clock was set back', () => {

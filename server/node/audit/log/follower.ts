@@ -13,6 +13,8 @@ export interface FollowedBooks extends AuditSource {
   transfers(): number;
   /** Counts the rows of transfers after this timestamp. */
   transfersAfter(row: bigint): number;
+  /** Tells whether releases that know only the first version of the store refuse these books. */
+  areUpgraded(): boolean;
   close(): void;
 }
 
@@ -124,11 +126,12 @@ export class Follower {
     this.#failedMs = null;
     const { openBooks, nowMs } = this.#options;
     this.#open ??= this.#openStore();
-    const { log } = this.#open;
+    const { log, store } = this.#open;
     if (this.#books === null) {
       this.#books = openBooks();
       this.#transfers = this.#books.transfers() - this.#books.transfersAfter(log.newestRow);
     }
+    if (!store.isUpgraded && this.#books.areUpgraded()) store.upgrade();
     const recent = this.#recent.read(this.#books, log.cursor, RECORDS_AT_ONCE);
     const source = recent === null ? this.#books : { read: () => recent };
     const { transfers, isMore } = log.follow(source, RECORDS_AT_ONCE);

@@ -19,12 +19,11 @@ function statesOf(accounts: readonly number[], epochOf: (account: number) => num
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-/** The first `firstSeals` are stored as the first version of a file did. */
+/** The first `firstSeals` are stored as the first version of a file does. */
 function sealing(firstSeals = 0) {
   const database = new Sqlite(':memory:');
   database.exec(FIRST_TABLE);
   const store = new StateStore(database);
-  const single = database.prepare('INSERT INTO state VALUES (?, ?, ?)');
   /** For each seal, these are the epochs in which its accounts last changed. */
   const seals: number[][] = [];
   const seal = (count: number, isChanged: (account: number) => boolean): void => {
@@ -33,11 +32,6 @@ function sealing(firstSeals = 0) {
     const now = [...before];
     for (const account of changed) now[account] = epoch;
     seals.push(now);
-    if (epoch <= firstSeals) {
-      for (const account of changed)
-        single.run(account, epoch, bytesOf(statesOf([account], () => epoch)));
-      return;
-    }
     if (epoch === firstSeals + 1) database.exec(STATES_TABLE);
     const chunks = upTo(Math.ceil(changed.length / 3_000))
       .map((i) => changed.slice(i * 3_000, (i + 1) * 3_000))

@@ -31,7 +31,7 @@ const NEWEST_FIRST = 'FROM states WHERE region = ? AND epoch <= ? ORDER BY epoch
 const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
 
 /**
- * Reads what a file's first version stored. It gives one row for each account, which is null if the
+ * Reads what a file's first version stores. It gives one row for each account, which is null if the
  * account has no state. A statement for each account would take seven times as long.
  */
 const SINGLE_STATES = `
@@ -45,7 +45,7 @@ const SINGLE_STATES = `
 /** Keeps the states of a unit's accounts at each of its seals. */
 export class StateStore {
   readonly #database: Database;
-  /** Whoever only reads may have a file of the first version, so these are prepared late. */
+  /** The table may come into being while the file is open, so these are prepared late. */
   #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
 
   constructor(database: Database) {
@@ -54,6 +54,23 @@ export class StateStore {
 
   /** The unit has `count` accounts at this seal. */
   add(epoch: number, count: number, changed: Iterable<StateChunk>): void {
+    if (this.#hasTable()) this.#append(epoch, count, changed);
+    else this.#addSingly(epoch, changed);
+  }
+
+  #hasTable(): boolean {
+    return this.#database.prepare(HAS_TABLE).get() !== undefined;
+  }
+
+  #addSingly(epoch: number, changed: Iterable<StateChunk>): void {
+    const add = this.#database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
+    for (const { accounts, states } of changed) {
+      for (const [i, account] of accounts.entries())
+        add.run(account, epoch, bytesOf(states.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS)));
+    }
+  }
+
+  #append(epoch: number, count: number, changed: Iterable<StateChunk>): void {
     this.#writing ??= {
       behind: this.#database.prepare(`SELECT behind ${NEWEST_FIRST} LIMIT 1`).pluck(),
       add: this.#database.prepare('INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)'),
@@ -89,7 +106,7 @@ export class StateStore {
 
   #complete(region: Region, epoch: number): void {
     const database = this.#database;
-    if (database.prepare(HAS_TABLE).get() !== undefined) {
+    if (this.#hasTable()) {
       const rows = database.prepare(`SELECT accounts, states ${NEWEST_FIRST}`).raw();
       for (const row of rows.iterate(region.number, epoch) as Iterable<[Buffer, Buffer]>) {
         if (row[0].length % 4 !== 0 || row[1].length !== row[0].length * STATE_WORDS)

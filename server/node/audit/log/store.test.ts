@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Sqlite from 'better-sqlite3';
 import { afterAll, describe, expect, it } from 'vitest';
 import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { MemoryHashes } from '../../../../ledger/audit/memory-hashes.ts';
@@ -121,31 +120,25 @@ describe('seals', () => {
     store.close();
   });
 
-  it('of a file of version 1 are read as they are, and stay with its checkpoints', () => {
+  it('stay with their checkpoints when the file is upgraded under a reader', () => {
     const file = newFile();
-    let store = open(file);
-    store.addSeal(sealFold(1, 10, []), 0);
+    const store = open(file);
+    store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
     store.addCheckpoint({ size: 11, timestamp: 5, note: 'signed' });
-    store.close();
-    const first = new Sqlite(file);
-    first.exec('DROP TABLE states; PRAGMA user_version = 1');
-    for (const account of [0, 1, 2])
-      first.prepare('INSERT INTO state VALUES (?, 1, ?)').run(account, Buffer.alloc(128, 9));
-    first.close();
     const reader = AuditStore.openToRead(file, 'key');
     const of = (epoch: number) =>
-      [...reader.statesAt(epoch, 3)].flatMap((states) =>
-        [0, 32, 64].map((at) => states[at]! & 0xff),
-      );
-    expect(of(1)).toEqual([9, 9, 9]);
-    store = open(file);
+      [...reader.statesAt(epoch, 3)].flatMap((states) => [states[0], states[32], states[64]]);
+    expect(of(1)).toEqual([1, 1, 1]);
+    store.upgrade();
     store.addSeal(sealFold(2, 20, [1]), 0);
+    store.close();
     expect([of(1), of(2)]).toEqual([
-      [9, 9, 9],
-      [9, 2, 9],
+      [1, 1, 1],
+      [1, 2, 1],
     ]);
-    expect(store.newestCheckpoint()?.note).toBe('signed');
-    for (const opened of [reader, store]) opened.close();
+    const again = open(file);
+    expect([again.isUpgraded, again.newestCheckpoint()?.note]).toEqual([true, 'signed']);
+    for (const opened of [reader, again]) opened.close();
   });
 });
 

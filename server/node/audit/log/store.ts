@@ -12,9 +12,11 @@ import { wordsOf } from '../../books/file/sealed.ts';
 import { STATES_TABLE, StateStore } from './state-store.ts';
 import { TileStore } from './tile-store.ts';
 
-/** Version 1 lacks the table `states`. A file of an unknown version is made anew from the books. */
-const STORE_VERSION = 2;
-const VERSIONS = [1, STORE_VERSION];
+/** A file begins with this version. One of an unknown version is made anew from the books. */
+const FIRST_VERSION = 1;
+/** This version adds the table `states`. */
+const NEWEST_VERSION = 2;
+const VERSIONS = [FIRST_VERSION, NEWEST_VERSION];
 const FILE_ENDS = ['', '-wal', '-shm'];
 const CACHE_KIB = 2 * 1_024;
 const PAGE_BYTES = 4_096;
@@ -28,7 +30,7 @@ const WAL_PAGES = 1_024;
  *   is the root of tile n of level l.
  * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
  * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
- *   version 1 wrote them here (state-store.ts).
+ *   version 1 writes them here (state-store.ts).
  * - seal: the fields of `SealFold`, and the generation of the log's key at the seal.
  * - checkpoint: cosigned checkpoints. The newest ones stay, and the first one that covers each
  *   seal.
@@ -117,6 +119,7 @@ export class AuditStore {
   readonly #sealBetween: Statement;
   readonly #insertCheckpoint: Statement;
   readonly #removeCheckpoint: Statement;
+  #isUpgraded: boolean;
   #checkpointSize: number;
   #newestRoot: TreeHead = { size: -1, root: new Uint8Array(0) };
 
@@ -125,6 +128,7 @@ export class AuditStore {
     this.#inTransaction = database.transaction((work: () => unknown) => work());
     this.tiles = new TileStore(database);
     this.#states = new StateStore(database);
+    this.#isUpgraded = versionOf(database) === NEWEST_VERSION;
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
     // Servers with many units keep hundreds of checkpoints a second, so these statements are
     // prepared once.
@@ -159,7 +163,7 @@ export class AuditStore {
     const create = database.transaction(() => {
       database.exec(TABLES);
       database.prepare('INSERT INTO log VALUES (?)').run(firstKey);
-      addStates(database);
+      database.pragma(`user_version = ${FIRST_VERSION}`);
     });
     if (version === 0) create.immediate();
     // SQLite syncs only at checkpoints of the WAL. These are rare, because transfers wait for the
@@ -168,7 +172,6 @@ export class AuditStore {
     database.pragma(`wal_autocheckpoint = ${WAL_PAGES}`);
     database.pragma(`journal_size_limit = ${WAL_PAGES * PAGE_BYTES}`);
     assertKey(database, firstKey);
-    if (version === 1) database.transaction(addStates).immediate(database);
     return new AuditStore(database);
   }
 
@@ -185,6 +188,22 @@ export class AuditStore {
     }
     assertKey(database, firstKey);
     return new AuditStore(database);
+  }
+
+  get isUpgraded(): boolean {
+    return this.#isUpgraded;
+  }
+
+  /**
+   * Takes the file to the newest version, and rewrites no row. The server must be unable to go back
+   * to the first release, which would remove such a file with all its checkpoints.
+   */
+  upgrade(): void {
+    this.transaction(() => {
+      this.#database.exec(STATES_TABLE);
+      this.#database.pragma(`user_version = ${NEWEST_VERSION}`);
+    });
+    this.#isUpgraded = true;
   }
 
   /** Keeps either all or nothing of what `work` writes. */
@@ -377,11 +396,6 @@ function assertKey(database: Database, firstKey: string): void {
 
 function versionOf(database: Database): number {
   return database.pragma('user_version', { simple: true }) as number;
-}
-
-function addStates(database: Database): void {
-  database.exec(STATES_TABLE);
-  database.pragma(`user_version = ${STORE_VERSION}`);
 }
 
 function open(file: string, readonly: boolean): Database {

@@ -244,6 +244,7 @@ export function madeUpLogs(
   const logged = units.map((source): LoggedUnit => {
     const origin = originOf(CLUSTER, source.unit);
     const store = AuditStore.openToWrite(IN_MEMORY, origin);
+    store.upgrade();
     const log = new AuditLog({ saltKey: keys.saltKey(origin), hashes: store.tiles, hasher }, null);
     for (;;) {
       store.addMark(log.size, log.cursor);

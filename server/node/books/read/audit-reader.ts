@@ -12,7 +12,7 @@ import { joinRows } from '../../../../ledger/state/seals.ts';
 import { u64At } from '../../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { readMeta } from '../file/schema.ts';
+import { hasAccountChanges, readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
 
@@ -75,6 +75,11 @@ export class AuditReader implements AuditSource {
     if (row === 0n) return this.transfers();
     const count = 'SELECT count(*) FROM transfer_row WHERE timestamp > ?';
     return this.#inForce().file.database.prepare(count).pluck().get(row) as number;
+  }
+
+  /** Tells whether the file has format 12 or a later one. */
+  areUpgraded(): boolean {
+    return hasAccountChanges(readMeta(this.#inForce().file.database).formatVersion);
   }
 
   #inForce(): OpenFile {

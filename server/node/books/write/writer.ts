@@ -60,7 +60,7 @@ export class BooksWriter {
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
   readonly #dropSeals: Statement;
-  /** Its tables come with a later format. */
+  /** Books of a format before 12 lack the tables that this needs. */
   #changedAccounts: ChangedAccounts | null = null;
 
   /** Throws `BooksLocked` while another program has locked the file. */
