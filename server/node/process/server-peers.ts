@@ -21,10 +21,10 @@ export interface ServerPeersOptions {
   readonly epoch: number;
   readonly log: LogLine;
   /** The core sends while it opens, so it is made after the links. */
-  core(): Server;
+  readonly core: () => Server;
   /** Runs a call into the core, and asks for a turn. */
-  input(run: () => void): void;
-  fatal(error: Error): void;
+  readonly input: (run: () => void) => void;
+  readonly fatal: (error: Error) => void;
 }
 
 /** Keeps a server's links to the other members, and decides whom of them it still believes. */
