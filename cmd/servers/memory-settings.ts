@@ -1,3 +1,5 @@
+import { JOIN_VECTORS_FLAG } from '../../server/node/audit/thread/lanes.ts';
+
 // A server passes hundreds of megabytes of buffers a second through a small heap. By their defaults
 // V8 answers that with a full collection for every 64 MiB, and glibc gives each large buffer back to
 // the kernel. Both read their settings only when a process starts.
@@ -19,17 +21,20 @@ const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128
 /** Whoever sizes the heap by these flags keeps all settings as they are. */
 const SIZES_HEAP = /--(initial|min|max)[-_](old[-_]space|semi[-_]space|heap)[-_]size/;
 
-type Start = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version'>;
+type Start = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version' | 'arch'>;
+type Settings = Pick<Start, 'execArgv' | 'env'>;
 
 /** Gives Node's flags and the environment for a server, or null if the process is to stay as it is. */
-export function memorySettings({ execArgv, env, version }: Start): Omit<Start, 'version'> | null {
+export function memorySettings({ execArgv, env, version, arch }: Start): Settings | null {
   const given = [...execArgv, env.NODE_OPTIONS].join(' ');
   if (SIZES_HEAP.test(given) || /--inspect|--permission/.test(given)) return null;
   const tunables = MALLOC.map((setting) => `glibc.malloc.${setting}`).join(':');
+  const isNode26 = version.startsWith('v26.');
   return {
     execArgv: [
       ...V8_FLAGS,
-      ...(version.startsWith('v26.') ? V8_FLAGS_OF_NODE_26 : []),
+      ...(isNode26 ? V8_FLAGS_OF_NODE_26 : []),
+      ...(isNode26 && arch === 'x64' ? [JOIN_VECTORS_FLAG] : []),
       ...execArgv,
     ],
     env: { GLIBC_TUNABLES: tunables, ...env },

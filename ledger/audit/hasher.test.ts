@@ -3,8 +3,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { HASHER_START, Hasher } from './hasher.ts';
 
-test('hashes are those of node:crypto', () => {
-  const hasher = new Hasher();
+const LANES = [4, 8] as const;
+
+test.each(LANES)('hashes in %i lanes are those of node:crypto', (lanes) => {
+  const hasher = new Hasher(lanes);
   const lengths = fc.constantFrom(0, 48, 64, 112, 128, 176, 240, 256);
   fc.assert(
     fc.property(
@@ -33,8 +35,8 @@ test('hashes are those of node:crypto', () => {
   );
 });
 
-test('hashes may take the place of their messages', () => {
-  const hasher = new Hasher();
+test.each(LANES)('hashes in %i lanes may take the place of their messages', (lanes) => {
+  const hasher = new Hasher(lanes);
   hasher.bytes.fill(7, HASHER_START, HASHER_START + 4_096);
   hasher.hash(1, 64, HASHER_START, HASHER_START, 40);
   const first = hasher.bytes.slice(HASHER_START, HASHER_START + 32);

@@ -22,7 +22,7 @@ import { MadeBooks } from './testing/made-books.ts';
 import { packTotals } from './testing/pack-totals.ts';
 
 const saltKey = Buffer.from('a key that nobody can know of!!!');
-const hasher = new Hasher();
+const hasher = new Hasher(8);
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 const BODY = AuditRecordWord.body;
 

@@ -15,6 +15,7 @@ import { AuditError } from './error.ts';
 import { sha256 } from './hash.ts';
 import type { HashStore } from './hash-store.ts';
 import type { Hasher } from './hasher.ts';
+import { checkHasher } from './hasher-check.ts';
 import { LeafHashes } from './leaf-hashes.ts';
 import { Postings } from './postings.ts';
 import { saltsFrom } from './salts.ts';
@@ -44,6 +45,7 @@ const CHUNK_STATES = 4_096;
 export class AuditLog {
   readonly #saltKey: Uint8Array;
   readonly #hashes: HashStore;
+  readonly #hasher: Hasher;
   readonly #leaves: LeafHashes;
   readonly #states: AccountStates;
   readonly #postings: Postings;
@@ -56,6 +58,7 @@ export class AuditLog {
   constructor({ saltKey, hashes, hasher }: AuditLogOptions, image: AuditImage | null) {
     this.#saltKey = saltKey;
     this.#hashes = hashes;
+    this.#hasher = hasher;
     this.#leaves = new LeafHashes(hasher, hashes, image === null ? 0 : image.leaf + 1);
     this.#states = new AccountStates(Buffer.from(saltKey).readInt32LE());
     this.#postings = new Postings(this.#states, hasher);
@@ -97,7 +100,9 @@ export class AuditLog {
     const isSealed = count > 0 && kindAt(records, last) === RECORD_KIND.seal;
     this.#add(records, isSealed ? count - 1 : count);
     this.#cursor = cursor;
-    return isSealed ? this.#seal(records.slice(last), contents.at(-1)!) : null;
+    const seal = isSealed ? this.#seal(records.slice(last), contents.at(-1)!) : null;
+    checkHasher(this.#hasher);
+    return seal;
   }
 
   #load(image: AuditImage): void {
@@ -107,6 +112,7 @@ export class AuditLog {
     const record = image.record.slice();
     this.#trees.update(this.#states.takeChanged());
     this.#writeRoots(record, this.#trees.groups());
+    checkHasher(this.#hasher);
     if (Buffer.compare(bytesOf(record), bytesOf(image.record)) !== 0) {
       throw new AuditError('audit_differs', 'the stored states are not those of their seal');
     }

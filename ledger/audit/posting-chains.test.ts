@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { StateWord } from '../audit-layout.ts';
 import { RECORD_WORDS } from '../layout.ts';
 import { Random } from '../testing/random.ts';
@@ -10,38 +10,41 @@ import { bytesOf } from './sum-node.ts';
 
 const ACCOUNTS = 9_000;
 const TILES = 18;
-const hasher = new Hasher();
 const random = new Random(1);
 
-test.each<[string, (posting: number) => number]>([
-  ['all on one account', () => 0],
-  ['each on another account', (posting) => posting % ACCOUNTS],
-  ['on a few accounts', () => random.below(7)],
-  ['in runs on one account', (posting) => (posting % 2 ? posting >>> 7 : random.below(500))],
-])('postings %s give the heads of one hash after the other', (_, accountOf) => {
-  const states = new AccountStates(1);
-  const heads = Array.from({ length: ACCOUNTS }, (_, i): Uint8Array => {
-    states.create(new Uint32Array(RECORD_WORDS).fill(i + 1), 0);
-    return new Uint8Array(32);
-  });
-  // Other users of the hasher leave anything in its memory.
-  hasher.bytes.fill(0xa5, HASHER_START);
-  const chains = new PostingChains(states, hasher);
-  for (let tile = 0; tile < TILES; tile += 1) {
-    const leaves = Uint32Array.from({ length: 256 * 8 }, () => random.below(2 ** 32));
-    const first = chains.addLeaves(leaves);
-    for (let posting = 0; posting < 512; posting += 1) {
-      const account = accountOf(tile * 512 + posting);
-      const leaf = posting >>> 1;
-      chains.add(account, first + leaf);
-      const hash = bytesOf(leaves.subarray(leaf * 8, leaf * 8 + 8));
-      heads[account] = sha256(Uint8Array.of(2), heads[account]!, hash);
+describe.each([4, 8] as const)('in %i lanes', (lanes) => {
+  const hasher = new Hasher(lanes);
+
+  test.each<[string, (posting: number) => number]>([
+    ['all on one account', () => 0],
+    ['each on another account', (posting) => posting % ACCOUNTS],
+    ['on a few accounts', () => random.below(7)],
+    ['in runs on one account', (posting) => (posting % 2 ? posting >>> 7 : random.below(500))],
+  ])('postings %s give the heads of one hash after the other', (_, accountOf) => {
+    const states = new AccountStates(1);
+    const heads = Array.from({ length: ACCOUNTS }, (_, i): Uint8Array => {
+      states.create(new Uint32Array(RECORD_WORDS).fill(i + 1), 0);
+      return new Uint8Array(32);
+    });
+    // Other users of the hasher leave anything in its memory.
+    hasher.bytes.fill(0xa5, HASHER_START);
+    const chains = new PostingChains(states, hasher);
+    for (let tile = 0; tile < TILES; tile += 1) {
+      const leaves = Uint32Array.from({ length: 256 * 8 }, () => random.below(2 ** 32));
+      const first = chains.addLeaves(leaves);
+      for (let posting = 0; posting < 512; posting += 1) {
+        const account = accountOf(tile * 512 + posting);
+        const leaf = posting >>> 1;
+        chains.add(account, first + leaf);
+        const hash = bytesOf(leaves.subarray(leaf * 8, leaf * 8 + 8));
+        heads[account] = sha256(Uint8Array.of(2), heads[account]!, hash);
+      }
     }
-  }
-  chains.finish();
-  const wrong = heads.findIndex((head, account) => {
-    const at = states.offsetOf(account) + StateWord.head;
-    return Buffer.compare(head, bytesOf(states.pageOf(account).subarray(at, at + 8))) !== 0;
+    chains.finish();
+    const wrong = heads.findIndex((head, account) => {
+      const at = states.offsetOf(account) + StateWord.head;
+      return Buffer.compare(head, bytesOf(states.pageOf(account).subarray(at, at + 8))) !== 0;
+    });
+    expect(wrong).toBe(-1);
   });
-  expect(wrong).toBe(-1);
 });

@@ -2,9 +2,8 @@ import { HASH_BYTES, StateWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import type { AccountStates } from './account-states.ts';
 import { HASHER_BYTES, HASHER_START, type Hasher } from './hasher.ts';
-import { LINK_WORDS, LinkWord } from './hasher-code.ts';
+import { LANES_MAX, LINK_WORDS, LinkWord } from './hasher-code.ts';
 import { LEAF_HASHES_END } from './leaf-hashes.ts';
-import { LANES } from './wasm-code.ts';
 
 const CHAIN = 2;
 const HASH_WORDS = HASH_BYTES / 4;
@@ -21,11 +20,11 @@ const HEADS = LEAVES + LEAVES_MAX * HASH_WORDS;
 const ACCOUNTS = HEADS + CHAINS_MAX * HASH_WORDS;
 const NEXT_STEPS = ACCOUNTS + CHAINS_MAX;
 const LINKS = NEXT_STEPS + CHAINS_MAX;
-const LINK_COUNTS = LINKS + LINKS_MAX * LANES * LINK_WORDS;
+const LINK_COUNTS = LINKS + LINKS_MAX * LANES_MAX * LINK_WORDS;
 const END = LINK_COUNTS + LINKS_MAX;
 
 /**
- * Each account has a hash chain over its postings. The hasher makes four links in a step, but of
+ * Each account has a hash chain over its postings. The hasher makes several links in a step, but of
  * different chains, and records come in runs on one clearing account. So the links of thousands of
  * records are planned first, each in the earliest step that it can have.
  *
@@ -79,14 +78,14 @@ export class PostingChains {
     this.#setLink(step, lane, chain, leaf);
     words[LINK_COUNTS + step] = lane + 1;
     words[NEXT_STEPS + chain] = step + 1;
-    if (lane + 1 === LANES) this.#openStep += 1;
+    if (lane + 1 === this.#hasher.lanes) this.#openStep += 1;
   }
 
   /** Makes all links, and gives the states their new heads. */
   finish(): void {
     const words = this.#words;
     for (let step = this.#openStep; step < this.#steps; step += 1) {
-      for (let lane = words[LINK_COUNTS + step]!; lane < LANES; lane += 1) {
+      for (let lane = words[LINK_COUNTS + step]!; lane < this.#hasher.lanes; lane += 1) {
         this.#setLink(step, lane, 0, 0);
       }
     }
@@ -115,7 +114,7 @@ export class PostingChains {
   }
 
   #setLink(step: number, lane: number, chain: number, leaf: number): void {
-    const link = LINKS + (step * LANES + lane) * LINK_WORDS;
+    const link = LINKS + (step * this.#hasher.lanes + lane) * LINK_WORDS;
     this.#words[link + LinkWord.head] = (HEADS + chain * HASH_WORDS) * 4;
     this.#words[link + LinkWord.added] = (LEAVES + leaf * HASH_WORDS) * 4;
   }

@@ -1,54 +1,48 @@
 import {
+  BLOCK_WORDS,
+  HASH_WORDS,
+  HASHES,
+  ROUNDS,
+  ROUNDS_BYTES,
+  SCHEDULE,
+  WORD_ROOM_BYTES,
+  writeConstants,
+} from './sha256-rounds-code.ts';
+import {
   advance,
   type Code,
+  call,
   get,
   i32,
-  LANES,
   type Procedure,
   range,
   repeat,
   set,
   VECTOR_BYTES,
+  VECTOR_LANES,
   v128,
   when,
 } from './wasm-code.ts';
 
-// The code makes SHA-256 (FIPS 180-4) of four messages of one length at a time: word i of all four
-// lies in one vector. The names are those of the standard.
+// The code makes SHA-256 (FIPS 180-4) of four or eight messages of one length at a time. It pads
+// them, and turns their blocks into the form that the rounds take.
 
 const H = [
   0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a, 0x510e_527f, 0x9b05_688c, 0x1f83_d9ab,
   0x5be0_cd19,
 ];
-// biome-ignore format: eight a line, as in the standard
-const K = [
-  0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5, 0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,
-  0xd807_aa98, 0x1283_5b01, 0x2431_85be, 0x550c_7dc3, 0x72be_5d74, 0x80de_b1fe, 0x9bdc_06a7, 0xc19b_f174,
-  0xe49b_69c1, 0xefbe_4786, 0x0fc1_9dc6, 0x240c_a1cc, 0x2de9_2c6f, 0x4a74_84aa, 0x5cb0_a9dc, 0x76f9_88da,
-  0x983e_5152, 0xa831_c66d, 0xb003_27c8, 0xbf59_7fc7, 0xc6e0_0bf3, 0xd5a7_9147, 0x06ca_6351, 0x1429_2967,
-  0x27b7_0a85, 0x2e1b_2138, 0x4d2c_6dfc, 0x5338_0d13, 0x650a_7354, 0x766a_0abb, 0x81c2_c92e, 0x9272_2c85,
-  0xa2bf_e8a1, 0xa81a_664b, 0xc24b_8b70, 0xc76c_51a3, 0xd192_e819, 0xd699_0624, 0xf40e_3585, 0x106a_a070,
-  0x19a4_c116, 0x1e37_6c08, 0x2748_774c, 0x34b0_bcb5, 0x391c_0cb3, 0x4ed8_aa4a, 0x5b9c_ca4f, 0x682e_6ff3,
-  0x748f_82ee, 0x78a5_636f, 0x84c8_7814, 0x8cc7_0208, 0x90be_fffa, 0xa450_6ceb, 0xbef9_a3f7, 0xc671_78f2,
-];
 
-const BLOCK_BYTES = 64;
-const HASH_BYTES = 32;
-const BLOCK_WORDS = 16;
-const ROUNDS = 64;
+const BLOCK_BYTES = BLOCK_WORDS * 4;
+const HASH_BYTES = HASH_WORDS * 4;
 const BYTE_VALUES = 256;
 
-// The memory begins with each constant four times, the schedule of the block in hand, and the
-// schedules of all tails. V8 has too few registers for a schedule, and spills them badly.
-const CONSTANTS = 0;
-const SCHEDULE = CONSTANTS + ROUNDS * VECTOR_BYTES;
-const TAILS = SCHEDULE + ROUNDS * VECTOR_BYTES;
+/** The schedules of all tails lie after the memory of the rounds. */
+const TAILS = ROUNDS_BYTES;
 export const SHA256_BYTES = TAILS + BYTE_VALUES * ROUNDS * 4;
 
 /** Writes what the code expects in the first SHA256_BYTES of its memory. */
 export function writeTables(memory: Uint32Array): void {
-  const constants = K.flatMap((k) => [k, k, k, k]);
-  memory.set(constants, CONSTANTS / 4);
+  writeConstants(memory);
   for (let byte = 0; byte < BYTE_VALUES; byte += 1) {
     memory.set(tailSchedule(byte), TAILS / 4 + byte * ROUNDS);
   }
@@ -79,55 +73,73 @@ const length = 1;
 const from = 2;
 const to = 3;
 const left = 4;
-// These i32 locals have the address of each message's next block: one byte before its data, for the
-// prefix takes one.
-const next = range(5, LANES);
+// These i32 locals have the address of the block in hand, for each message of a vector: one byte
+// before its data, for the prefix takes one.
+const next = range(5, VECTOR_LANES);
 const block = 9;
 const lastBlock = 10;
-/** The rounds in hand begin so many bytes into the constants and the schedule. */
-const position = 11;
-const I32_LOCALS = 7;
-// These v128 locals are the variables a to h, four words of the schedule, and the hashes so far.
-const variables = range(12, 8);
-const w = range(20, LANES);
-const hashes = range(24, 8);
-const [t1, aXorB, bXorC, spare] = range(32, 4) as [number, number, number, number];
-const V128_LOCALS = 24;
+const isTail = 11;
+/** The messages of the vector in hand begin with this one. */
+const firstLane = 12;
+/** The vector in hand lies so many bytes into the room of each word. */
+const offset = 13;
+const I32_LOCALS = 9;
+// These v128 locals are four words of the vector in hand, and room to turn them round.
+const w = range(14, VECTOR_LANES);
+const [abLow, abHigh, cdLow, cdHigh] = range(18, 4) as [number, number, number, number];
+const V128_LOCALS = 8;
 
-/** The procedure is Hasher.hash, with the prefix in the highest byte. */
-export function sha256Procedure(): Procedure {
-  const fourMessages = [
-    ...next.flatMap((local, lane) => {
-      const data = i32.add(get(from), i32.mul(get(length), i32.const(lane)));
-      return set(local, i32.sub(data, i32.const(1)));
-    }),
-    ...hashes.flatMap((local, i) => set(local, number(H[i]!))),
-    ...set(lastBlock, i32.shiftRight(get(length), i32.const(6))),
-    ...set(block, i32.const(0)),
-    ...repeat(oneBlock(), i32.greater(get(lastBlock), i32.sub(get(block), i32.const(1)))),
-    ...storeHashes(),
-    ...set(from, i32.add(get(from), i32.mul(get(length), i32.const(LANES)))),
-    ...advance(to, LANES * HASH_BYTES),
-    ...advance(left, -LANES),
+/**
+ * The procedure is Hasher.hash, with the prefix in the highest byte. `rounds` is the number of the
+ * `roundsProcedure` for as many lanes.
+ */
+export function sha256Procedure(lanes: number, rounds: number): Procedure {
+  const oneBlock = [
+    ...set(isTail, i32.and(get(block), i32.equal(get(length), i32.const(BLOCK_BYTES)))),
+    ...forEachVector(lanes, [...findBlocks(), ...when(get(isTail), loadTail(), loadBlock())]),
+    ...call(rounds, get(isTail)),
+    ...advance(block, 1),
   ];
-  const body = repeat(fourMessages, i32.greater(get(left), i32.const(0)));
+  const beginHashes = H.flatMap((h, i) =>
+    v128.store(get(offset), HASHES + i * WORD_ROOM_BYTES, number(h)),
+  );
+  const allLanes = [
+    ...forEachVector(lanes, beginHashes),
+    ...set(block, i32.const(0)),
+    ...repeat(oneBlock, i32.greater(get(lastBlock), i32.sub(get(block), i32.const(1)))),
+    ...forEachVector(lanes, [...storeHashes(), ...advance(to, VECTOR_LANES * HASH_BYTES)]),
+    ...set(from, i32.add(get(from), i32.mul(get(length), i32.const(lanes)))),
+    ...advance(left, -lanes),
+  ];
+  const body = [
+    ...set(lastBlock, i32.shiftRight(get(length), i32.const(6))),
+    ...repeat(allLanes, i32.greater(get(left), i32.const(0))),
+  ];
   return { parameters: 5, i32Locals: I32_LOCALS, v128Locals: V128_LOCALS, body };
 }
 
-function oneBlock(): Code {
-  const isTail = i32.and(get(block), i32.equal(get(length), i32.const(BLOCK_BYTES)));
-  const roundAndWord = (i: number) => [...round(i), ...schedule(i + BLOCK_WORDS)];
+function forEachVector(lanes: number, body: Code): Code {
   return [
-    ...set(position, i32.const(0)),
-    ...when(isTail, loadTail(), loadBlock()),
-    ...variables.flatMap((local, i) => set(local, get(hashes[i]!))),
-    ...set(bXorC, v128.xor(get(variables[1]!), get(variables[2]!))),
-    ...when(isTail, [], roundsUpTo(ROUNDS - BLOCK_WORDS, roundAndWord)),
-    ...roundsUpTo(ROUNDS, round),
-    ...hashes.flatMap((local, i) => set(local, v128.add(get(local), get(variables[i]!)))),
-    ...next.flatMap((local) => advance(local, BLOCK_BYTES)),
-    ...advance(block, 1),
+    ...set(firstLane, i32.const(0)),
+    ...repeat(
+      [
+        ...set(offset, i32.mul(get(firstLane), i32.const(4))),
+        ...body,
+        ...advance(firstLane, VECTOR_LANES),
+      ],
+      i32.greater(i32.const(lanes), get(firstLane)),
+    ),
   ];
+}
+
+function findBlocks(): Code {
+  const first = i32.add(
+    i32.add(get(from), i32.mul(get(length), get(firstLane))),
+    i32.sub(i32.mul(get(block), i32.const(BLOCK_BYTES)), i32.const(1)),
+  );
+  return next.flatMap((local, lane) =>
+    set(local, lane === 0 ? first : i32.add(get(next[lane - 1]!), get(length))),
+  );
 }
 
 function loadBlock(): Code {
@@ -151,13 +163,13 @@ function loadTail(): Code {
 
 /** Fills the first `count` words of the schedule from where `next` points. */
 function loadWords(count: number, convert: (local: number) => Code): Code {
-  return range(0, count / LANES).flatMap((part) => [
+  return range(0, count / VECTOR_LANES).flatMap((part) => [
     ...w.flatMap((local, lane) => [
-      ...set(spare, v128.load(get(next[lane]!), part * VECTOR_BYTES)),
-      ...set(local, convert(spare)),
+      ...set(local, v128.load(get(next[lane]!), part * VECTOR_BYTES)),
+      ...set(local, convert(local)),
     ]),
     ...transpose(w),
-    ...w.flatMap((local, i) => setWord(part * LANES + i, get(local))),
+    ...w.flatMap((local, i) => setWord(part * VECTOR_LANES + i, get(local))),
   ]);
 }
 
@@ -178,65 +190,24 @@ function pad(end: number): Code {
   ];
 }
 
-/** A pass of the loop has eight rounds, after which each variable is back in its place. */
-function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
-  return repeat(
-    [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * VECTOR_BYTES)],
-    i32.sub(get(position), i32.const(end * VECTOR_BYTES)),
-  );
-}
-
-/** Words of the schedule are counted from `position`. */
 function word(i: number): Code {
-  return v128.load(get(position), SCHEDULE + i * VECTOR_BYTES);
+  return v128.load(get(offset), SCHEDULE + i * WORD_ROOM_BYTES);
 }
 
 function setWord(i: number, value: Code): Code {
-  return v128.store(get(position), SCHEDULE + i * VECTOR_BYTES, value);
+  return v128.store(get(offset), SCHEDULE + i * WORD_ROOM_BYTES, value);
 }
-
-function schedule(t: number): Code {
-  const [x, y] = w as [number, number];
-  const sigma0 = xor(rotate(x, 7), rotate(x, 18), v128.shiftRight(get(x), 3));
-  const sigma1 = xor(rotate(y, 17), rotate(y, 19), v128.shiftRight(get(y), 10));
-  return [
-    ...set(x, word(t - 15)),
-    ...set(y, word(t - 2)),
-    ...setWord(t, v128.add(v128.add(word(t - 16), sigma0), v128.add(word(t - 7), sigma1))),
-  ];
-}
-
-function round(i: number): Code {
-  // In place of moving all variables on by one, each round takes them from one place further back.
-  const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
-  const sum1 = xor(rotate(e, 6), rotate(e, 11), rotate(e, 25));
-  const choice = v128.xor(get(g), v128.and(get(e), v128.xor(get(f), get(g))));
-  const input = v128.add(word(i), v128.load(get(position), CONSTANTS + i * VECTOR_BYTES));
-  const sum0 = xor(rotate(a, 2), rotate(a, 13), rotate(a, 22));
-  // What is a ^ b now is b ^ c in the next round.
-  const majority = v128.xor(get(b), v128.and(get(aXorB), get(bXorC)));
-  return [
-    ...set(t1, v128.add(sum1, v128.add(choice, v128.add(get(h), input)))),
-    ...set(d, v128.add(get(d), get(t1))),
-    ...set(aXorB, v128.xor(get(a), get(b))),
-    ...set(h, v128.add(v128.add(sum0, majority), get(t1))),
-    ...set(bXorC, get(aXorB)),
-  ];
-}
-
-type Eight = [number, number, number, number, number, number, number, number];
 
 function storeHashes(): Code {
-  return [0, 1].flatMap((half) => {
-    const words = hashes.slice(half * LANES, (half + 1) * LANES);
-    return [
-      ...transpose(words),
-      ...words.flatMap((local, lane) => {
-        const offset = lane * HASH_BYTES + half * VECTOR_BYTES;
-        return v128.store(get(to), offset, reverseBytes(local));
-      }),
-    ];
-  });
+  return range(0, HASH_WORDS / VECTOR_LANES).flatMap((half) => [
+    ...w.flatMap((local, i) =>
+      set(local, v128.load(get(offset), HASHES + (half * VECTOR_LANES + i) * WORD_ROOM_BYTES)),
+    ),
+    ...transpose(w),
+    ...w.flatMap((local, lane) =>
+      v128.store(get(to), lane * HASH_BYTES + half * VECTOR_BYTES, reverseBytes(local)),
+    ),
+  ]);
 }
 
 /** Word i of vector j becomes word j of vector i. */
@@ -246,14 +217,14 @@ function transpose([a, b, c, d]: readonly number[]): Code {
   const lowHalves = [...range(0, 8), ...range(16, 8)];
   const highHalves = lowHalves.map((byte) => byte + 8);
   return [
-    ...set(t1, v128.shuffle(get(a!), get(b!), low)),
-    ...set(spare, v128.shuffle(get(a!), get(b!), high)),
-    ...set(aXorB, v128.shuffle(get(c!), get(d!), low)),
-    ...set(bXorC, v128.shuffle(get(c!), get(d!), high)),
-    ...set(a!, v128.shuffle(get(t1), get(aXorB), lowHalves)),
-    ...set(b!, v128.shuffle(get(t1), get(aXorB), highHalves)),
-    ...set(c!, v128.shuffle(get(spare), get(bXorC), lowHalves)),
-    ...set(d!, v128.shuffle(get(spare), get(bXorC), highHalves)),
+    ...set(abLow, v128.shuffle(get(a!), get(b!), low)),
+    ...set(abHigh, v128.shuffle(get(a!), get(b!), high)),
+    ...set(cdLow, v128.shuffle(get(c!), get(d!), low)),
+    ...set(cdHigh, v128.shuffle(get(c!), get(d!), high)),
+    ...set(a!, v128.shuffle(get(abLow), get(cdLow), lowHalves)),
+    ...set(b!, v128.shuffle(get(abLow), get(cdLow), highHalves)),
+    ...set(c!, v128.shuffle(get(abHigh), get(cdHigh), lowHalves)),
+    ...set(d!, v128.shuffle(get(abHigh), get(cdHigh), highHalves)),
   ];
 }
 
@@ -261,14 +232,6 @@ function transpose([a, b, c, d]: readonly number[]): Code {
 function reverseBytes(local: number): Code {
   const bytes = [3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12];
   return v128.shuffle(get(local), get(local), bytes);
-}
-
-function rotate(local: number, bits: number): Code {
-  return v128.xor(v128.shiftRight(get(local), bits), v128.shiftLeft(get(local), 32 - bits));
-}
-
-function xor(a: Code, b: Code, c: Code): Code {
-  return v128.xor(v128.xor(a, b), c);
 }
 
 function number(value: number): Code {

@@ -30,7 +30,7 @@ export const i32 = {
   greater: (a: Code, b: Code): Code => [...a, ...b, 0x4a],
 };
 
-export const LANES = 4;
+export const VECTOR_LANES = 4;
 export const VECTOR_BYTES = 16;
 
 /** A v128 is a vector of four 32-bit numbers. */

@@ -11,6 +11,7 @@ import { type AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { Notary, type OpenLog } from '../signing/notary.ts';
 import { Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
+import { lanesWith } from './lanes.ts';
 import type { AuditTask, NextKeys } from './messages.ts';
 
 export interface AuditorDeps {
@@ -28,7 +29,7 @@ export class Auditor {
   readonly signatures: Signatures;
   readonly #task: AuditTask;
   readonly #deps: AuditorDeps;
-  readonly #hasher = new Hasher();
+  readonly #hasher = new Hasher(lanesWith(process.execArgv));
   readonly #signedSizes: SignedSizes;
   /** Maps each unit that is held to its follower. */
   readonly #byUnit = new Map<number, Follower>();

@@ -1,0 +1,170 @@
+import {
+  advance,
+  type Code,
+  get,
+  i32,
+  type Procedure,
+  range,
+  repeat,
+  set,
+  VECTOR_BYTES,
+  v128,
+  when,
+} from './wasm-code.ts';
+
+// The code takes one block of several messages through the rounds of SHA-256 (FIPS 180-4), whose
+// names it uses. Word i of four messages lies in one vector, and that of four more in the next.
+//
+// WebAssembly has vectors of 128 bits only. V8 can join two into one of 256 bits, but just where the
+// same is done to both, and the results are stored side by side with no other access between them.
+
+// biome-ignore format: eight a line, as in the standard
+const K = [
+  0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5, 0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,
+  0xd807_aa98, 0x1283_5b01, 0x2431_85be, 0x550c_7dc3, 0x72be_5d74, 0x80de_b1fe, 0x9bdc_06a7, 0xc19b_f174,
+  0xe49b_69c1, 0xefbe_4786, 0x0fc1_9dc6, 0x240c_a1cc, 0x2de9_2c6f, 0x4a74_84aa, 0x5cb0_a9dc, 0x76f9_88da,
+  0x983e_5152, 0xa831_c66d, 0xb003_27c8, 0xbf59_7fc7, 0xc6e0_0bf3, 0xd5a7_9147, 0x06ca_6351, 0x1429_2967,
+  0x27b7_0a85, 0x2e1b_2138, 0x4d2c_6dfc, 0x5338_0d13, 0x650a_7354, 0x766a_0abb, 0x81c2_c92e, 0x9272_2c85,
+  0xa2bf_e8a1, 0xa81a_664b, 0xc24b_8b70, 0xc76c_51a3, 0xd192_e819, 0xd699_0624, 0xf40e_3585, 0x106a_a070,
+  0x19a4_c116, 0x1e37_6c08, 0x2748_774c, 0x34b0_bcb5, 0x391c_0cb3, 0x4ed8_aa4a, 0x5b9c_ca4f, 0x682e_6ff3,
+  0x748f_82ee, 0x78a5_636f, 0x84c8_7814, 0x8cc7_0208, 0x90be_fffa, 0xa450_6ceb, 0xbef9_a3f7, 0xc671_78f2,
+];
+
+export const ROUNDS = 64;
+export const BLOCK_WORDS = 16;
+export const HASH_WORDS = 8;
+/** One word of all messages in hand has so much room. */
+export const WORD_ROOM_BYTES = 2 * VECTOR_BYTES;
+
+// The memory begins with the constants, the schedule of the block in hand, and the hashes so far.
+// V8 has too few registers for a schedule, and spills them badly.
+const CONSTANTS = 0;
+export const SCHEDULE = CONSTANTS + ROUNDS * WORD_ROOM_BYTES;
+export const HASHES = SCHEDULE + ROUNDS * WORD_ROOM_BYTES;
+export const ROUNDS_BYTES = HASHES + HASH_WORDS * WORD_ROOM_BYTES;
+
+export function writeConstants(memory: Uint32Array): void {
+  const constants = K.flatMap((k) => new Array<number>(WORD_ROOM_BYTES / 4).fill(k));
+  memory.set(constants, CONSTANTS / 4);
+}
+
+/** This parameter is 0 if the schedule has only the words of the block. */
+const isScheduled = 0;
+/** The rounds in hand begin so many bytes into the constants and the schedule. */
+const position = 1;
+const FIRST_V128_LOCAL = 2;
+const LOCALS_A_VECTOR = 13;
+
+type Eight = [number, number, number, number, number, number, number, number];
+
+/** Each vector has locals of its own: the variables a to h, and what a round works out. */
+function localsOf(vector: number) {
+  const first = FIRST_V128_LOCAL + vector * LOCALS_A_VECTOR;
+  const [t1, aXorB, bXorC, x, y] = range(first + HASH_WORDS, 5) as Eight;
+  return {
+    offset: vector * VECTOR_BYTES,
+    variables: range(first, HASH_WORDS),
+    t1,
+    aXorB,
+    bXorC,
+    x,
+    y,
+  };
+}
+
+type Vector = ReturnType<typeof localsOf>;
+
+/** The procedure adds the block at the start of SCHEDULE to HASHES, in one vector or in two. */
+export function roundsProcedure(vectors: number): Procedure {
+  const all = range(0, vectors).map(localsOf);
+  const roundOfAll = (i: number) => all.flatMap((vector) => round(vector, i));
+  const roundAndWord = (i: number) => [
+    ...roundOfAll(i),
+    ...all.flatMap((vector) => set(vector.x, scheduled(vector, i + BLOCK_WORDS))),
+    ...all.flatMap((vector) => setWord(vector, i + BLOCK_WORDS, get(vector.x))),
+  ];
+  const addToHashes = (i: number) => [
+    ...all.flatMap((vector) => set(vector.x, v128.add(hash(vector, i), get(vector.variables[i]!)))),
+    ...all.flatMap((vector) => v128.store(i32.const(0), hashAt(vector, i), get(vector.x))),
+  ];
+  const body = [
+    ...all.flatMap(begin),
+    ...when(get(isScheduled), [], roundsUpTo(ROUNDS - BLOCK_WORDS, roundAndWord)),
+    ...roundsUpTo(ROUNDS, roundOfAll),
+    ...range(0, HASH_WORDS).flatMap(addToHashes),
+  ];
+  return { parameters: 1, i32Locals: 1, v128Locals: vectors * LOCALS_A_VECTOR, body };
+}
+
+function begin(vector: Vector): Code {
+  const { variables, bXorC } = vector;
+  return [
+    ...variables.flatMap((local, i) => set(local, hash(vector, i))),
+    ...set(bXorC, v128.xor(get(variables[1]!), get(variables[2]!))),
+  ];
+}
+
+/** A pass of the loop has eight rounds, after which each variable is back in its place. */
+function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
+  return repeat(
+    [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * WORD_ROOM_BYTES)],
+    i32.sub(get(position), i32.const(end * WORD_ROOM_BYTES)),
+  );
+}
+
+function round(vector: Vector, i: number): Code {
+  const { offset, variables, t1, aXorB, bXorC } = vector;
+  // In place of moving all variables on by one, each round takes them from one place further back.
+  const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
+  const sum1 = xor(rotate(e, 6), rotate(e, 11), rotate(e, 25));
+  const choice = v128.xor(get(g), v128.and(get(e), v128.xor(get(f), get(g))));
+  const constant = v128.load(get(position), CONSTANTS + i * WORD_ROOM_BYTES + offset);
+  const input = v128.add(word(vector, i), constant);
+  const sum0 = xor(rotate(a, 2), rotate(a, 13), rotate(a, 22));
+  // What is a ^ b now is b ^ c in the next round.
+  const majority = v128.xor(get(b), v128.and(get(aXorB), get(bXorC)));
+  return [
+    ...set(t1, v128.add(sum1, v128.add(choice, v128.add(get(h), input)))),
+    ...set(d, v128.add(get(d), get(t1))),
+    ...set(aXorB, v128.xor(get(a), get(b))),
+    ...set(h, v128.add(v128.add(sum0, majority), get(t1))),
+    ...set(bXorC, get(aXorB)),
+  ];
+}
+
+/** Works out word t of the schedule from earlier ones. */
+function scheduled(vector: Vector, t: number): Code {
+  const { x, y } = vector;
+  const sigma0 = xor(rotate(x, 7), rotate(x, 18), v128.shiftRight(get(x), 3));
+  const sigma1 = xor(rotate(y, 17), rotate(y, 19), v128.shiftRight(get(y), 10));
+  return [
+    ...set(x, word(vector, t - 15)),
+    ...set(y, word(vector, t - 2)),
+    ...v128.add(v128.add(word(vector, t - 16), sigma0), v128.add(word(vector, t - 7), sigma1)),
+  ];
+}
+
+/** Words of the schedule are counted from `position`. */
+function word({ offset }: Vector, i: number): Code {
+  return v128.load(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset);
+}
+
+function setWord({ offset }: Vector, i: number, value: Code): Code {
+  return v128.store(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset, value);
+}
+
+function hash(vector: Vector, i: number): Code {
+  return v128.load(i32.const(0), hashAt(vector, i));
+}
+
+function hashAt({ offset }: Vector, i: number): number {
+  return HASHES + i * WORD_ROOM_BYTES + offset;
+}
+
+function rotate(local: number, bits: number): Code {
+  return v128.xor(v128.shiftRight(get(local), bits), v128.shiftLeft(get(local), 32 - bits));
+}
+
+function xor(a: Code, b: Code, c: Code): Code {
+  return v128.xor(v128.xor(a, b), c);
+}
