@@ -84,6 +84,13 @@ export class IdIndex {
     this.#size += 1;
   }
 
+  /** Returns the slot that has this hash and this value, or NONE. */
+  slotWith(hash: number, value: number): number {
+    let slot = this.first(hash);
+    while (slot !== NONE && this.valueAt(slot) !== value) slot = this.next(hash, slot);
+    return slot;
+  }
+
   removeAt(slot: number): void {
     invariant(slot !== NONE, 'an id to remove is not known');
     if (slot >= 0) closeHole(this.#slots, this.#mask, slot);

@@ -23,7 +23,7 @@ export type Known = (typeof Known)[keyof typeof Known];
 
 const KIND_SHIFT = 30;
 const PLACE_MASK = (1 << KIND_SHIFT) - 1;
-/** Rows are brought into the cache in groups of this size before they leave memory. */
+/** Rows leave memory in groups of this size, whose slots are brought into the cache together. */
 const TOUCHED_ROWS = 64;
 
 /**
@@ -50,7 +50,8 @@ export class KnownIds {
   hash = 0;
   /** The compiler would drop reads that only fill the cache, if they had no use. */
   touched = 0;
-  readonly #oldestHashes = new Int32Array(TOUCHED_ROWS);
+  readonly #leavingHashes = new Int32Array(TOUCHED_ROWS);
+  readonly #leavingValues = new Int32Array(TOUCHED_ROWS);
 
   constructor(hashSeed: number, residentMax: number, filter: IdFilterOptions, open: OpenPool) {
     this.left = new LeftIds(hashSeed, filter);
@@ -193,12 +194,15 @@ export class KnownIds {
    * too many.
    */
   evict(rowsFolded: number, burntFolded: number): void {
-    while (this.rows.count + this.burnt.count > this.#residentMax) {
-      const mayDropRow = this.rows.begin < rowsFolded;
-      const mayDropBurnt = this.burnt.begin < burntFolded;
-      if (!mayDropRow && !mayDropBurnt) return;
-      if (mayDropRow && (!mayDropBurnt || this.#rowIsOlder())) this.#dropRow();
-      else this.#dropBurnt();
+    const { rows, burnt } = this;
+    for (let excess = rows.count + burnt.count - this.#residentMax; excess > 0; ) {
+      const mayDropBurnt = burnt.begin < burntFolded;
+      const most = Math.min(excess, rowsFolded - rows.begin, TOUCHED_ROWS);
+      const count = mayDropBurnt ? this.#rowsBeforeBurnt(most) : most;
+      if (count > 0) this.#dropRows(count);
+      else if (mayDropBurnt) this.#dropBurnt();
+      else return;
+      excess -= Math.max(count, 1);
     }
   }
 
@@ -241,9 +245,16 @@ export class KnownIds {
     this.foundAt = ring.offsetOf(serial);
   }
 
-  #rowIsOlder(): boolean {
-    const row = this.rows.wordsOf(this.rows.begin);
-    const rowAt = this.rows.offsetOf(this.rows.begin) + TransferRowWord.rowTimestamp;
+  /** Counts the rows that are older than the oldest burnt id, up to `most`. */
+  #rowsBeforeBurnt(most: number): number {
+    let count = 0;
+    while (count < most && this.#isBeforeBurnt(this.rows.begin + count)) count += 1;
+    return count;
+  }
+
+  #isBeforeBurnt(serial: number): boolean {
+    const row = this.rows.wordsOf(serial);
+    const rowAt = this.rows.offsetOf(serial) + TransferRowWord.rowTimestamp;
     const burnt = this.burnt.wordsOf(this.burnt.begin);
     const burntAt = this.burnt.offsetOf(this.burnt.begin) + BurntRowWord.timestamp;
     const rowHi = row[rowAt + 1]!;
@@ -252,26 +263,29 @@ export class KnownIds {
   }
 
   /** The slots of rows lie anywhere in the index, so the processor waits for many side by side. */
-  #touchOldestRows(): void {
-    const { rows } = this;
-    const hashes = this.#oldestHashes;
-    const count = Math.min(hashes.length, rows.count);
-    for (let i = 0, serial = rows.begin; i < count; i += 1, serial += 1) {
-      hashes[i] = this.#index.hashOf(rows.wordsOf(serial), rows.offsetOf(serial));
+  #dropRows(count: number): void {
+    const { rows, left } = this;
+    const index = this.#index;
+    const hashes = this.#leavingHashes;
+    const values = this.#leavingValues;
+    const end = rows.begin + count;
+    let ids = 0;
+    for (let serial = rows.begin; serial < end; serial += 1) {
+      const words = rows.wordsOf(serial);
+      const at = rows.offsetOf(serial);
+      this.resolved.forget(serial);
+      if (!hasOwnId(words, at)) continue;
+      left.add(words, at);
+      hashes[ids] = index.hashOf(words, at);
+      values[ids] = indexValue(Known.row, serial);
+      ids += 1;
     }
+    left.addRows();
     let touched = 0;
-    for (let i = 0; i < count; i += 1) touched ^= this.#index.touch(hashes[i]!);
+    for (let i = 0; i < ids; i += 1) touched ^= index.touch(hashes[i]!);
     this.touched = touched;
-  }
-
-  #dropRow(): void {
-    if (this.rows.begin % TOUCHED_ROWS === 0) this.#touchOldestRows();
-    const words = this.rows.wordsOf(this.rows.begin);
-    const at = this.rows.offsetOf(this.rows.begin);
-    this.#forget(this.rows.begin);
-    if (hasOwnId(words, at)) this.left.add(words, at);
-    else this.left.addNone();
-    this.rows.dropOldest();
+    for (let i = 0; i < ids; i += 1) index.removeAt(index.slotWith(hashes[i]!, values[i]!));
+    rows.dropThrough(end);
   }
 
   #dropBurnt(): void {

@@ -54,8 +54,8 @@ export class LeftIds {
     this.#some = true;
   }
 
-  /** A row without an id of its own has left memory. */
-  addNone(): void {
+  /** Rows have left memory, whether or not they had ids of their own. */
+  addRows(): void {
     this.#some = true;
   }
 

@@ -54,8 +54,7 @@ export class ResolvedIds {
     if (resolution(row, at) === PendingState.none) return;
     const index = this.#index;
     const hash = index.hashOf(row, at + resolvedIdWord(row, at));
-    let slot = index.first(hash);
-    while (slot !== NONE && index.valueAt(slot) !== placeOf(serial)) slot = index.next(hash, slot);
+    const slot = index.slotWith(hash, placeOf(serial));
     if (slot !== NONE) index.removeAt(slot);
   }
 
