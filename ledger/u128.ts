@@ -112,8 +112,7 @@ export function sum3Exceeds(
 
 /** Adds to words[at]. The caller has tested that the sum fits. */
 export function add(words: Uint32Array, at: number, added: Uint32Array, addedAt: number): void {
-  const carry = addLimbs(words, at, added, addedAt, 0, 0);
-  invariant(carry === 0, 'a balance grew past 2^128 - 1');
+  invariant(addCarrying(words, at, added, addedAt) === 0, 'a balance grew past 2^128 - 1');
 }
 
 /**
@@ -160,6 +159,11 @@ export function addToSum(
   added: Uint32Array,
   addedAt: number,
 ): void {
+  if (addCarrying(words, at, added, addedAt) !== 0) words[at + 4]! += 1;
+}
+
+/** Adds all four limbs, and returns the carry. */
+function addCarrying(words: Uint32Array, at: number, added: Uint32Array, addedAt: number): number {
   const x = words[at]! | 0;
   const y = added[addedAt]! | 0;
   const sum = (x + y) | 0;
@@ -167,7 +171,7 @@ export function addToSum(
   const carry = ((x & y) | ((x | y) & ~sum)) >>> 31;
   // Most amounts are one word long, and few of them carry.
   const above = added[addedAt + 1]! | added[addedAt + 2]! | added[addedAt + 3]!;
-  if ((carry | above) !== 0) words[at + 4]! += addLimbs(words, at, added, addedAt, 1, carry);
+  return (carry | above) === 0 ? 0 : addLimbs(words, at, added, addedAt, 1, carry);
 }
 
 /** Adds a sum that `addToSum` made, but no more than fits. */
