@@ -21,37 +21,65 @@ export function entriesOf(rows: Uint32Array): Uint32Array {
 }
 
 /**
- * Uses the entries up. Each client's ids ascend, so this merges the stretches that are in order
- * already, and the fewer they are the less it takes.
+ * Each client's ids ascend, so this merges the stretches that are in order already. It takes from
+ * the one with the least id for as long as no other has a lesser one.
  */
 export function sorted(entries: Uint32Array): Uint32Array {
-  let starts = [0];
-  for (let at = ENTRY_WORDS; at < entries.length; at += ENTRY_WORDS) {
-    if (greater(entries, at - ENTRY_WORDS, entries, at)) starts.push(at);
+  const heap = stretchesOf(entries);
+  if (heap.length <= 1) return entries;
+  for (let place = heap.length >>> 1; place >= 0; place -= 1) sink(heap, place, entries);
+  const all = new Uint32Array(entries.length);
+  for (let to = 0; heap.length > 0; sink(heap, 0, entries)) {
+    const least = heap[0]!;
+    const rival = heap.length > 1 ? heap[lesserChild(heap, 0, entries)]!.next : -1;
+    let { next } = least;
+    do {
+      copy(entries, next, all, to);
+      all[to + ENTRY_TIMESTAMP] = entries[next + ENTRY_TIMESTAMP]!;
+      all[to + ENTRY_TIMESTAMP + 1] = entries[next + ENTRY_TIMESTAMP + 1]!;
+      to += ENTRY_WORDS;
+      next += ENTRY_WORDS;
+    } while (next < least.end && (rival < 0 || !greater(entries, next, entries, rival)));
+    least.next = next;
+    if (next < least.end) continue;
+    heap[0] = heap.at(-1)!;
+    heap.pop();
   }
-  let [from, to]: [Uint32Array, Uint32Array] = [entries, new Uint32Array(entries.length)];
-  while (starts.length > 1) {
-    for (let i = 0; i < starts.length; i += 2) {
-      merge(from, starts[i]!, starts[i + 1] ?? from.length, starts[i + 2] ?? from.length, to);
-    }
-    starts = starts.filter((_, i) => i % 2 === 0);
-    [from, to] = [to, from];
-  }
-  return from;
+  return all;
 }
 
-function merge(from: Uint32Array, start: number, middle: number, end: number, to: Uint32Array) {
-  let left = start;
-  let right = middle;
-  for (let at = start; at < end; at += ENTRY_WORDS) {
-    const takesRight = left === middle || (right < end && greater(from, left, from, right));
-    const next = takesRight ? right : left;
-    if (takesRight) right += ENTRY_WORDS;
-    else left += ENTRY_WORDS;
-    copy(from, next, to, at);
-    to[at + ENTRY_TIMESTAMP] = from[next + ENTRY_TIMESTAMP]!;
-    to[at + ENTRY_TIMESTAMP + 1] = from[next + ENTRY_TIMESTAMP + 1]!;
+/** The entries from `next` to `end` ascend. */
+interface Stretch {
+  next: number;
+  readonly end: number;
+}
+
+function stretchesOf(entries: Uint32Array): Stretch[] {
+  const stretches: Stretch[] = [];
+  for (let next = 0, end = ENTRY_WORDS; end <= entries.length; end += ENTRY_WORDS) {
+    if (end < entries.length && !greater(entries, end - ENTRY_WORDS, entries, end)) continue;
+    stretches.push({ next, end });
+    next = end;
   }
+  return stretches;
+}
+
+/** Moves a stretch down in the binary heap, until none below it has a lesser id next. */
+function sink(heap: Stretch[], from: number, entries: Uint32Array): void {
+  for (let place = from; 2 * place + 1 < heap.length; ) {
+    const child = lesserChild(heap, place, entries);
+    const stretch = heap[place]!;
+    if (!greater(entries, stretch.next, entries, heap[child]!.next)) return;
+    heap[place] = heap[child]!;
+    heap[child] = stretch;
+    place = child;
+  }
+}
+
+function lesserChild(heap: readonly Stretch[], place: number, entries: Uint32Array): number {
+  const left = 2 * place + 1;
+  if (left + 1 === heap.length) return left;
+  return greater(entries, heap[left]!.next, entries, heap[left + 1]!.next) ? left + 1 : left;
 }
 
 /** Gives the place of the first of the sorted entries whose id is greater, or their end. */
