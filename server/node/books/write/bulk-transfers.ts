@@ -6,6 +6,7 @@ import { chunks, numberAt, slice, u64Column } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { isCompact } from '../file/schema.ts';
 import { shortenRow, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
+import { nextRowCrc } from './row-crcs.ts';
 
 /** A statement takes so many rows, which stay in the processor's cache while SQLite copies them. */
 const STATEMENT_ROWS = 512;
@@ -88,8 +89,10 @@ export class BulkTransfers {
 function store(rows: Uint32Array, mayShorten: boolean): number {
   stored.set(rows);
   let sum = 0;
+  let rowCrc = crc32OfWords(rows, 0, crc) | 0;
   for (let row = 0, at = 0; at < rows.length; row++, at += TRANSFER_ROW_WORDS) {
-    stored[at + crc] = crc32OfWords(stored, at, crc);
+    if (row > 0) rowCrc = nextRowCrc(rowCrc, rows, at);
+    stored[at + crc] = rowCrc;
     sum += stored[at + crc]!;
     lengths[row] = (mayShorten ? shortenRow(stored, at) : WHOLE_ROW_BYTES) / WORD_BYTES;
   }
