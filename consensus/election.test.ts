@@ -356,3 +356,20 @@ describe('elections', () => {
     expect(node.status().role).toBe('leader');
   });
 });
+
+describe('a split vote', () => {
+  it.each([
+    ['asks again soon if its rival has a shorter log', 1, true],
+    ['asks again soon if its rival has an equal log and a higher id', 2, true],
+    ['waits if its rival has a longer log', 3, false],
+  ])('a candidate %s', (_, rivalIndex, asksSoon) => {
+    const node = solo({ log: [1, 1] });
+    node.raft.step(timeoutNow(2, 1));
+    node.flush();
+    node.raft.step(vote(3, 2, 1, rivalIndex));
+    expect(node.status()).toMatchObject({ role: 'candidate', term: 2 });
+    const { candidacyTicksMin } = testConfig(1, [1, 2, 3]);
+    for (let tick = 0; tick < candidacyTicksMin / 2; tick += 1) node.raft.tick();
+    expect(node.status().role).toBe(asksSoon ? 'preCandidate' : 'candidate');
+  });
+});

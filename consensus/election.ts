@@ -115,8 +115,21 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
     if (core.vote !== to) trace(core, { kind: 'vote', self, term, candidate: to });
     core.vote = to;
     core.candidacyElapsed = 0;
-  }
+  } else if (core.role === 'candidate') meetRival(core, message);
   core.sendAfterDurable.push({ type: 'voteReply', from: self, to, term, granted });
+}
+
+/**
+ * Two candidates of one term may have split the vote, which would cost a whole candidacy timeout
+ * more. The one with the better log, or else with the lower id, asks again soon, and the other waits.
+ */
+function meetRival(core: Core, { from, lastTerm, lastIndex }: Vote): void {
+  const ownIndex = core.log.lastIndex();
+  const ownTerm = core.log.term(ownIndex);
+  const isLevel = lastTerm === ownTerm && lastIndex === ownIndex;
+  const isBetter = isLevel ? core.self < from : isUpToDate(ownTerm, ownIndex, lastTerm, lastIndex);
+  if (!isBetter) return;
+  core.candidacyTicks = Math.min(core.candidacyTicks, core.candidacyElapsed + retryTicks(core));
 }
 
 /** Counts the answers to the campaign under way, and ignores late ones to earlier campaigns. */
