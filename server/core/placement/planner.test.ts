@@ -170,3 +170,26 @@ it("replaces a server of a unit's first list that was removed before the unit ha
   const situation = { ...situationOf(topology), siteOf: sitesOf(four) };
   expect(nextSteps(situation, new Map([[1, [2, 1, 3]]]))[0]?.servers).toEqual([2, 1, 3]);
 });
+
+it('keeps the voters of a list of four in three zones, whatever its aim becomes', () => {
+  const nine = topologyOf(NINE, 1);
+  const siteOf = sitesOf(nine);
+  const isSafe = (list: readonly ServerId[]) => outlivesLossOf('zone', votersOfList(list), siteOf);
+  const ids = nine.servers.map(({ id }) => id);
+  const safeList = (length: number) =>
+    fc.shuffledSubarray(ids, { minLength: length, maxLength: length }).filter(isSafe);
+  const start = safeList(5)
+    .map((five) => five.slice(0, 4))
+    .filter(isSafe);
+  fc.assert(
+    fc.property(start, fc.oneof(safeList(3), safeList(5)), (first, aim) => {
+      let servers: readonly ServerId[] = first;
+      for (let steps = 0; servers.join() !== aim.join(); steps += 1) {
+        const topology = revised(nine, { placements: [{ unit: 1, servers }] });
+        servers = nextSteps(situationOf(topology), new Map([[1, aim]]))[0]!.servers;
+        expect(isSafe(servers) && steps < 6, `step ${steps}: ${servers.join()}`).toBe(true);
+      }
+    }),
+    { numRuns: 2_000 },
+  );
+});

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Placement, Topology } from '../topology.ts';
+import { type Placement, type Topology, votersOfList } from '../topology.ts';
 import { best } from './best.ts';
 import type { Situation } from './decision.ts';
 import { isSameOrder, swapped, withFirst, without } from './lists.ts';
@@ -63,13 +63,16 @@ function nextList(
   const coming = without(aim, servers);
   const going = without(servers, aim);
   if (coming.length === 0) return aim;
-  const steps = coming.flatMap((to) =>
-    going.length === 0
-      ? [{ from: 0, to, list: [...servers, to] }]
-      : going.map((from) => ({ from, to, list: swapped(servers, from, to) })),
-  );
+  // A list of four may have no safe swap left when its aim changes, so it may take its fifth first.
+  const mayGrow = going.length === 0 || (servers.length === 4 && aim.length > 4);
+  const steps = coming.flatMap((to) => [
+    ...going.map((from) => ({ from, to, list: swapped(servers, from, to) })),
+    ...(mayGrow ? [{ from: 0, to, list: [...servers, to] }] : []),
+  ]);
+  const { survives } = topology.layout!;
   const { list } = best(steps, ({ from, to, list: one }) => [
-    riskOf(one, siteOf, topology.layout!.survives),
+    riskOf(votersOfList(one), siteOf, survives),
+    riskOf(one, siteOf, survives),
     Number(isAvailable(from)),
     Number(!isAvailable(to)),
   ])!;
