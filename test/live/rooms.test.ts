@@ -63,6 +63,8 @@ test(
     const placeOf = async (unit: number) => unitPlaces(await views.look())[unit - 1]!;
 
     expect(await done('unit balance --apply')).toContain('gets a list');
+    // A server that is unwell for a moment is passed over as a keeper, so the test names its own.
+    await done('unit keepers 1 3');
     for (const { member } of joiners) {
       const { id, zone, address, peerAddress, certName } = member;
       await done(`zone add ${zone} --city shenzhen --leader-weight 1`);
