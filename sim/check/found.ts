@@ -19,7 +19,9 @@ export const found: Checker<Pick<CheckedRun, 'load'>> = {
     const shownMs = new Map<number, number>();
     for (const { row, words } of readings.found) {
       const of = requests.of[row]!;
-      if (requests.clashing.has(of)) continue;
+      // A post or void that names no accounts ends whichever hold has the id that it names.
+      const mayEndAnother = requests.isUnnamed[of] === 1 && requests.clashing.has(requests.of[of]!);
+      if (requests.clashing.has(of) || mayEndAnother) continue;
       const text = `client ${requests.client[row]} at ${requests.answeredMs[row]} ms: transfer ${of}`;
       const isTold = requests.outcome[of] === Outcome.ok;
       const knownMs = Math.min(
