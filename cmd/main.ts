@@ -15,8 +15,8 @@ setFlagsFromString('--max-inlined-bytecode-size=800');
 const folder = userCache();
 if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
 if (process.argv[2] === 'server') {
-  const { restartWithMemorySettings } = await import('./servers/memory-settings.ts');
-  restartWithMemorySettings();
+  const { restartWithNodeSettings } = await import('./servers/node-settings.ts');
+  restartWithNodeSettings();
   const { compileInBackground } = await import('../server/node/priority.ts');
   compileInBackground();
 }

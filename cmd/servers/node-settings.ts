@@ -25,7 +25,7 @@ type Start = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version' | 'arch'>;
 type Settings = Pick<Start, 'execArgv' | 'env'>;
 
 /** Gives Node's flags and the environment for a server, or null if the process is to stay as it is. */
-export function memorySettings({ execArgv, env, version, arch }: Start): Settings | null {
+export function nodeSettings({ execArgv, env, version, arch }: Start): Settings | null {
   const given = [...execArgv, env.NODE_OPTIONS].join(' ');
   if (SIZES_HEAP.test(given) || /--inspect|--permission/.test(given)) return null;
   const tunables = MALLOC.map((setting) => `glibc.malloc.${setting}`).join(':');
@@ -42,8 +42,8 @@ export function memorySettings({ execArgv, env, version, arch }: Start): Setting
 }
 
 /** Starts this program again in place: the process keeps its id, stdin, stdout and stderr. */
-export function restartWithMemorySettings(): void {
-  const settings = memorySettings(process);
+export function restartWithNodeSettings(): void {
+  const settings = nodeSettings(process);
   // The channel to a parent that has forked this process would be lost.
   if (settings === null || process.platform !== 'linux' || process.channel !== undefined) return;
   const { execPath, argv } = process;

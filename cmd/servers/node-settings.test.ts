@@ -1,21 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { lanesWith } from '../../server/node/audit/thread/lanes.ts';
-import { memorySettings } from './memory-settings.ts';
+import { nodeSettings } from './node-settings.ts';
 
 const plain = { execArgv: [], env: {}, version: process.version, arch: process.arch };
 
 it('has flags that this Node takes, and asks for one restart only', () => {
-  const settings = memorySettings(plain)!;
+  const settings = nodeSettings(plain)!;
   expect(spawnSync(process.execPath, [...settings.execArgv, '-e', '']).status).toBe(0);
-  expect(memorySettings({ ...plain, ...settings })).toBeNull();
+  expect(nodeSettings({ ...plain, ...settings })).toBeNull();
 });
 
 it("leaves an operator's own settings alone", () => {
   expect(
-    memorySettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } }),
+    nodeSettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } }),
   ).toBeNull();
-  expect(memorySettings({ ...plain, env: { GLIBC_TUNABLES: '' } })!.env).toEqual({
+  expect(nodeSettings({ ...plain, env: { GLIBC_TUNABLES: '' } })!.env).toEqual({
     GLIBC_TUNABLES: '',
   });
 });
@@ -25,7 +25,7 @@ it.each([
   ['v26.10.0', 'arm64', 4],
   ['v24.0.0', 'x64', 4],
 ] as const)('lets Node %s on %s hash in %i lanes', (version, arch, lanes) => {
-  expect(lanesWith(memorySettings({ ...plain, version, arch })!.execArgv)).toBe(lanes);
+  expect(lanesWith(nodeSettings({ ...plain, version, arch })!.execArgv)).toBe(lanes);
 });
 
 it('has flags under which optimised code hashes as node:crypto does', () => {
@@ -33,7 +33,7 @@ it('has flags under which optimised code hashes as node:crypto does', () => {
   const program = `import { Hasher } from '${moduleAt('hasher')}';
     import { checkHasher } from '${moduleAt('hasher-check')}';
     checkHasher(new Hasher(8));`;
-  const flags = [...memorySettings(plain)!.execArgv, '--no-liftoff', '--input-type=module'];
+  const flags = [...nodeSettings(plain)!.execArgv, '--no-liftoff', '--input-type=module'];
   const { status, stderr } = spawnSync(process.execPath, [...flags, '-e', program]);
   expect(status, String(stderr)).toBe(0);
 });
