@@ -30,7 +30,10 @@ export const nowhereElse: Checker = {
         const where = `unit ${unit}, server ${id}`;
         if (server?.unit(unit) !== undefined) wrong.push(`${where}: it has a replica`);
         if (books.has(unit)) wrong.push(`${where}: it has books`);
-        if (stored.lastIndex() >= stored.firstIndex())
+        // Damage that nobody has read yet may hide the record that dropped the entries. A start then
+        // drops them again, since the votes file tells of the deletion.
+        const isDroppedAtStart = log.rot !== null && stored.copy === 'deleted';
+        if (stored.lastIndex() >= stored.firstIndex() && !isDroppedAtStart)
           wrong.push(`${where}: its log has entries up to ${stored.lastIndex()}`);
       }
     }
