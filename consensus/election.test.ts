@@ -362,7 +362,7 @@ describe('a split vote', () => {
     ['asks again soon if its rival has a shorter log', 1, true],
     ['asks again soon if its rival has an equal log and a higher id', 2, true],
     ['waits if its rival has a longer log', 3, false],
-  ])('a candidate %s', (_, rivalIndex, asksSoon) => {
+  ])('C146 a candidate %s', (_, rivalIndex, asksSoon) => {
     const node = solo({ log: [1, 1] });
     node.raft.step(timeoutNow(2, 1));
     node.flush();

@@ -12,9 +12,7 @@ it('has flags that this Node takes, and asks for one restart only', () => {
 });
 
 it("leaves an operator's own settings alone", () => {
-  expect(
-    nodeSettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } }),
-  ).toBeNull();
+  expect(nodeSettings({ ...plain, env: { NODE_OPTIONS: '--max_old_space_size=200' } })).toBeNull();
   expect(nodeSettings({ ...plain, env: { GLIBC_TUNABLES: '' } })!.env).toEqual({
     GLIBC_TUNABLES: '',
   });
