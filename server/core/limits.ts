@@ -30,8 +30,9 @@ export const UNFOLDED_BYTES_SLOW = 32 << 20;
 export const FOLD_BYTES = 8 << 20;
 export const FOLD_AGE_MS = 500;
 /**
- * A unit that applies this much in FOLD_AGE_MS is busy, and waits as long again, up to so often. Some
- * hundred rows with scattered ids or user data already make each commit rewrite whole indexes.
+ * A unit that applies this much in FOLD_AGE_MS is busy, and waits up to as long again, so often at
+ * the most. Some hundred rows with scattered ids or user data already make each commit rewrite whole
+ * indexes.
  */
 export const FOLD_BUSY_BYTES = 64 << 10;
 export const FOLD_DELAYS_MAX = 3;
@@ -337,10 +338,10 @@ export const DISK_FULL_MS_MAX = 1_000;
 
 /**
  * At this interval the log looks whether to copy entries out of its oldest segment, and then copies
- * LOG_CLEAN_BYTES.
+ * up to LOG_CLEAN_BYTES.
  */
-export const LOG_CLEAN_MS = 100;
-export const LOG_CLEAN_BYTES = 1 << 20;
+export const LOG_CLEAN_MS = 25;
+export const LOG_CLEAN_BYTES = 256 << 10;
 
 /** A unit looks for log entries that may go at this interval. */
 export const COMPACT_MS = 2_000;

@@ -8,6 +8,7 @@ import {
   checkInstalling,
   checkReset,
 } from './checks.ts';
+import { Cleaning } from './cleaning.ts';
 import type { Contents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
@@ -70,6 +71,7 @@ export class Log {
    * The next flush writes these entries to another place; until then they are served from memory.
    */
   #relocated: { readonly unit: UnitLog; readonly entry: Entry }[] = [];
+  #cleaning: Cleaning | null = null;
   #votesOpened = false;
   #votesChanged = false;
   #flushes = 0;
@@ -250,26 +252,18 @@ export class Log {
   }
 
   /**
-   * While the log is more than twice as large as its live bytes, this copies about `maxBytes` of
-   * live entries out of the oldest segment, so that an idle unit does not keep old segments alive.
+   * While the log is more than twice as large as its live bytes, this copies up to about `maxBytes`
+   * of live entries out of the oldest segment, so that an idle unit does not keep old segments alive.
    * The result says whether there is something to flush.
    */
   cleanSegments(maxBytes: number): boolean {
     this.#checkUsable();
     const { segments } = this.#contents;
     if (!segments.needsCleaning(SLACK_SEGMENTS * this.#segmentBytes)) return false;
-    let left = maxBytes;
-    for (const unit of this.#contents.units()) {
-      if (left <= 0 || segments.oldestIsDead) break;
-      for (const index of unit.indexesInOldestSegment(left)) {
-        const entry = unit.entries(index, index + 1, 0)[0]!;
-        const { term, kind, payload } = entry;
-        const fields = { type: RecordType.copied, unit: unit.id, kind, term, index };
-        unit.move(index, kind, this.#add(fields, payload), payload.length, entry);
-        this.#relocated.push({ unit, entry });
-        left -= recordBytes(payload.length);
-      }
-    }
+    if (segments.oldestIsDead) return true;
+    if (this.#cleaning?.goesOnIn(segments.oldest) !== true)
+      this.#cleaning = new Cleaning(segments.oldest, this.#contents.units());
+    this.#cleaning.step(maxBytes, (unit, index) => this.#copy(unit, index));
     return true;
   }
 
@@ -349,6 +343,16 @@ export class Log {
       }
       done(error);
     });
+  }
+
+  /** Writes the entry again at the end of the log, and gives the bytes of its record. */
+  #copy(unit: UnitLog, index: number): number {
+    const entry = unit.entries(index, index + 1, 0)[0]!;
+    const { term, kind, payload } = entry;
+    const fields = { type: RecordType.copied, unit: unit.id, kind, term, index };
+    unit.move(index, kind, this.#add(fields, payload), payload.length, entry);
+    this.#relocated.push({ unit, entry });
+    return recordBytes(payload.length);
   }
 
   #addHardState(unit: UnitLog, { term, vote, commit }: HardState): void {

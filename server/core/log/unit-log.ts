@@ -244,8 +244,7 @@ export class UnitLog implements LogStore, CachedUnit {
 
   /** True if the unit still has the entry, and this is where it was last written. */
   liesAt(index: number, { segment, offset }: RecordPosition): boolean {
-    if (index < this.firstIndex() || index > this.lastIndex()) return false;
-    return this.#positions.segment(index) === segment && this.#positions.offset(index) === offset;
+    return this.offsetIn(segment, index) === offset;
   }
 
   /**
@@ -274,23 +273,21 @@ export class UnitLog implements LogStore, CachedUnit {
     if (this.#moved.get(moved.index) === moved) this.#moved.delete(moved.index);
   }
 
-  /**
-   * Lists entries in the oldest segment with at most `maxBytes` of payload, but at least one if
-   * there is any.
-   */
-  indexesInOldestSegment(maxBytes: number): number[] {
-    const { oldest } = this.#segments;
+  /** Lists the entries that lie in this segment, ascending. */
+  indexesIn(segment: number): number[] {
     const found: number[] = [];
-    let bytes = 0;
     for (let index = this.firstIndex(); index <= this.lastIndex(); index++) {
-      const segment = this.#positions.segment(index);
-      if (segment !== oldest && index > this.#unorderedTo) break;
-      if (segment !== oldest) continue;
-      bytes += this.#positions.payloadBytes(index);
-      if (bytes > maxBytes && found.length > 0) break;
-      found.push(index);
+      const lying = this.#positions.segment(index);
+      if (lying === segment) found.push(index);
+      else if (lying > segment && index > this.#unorderedTo) break;
     }
     return found;
+  }
+
+  /** The result is null unless the unit still has the entry, and in this segment. */
+  offsetIn(segment: number, index: number): number | null {
+    if (index < this.firstIndex() || index > this.lastIndex()) return null;
+    return this.#positions.segment(index) === segment ? this.#positions.offset(index) : null;
   }
 
   state(): UnitState {

@@ -98,6 +98,15 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
+it('unpacks a block once for many small reads in it', async () => {
+  const plain = stored(FIRST);
+  await compress();
+  disk.read(FIRST, 20_000, 100);
+  writeFileSync(join(folder, FIRST), '');
+  expect(disk.read(FIRST, 60_000, 100)).toEqual(new Uint8Array(plain.subarray(60_000, 60_100)));
+  expect(disk.read(FIRST, 70_000, 100)).toEqual(new Uint8Array(100));
+});
+
 it('compresses full segments alone, and reads any part of them as before', async () => {
   const plain = stored(FIRST);
   await compress();

@@ -26,6 +26,8 @@ const STEP_BYTES = 1 << 20;
 export class CompressedSegment {
   readonly plainBytes: number;
   readonly #fd: number;
+  /** Entries are read one after the other, and hundreds of them may lie in one block. */
+  #last: { readonly number: number; readonly block: Buffer | null } | null = null;
 
   private constructor(fd: number, plainBytes: number) {
     this.#fd = fd;
@@ -48,7 +50,8 @@ export class CompressedSegment {
     for (let at = offset; at < end; ) {
       const number = Math.floor(at / PLAIN_BLOCK_BYTES);
       const start = number * PLAIN_BLOCK_BYTES;
-      const block = this.#block(number);
+      if (this.#last?.number !== number) this.#last = { number, block: this.#block(number) };
+      const { block } = this.#last;
       if (block !== null) bytes.set(block.subarray(at - start, end - start), at - offset);
       at = start + PLAIN_BLOCK_BYTES;
     }
