@@ -49,7 +49,7 @@ export class AppliedState implements StateMachine {
   readonly #log: Log;
   #machine: Machine;
   #isFolding = false;
-  readonly #foldTimer = new FoldTimer();
+  readonly #foldTimer: FoldTimer;
   /**
    * Books that were copied from another replica, from the moment that consensus got their snapshot
    * until they are in force.
@@ -66,6 +66,7 @@ export class AppliedState implements StateMachine {
     this.#options = options;
     this.#env = env;
     this.#log = log;
+    this.#foldTimer = new FoldTimer(options.machine.hashSeed);
     this.books = env.openBooks(unit);
     const image = this.books.load();
     this.#machine = this.#load(image);

@@ -3,8 +3,8 @@ import { FOLD_BUSY_BYTES, FOLD_BYTES } from '../limits.ts';
 import { FoldTimer } from './fold-timer.ts';
 
 /** The unit applies so many bytes in each half second, evenly, and nothing from `idleMs` on. */
-function dueAfterMs(bytes: number, idleMs = Number.POSITIVE_INFINITY): number {
-  const timer = new FoldTimer();
+function dueAfterMs(bytes: number, idleMs = Number.POSITIVE_INFINITY, seed = 0): number {
+  const timer = new FoldTimer(seed);
   timer.folded(0);
   let nowMs = 0;
   while (!timer.isDue((bytes * Math.min(nowMs, idleMs)) / 500, nowMs)) nowMs += 50;
@@ -22,4 +22,9 @@ test('a unit that falls idle does not wait on', () => {
 
 test('a full fold is due at once', () => {
   expect(dueAfterMs(2 * FOLD_BYTES)).toBe(250);
+});
+
+test('busy replicas with other seeds are folded at other times, and none later', () => {
+  const dueMs = (seed: number) => dueAfterMs(4 * FOLD_BUSY_BYTES, undefined, seed);
+  expect([0, 2 ** 31, 2 ** 32 - 1].map(dueMs)).toEqual([2_000, 1_700, 1_400]);
 });

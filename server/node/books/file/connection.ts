@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
@@ -113,18 +114,28 @@ export function addNumbers(database: Database): void {
   database.prepare(sql).run({ last: Math.max(highs, FEW) - 1, highs, few: FEW });
 }
 
-/**
- * A WAL of this length is copied into the file. A longer WAL would save few writes, and make reads
- * and restarts slower.
- */
-const CHECKPOINT_BYTES = 12 * 1_024 * 1_024;
+/** A longer WAL would save few writes, and make reads and restarts slower. */
+const CHECKPOINT_BYTES_MAX = 12 * 1_024 * 1_024;
+const CHECKPOINT_BYTES_MIN = CHECKPOINT_BYTES_MAX / 4;
 
-/** Throws if the file can't be written or synced. The process must then stop. */
-export function checkpointIfDue(database: Database): void {
+/**
+ * Gives the length at which a WAL is next copied into its file. The log's syncs wait behind that.
+ * Replicas get the same rows, so with one length for all every server would be slow at once.
+ */
+export function drawCheckpointBytes(): number {
+  return randomInt(CHECKPOINT_BYTES_MIN, CHECKPOINT_BYTES_MAX);
+}
+
+/**
+ * Tells whether it was due. Throws if the file can't be written or synced, and the process must
+ * then stop.
+ */
+export function checkpointIfDue(database: Database, dueBytes: number): boolean {
   const [state] = database.pragma('wal_checkpoint(NOOP)') as WalState[];
   if (state === undefined) throw new Error(`${database.name}: no answer about its WAL`);
-  if ((state.log - state.checkpointed) * PAGE_BYTES < CHECKPOINT_BYTES) return;
+  if ((state.log - state.checkpointed) * PAGE_BYTES < dueBytes) return false;
   database.pragma('wal_checkpoint(PASSIVE)');
+  return true;
 }
 
 /**

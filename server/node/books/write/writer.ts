@@ -23,6 +23,7 @@ import { u64At } from '../../../core/words.ts';
 import {
   addNumbers,
   checkpointIfDue,
+  drawCheckpointBytes,
   isLocked,
   limitWriterCache,
   openToWrite,
@@ -62,6 +63,7 @@ export class BooksWriter {
   readonly #dropSeals: Statement;
   /** Books of a format before 12 lack the tables that this needs. */
   #changedAccounts: ChangedAccounts | null = null;
+  #checkpointBytes = drawCheckpointBytes();
 
   /** Throws `BooksLocked` while another program has locked the file. */
   constructor(file: string, unit: number) {
@@ -112,7 +114,8 @@ export class BooksWriter {
 
   /** Call this between two commits, after `done` was sent. */
   checkpointIfDue(): void {
-    checkpointIfDue(this.#database);
+    if (checkpointIfDue(this.#database, this.#checkpointBytes))
+      this.#checkpointBytes = drawCheckpointBytes();
   }
 
   close(): void {
