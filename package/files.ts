@@ -12,6 +12,7 @@ const code = (path: string) => new URL(`${path}${ENDING}`, ROOT);
 export const MAIN = code('cmd/main');
 export const PLAN_CHILD = code('cmd/drill/plan-child');
 
+export const FLUSH_WORKER = code('server/node/files/flush-worker');
 export const STORAGE_WORKER = code('server/node/books/storage/worker');
 export const COPY_WORKER = code('server/node/books/copy/worker');
 export const AUDIT_WORKER = code('server/node/audit/thread/worker');

@@ -1,5 +1,5 @@
-import type { Disk, DiskDone } from '../../server/core/disk.ts';
-import { DiskError } from '../../server/core/disk.ts';
+import type { Disk, DiskDone, DiskWrite } from '../../server/core/disk.ts';
+import { DiskError, writeThenSync } from '../../server/core/disk.ts';
 import { type Choose, SimFile } from './disk-file.ts';
 
 /** The world completes an operation later, by calling `complete` once. */
@@ -142,6 +142,10 @@ export class SimDisk implements Disk {
   sync(name: string, done: DiskDone): void {
     const covers = this.#writes;
     this.#enqueue({ kind: 'sync', name, offset: 0, chunks: [], bytes: 0, covers, done });
+  }
+
+  writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void {
+    writeThenSync(this, name, writes, done);
   }
 
   remove(name: string, done: DiskDone): void {

@@ -314,6 +314,11 @@ export class Log {
     return this.#flushes;
   }
 
+  /** The caller promises to flush again as soon as the flush under way is done. */
+  announceFlush(): void {
+    if (!this.#buffer.empty) this.#writer.announceFlush();
+  }
+
   /**
    * Makes everything appended so far durable; only one flush may run at a time. After `done` got an
    * error the log refuses all further calls. If there is nothing to flush, `done` is called at

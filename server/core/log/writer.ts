@@ -1,4 +1,4 @@
-import type { Disk, DiskDone } from '../disk.ts';
+import type { Disk, DiskDone, DiskWrite } from '../disk.ts';
 import { check, LogError } from './error.ts';
 import {
   type LogEnd,
@@ -81,6 +81,7 @@ export class Writer {
   #filledEnd: number;
   #opened: boolean;
   #busy = false;
+  #isFollowed = false;
   #failure: LogError | null = null;
   #done: DiskDone = () => {};
 
@@ -128,6 +129,7 @@ export class Writer {
   ): void {
     check(!this.#busy, 'a flush is under way');
     this.#busy = true;
+    this.#isFollowed = false;
     this.#ends = ends;
     this.#done = done;
     const { before, beside } = steps;
@@ -156,6 +158,11 @@ export class Writer {
     else before(start);
   }
 
+  /** More records will be written as soon as the flush under way is done. */
+  announceFlush(): void {
+    this.#isFollowed = true;
+  }
+
   /** A failure of the votes file or of a removal stops the writer too. */
   fail(cause: Error): void {
     if (this.#failure !== null) return;
@@ -182,8 +189,7 @@ export class Writer {
     }
     const name = segmentName(end.segment);
     const bytes = this.#disk.read(name, uncertain.from, uncertain.to - uncertain.from);
-    const written = this.#unlessFailed(() => this.#disk.sync(name, this.#unlessFailed(next)));
-    this.#disk.write(name, uncertain.from, [bytes], written);
+    this.#writeDurably(name, uncertain.from, bytes, this.#unlessFailed(next));
   }
 
   /**
@@ -201,20 +207,8 @@ export class Writer {
       this.#filledEnd = end.offset;
       this.#markDurable(next);
     });
-    const whole = this.#unlessFailed(() =>
-      this.#disk.write(
-        name,
-        0,
-        [header],
-        this.#unlessFailed(() => this.#disk.sync(name, synced)),
-      ),
-    );
-    this.#disk.write(
-      name,
-      offset,
-      [records],
-      this.#unlessFailed(() => this.#disk.sync(name, whole)),
-    );
+    const whole = this.#unlessFailed(() => this.#writeDurably(name, 0, header, synced));
+    this.#writeDurably(name, offset, records, whole);
   }
 
   /** A mark must say that all up to the end is durable before anything follows. */
@@ -225,12 +219,7 @@ export class Writer {
       next();
     });
     const name = segmentName(this.#end.segment);
-    this.#writeMark(
-      this.#end,
-      this.#end,
-      false,
-      this.#unlessFailed(() => this.#disk.sync(name, marked)),
-    );
+    this.#disk.writeAndSync(name, [this.#nextMark(this.#end, this.#end, false)], marked);
   }
 
   #writeFrom(batches: readonly Batch[], from: number, finished: () => void): void {
@@ -257,12 +246,11 @@ export class Writer {
       this.#filledEnd = 0;
       next();
     });
-    this.#disk.write(
-      name,
-      0,
-      [header],
-      this.#unlessFailed(() => this.#disk.sync(name, synced)),
-    );
+    this.#writeDurably(name, 0, header, synced);
+  }
+
+  #writeDurably(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void {
+    this.#disk.writeAndSync(name, [{ offset, chunks: [bytes] }], done);
   }
 
   #writeRecords(batch: Batch, next: () => void): void {
@@ -274,13 +262,8 @@ export class Writer {
       this.#switchSlot();
       next();
     });
-    let left = 2;
-    const written = this.#unlessFailed(() => {
-      left -= 1;
-      if (left === 0) this.#disk.sync(name, synced);
-    });
-    this.#disk.write(name, batch.offset, this.#withZeros(batch), written);
-    this.#writeMark(this.#end, batch.end, false, written);
+    const records = { offset: batch.offset, chunks: this.#withZeros(batch) };
+    this.#disk.writeAndSync(name, [records, this.#nextMark(this.#end, batch.end, false)], synced);
   }
 
   #withZeros(batch: Batch): Uint8Array[] {
@@ -294,12 +277,12 @@ export class Writer {
     return [batch.records, this.#zeros.subarray(0, filledEnd - offset)];
   }
 
-  #writeMark(synced: ChainedOffset, end: ChainedOffset, sealed: boolean, done: DiskDone): void {
+  #nextMark(synced: ChainedOffset, end: ChainedOffset, sealed: boolean): DiskWrite {
     const { segment } = this.#end;
     const ends = this.#ends;
     const mark = encodeMark(segment, { sequence: this.#sequence, synced, end, sealed, ends });
     this.#sequence += 1;
-    this.#disk.write(segmentName(segment), MARK_OFFSETS[this.#slot], [mark], done);
+    return { offset: MARK_OFFSETS[this.#slot], chunks: [mark] };
   }
 
   /**
@@ -319,26 +302,18 @@ export class Writer {
     if (segment === 0) return;
     const name = segmentName(segment);
     const nothing = this.#unlessFailed(() => {});
-    this.#writeMark(
-      this.#end,
-      this.#end,
-      true,
-      this.#unlessFailed(() => this.#disk.sync(name, nothing)),
-    );
+    this.#disk.writeAndSync(name, [this.#nextMark(this.#end, this.#end, true)], nothing);
   }
 
   #finish(): void {
     this.#busy = false;
     const done = this.#done;
     done(null);
-    // If `done` began another flush, its mark says the same as a closing mark.
-    if (!this.#busy && this.#end.segment !== 0)
-      this.#writeMark(
-        this.#end,
-        this.#end,
-        false,
-        this.#unlessFailed(() => {}),
-      );
+    // The mark of another flush says the same as a closing mark, and would have to wait for it.
+    if (this.#busy || this.#isFollowed || this.#end.segment === 0) return;
+    const { offset, chunks } = this.#nextMark(this.#end, this.#end, false);
+    const nothing = this.#unlessFailed(() => {});
+    this.#disk.write(segmentName(this.#end.segment), offset, chunks, nothing);
   }
 
   /** The result is a completion that goes on to `next` unless something has failed. */

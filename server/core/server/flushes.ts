@@ -61,7 +61,9 @@ export class Flushes {
 
   /** Call this once a turn. */
   startIfRequested(): void {
-    if (this.#isRequested && !this.#log.flushing) this.start();
+    if (!this.#isRequested) return;
+    if (this.#log.flushing) this.#log.announceFlush();
+    else this.start();
   }
 
   start(): void {

@@ -13,8 +13,9 @@ import {
   writev,
 } from 'node:fs';
 import { join } from 'node:path';
-import { type Disk, type DiskDone, DiskError } from '../../core/disk.ts';
+import { type Disk, type DiskDone, DiskError, type DiskWrite } from '../../core/disk.ts';
 import { Compressor, type CompressorOptions } from './compressor.ts';
+import type { FlushThread } from './flush-thread.ts';
 import { isDraft, OpenFile } from './open-file.ts';
 
 /** Linux takes at most this many chunks in a call (IOV_MAX). */
@@ -29,11 +30,20 @@ export class NodeDisk implements Disk {
   readonly #folderFd: number;
   readonly #files = new Map<string, OpenFile>();
   readonly #compressor: Compressor | null;
+  readonly #thread: FlushThread | null;
   #removals = 0;
   #closed = false;
 
-  /** Without `compression` the disk reads compressed segments, but makes none. */
-  constructor(folder: string, compression: CompressorOptions | null = null) {
+  /**
+   * Without `compression` the disk reads compressed segments, but makes none. Without a `thread` it
+   * leaves all its work to Node's pool.
+   */
+  constructor(
+    folder: string,
+    compression: CompressorOptions | null = null,
+    thread: FlushThread | null = null,
+  ) {
+    this.#thread = thread;
     mkdirSync(folder, { recursive: true });
     this.#folder = folder;
     this.#folderFd = openSync(folder, 'r');
@@ -63,36 +73,25 @@ export class NodeDisk implements Disk {
 
   write(name: string, offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
     const file = this.#file(name, done);
-    if (file === null) return;
-    const filled = chunks.filter((chunk) => chunk.length > 0);
-    file.enqueueChange((finished) => {
-      const end = (error: Error | null) => {
-        finished();
-        done(error === null ? null : new DiskError('write', name, error));
-      };
-      const start = () => writeAll(file.fd, offset, filled, end);
-      if (file.isCompressed) file.expand().then(start, end);
-      else start();
-    });
+    file?.enqueueChange((finished) =>
+      writeTo(file, [{ offset, chunks }], ending('write', name, finished, done)),
+    );
   }
 
   sync(name: string, done: DiskDone): void {
     const file = this.#file(name, done);
-    if (file === null) return;
-    file.enqueue((finished) => {
-      const end = (error: Error | null) => {
-        finished();
-        done(error === null ? null : new DiskError('sync', name, error));
-      };
-      fdatasync(file.fd, (error) => {
-        if (error !== null || file.nameDurable) {
-          end(error);
-          return;
-        }
-        fsync(this.#folderFd, (folderError) => {
-          file.nameDurable = folderError === null;
-          end(folderError);
-        });
+    file?.enqueue((finished) => this.#sync(file, ending('sync', name, finished, done)));
+  }
+
+  writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void {
+    const file = this.#file(name, done);
+    file?.enqueueChange((finished) => {
+      const isPlain = file.nameDurable && !file.isCompressed;
+      const flushed = ending('flush', name, finished, done);
+      if (isPlain && this.#thread?.tryFlush(file.fd, writes, flushed) === true) return;
+      writeTo(file, writes, (error) => {
+        if (error === null) this.#sync(file, ending('sync', name, finished, done));
+        else ending('write', name, finished, done)(error);
       });
     });
   }
@@ -150,6 +149,19 @@ export class NodeDisk implements Disk {
     closeSync(this.#folderFd);
   }
 
+  #sync(file: OpenFile, done: DiskDone): void {
+    fdatasync(file.fd, (error) => {
+      if (error !== null || file.nameDurable) {
+        done(error);
+        return;
+      }
+      fsync(this.#folderFd, (folderError) => {
+        file.nameDurable = folderError === null;
+        done(folderError);
+      });
+    });
+  }
+
   #existing(name: string): OpenFile | null {
     const open = this.#files.get(name);
     if (open !== undefined) return open;
@@ -177,6 +189,28 @@ export class NodeDisk implements Disk {
     this.#files.set(name, file);
     return file;
   }
+}
+
+/** The result ends an operation: the file's next one begins, and the caller is told. */
+function ending(operation: string, name: string, finished: () => void, done: DiskDone): DiskDone {
+  return (error) => {
+    finished();
+    done(error === null ? null : new DiskError(operation, name, error));
+  };
+}
+
+/** Does the writes one after the other, up to the first that fails. There must be one. */
+function writeTo(file: OpenFile, writes: readonly DiskWrite[], done: DiskDone): void {
+  if (file.isCompressed) {
+    file.expand().then(() => writeTo(file, writes, done), done);
+    return;
+  }
+  const { offset, chunks } = writes[0]!;
+  const filled = chunks.filter((chunk) => chunk.length > 0);
+  writeAll(file.fd, offset, filled, (error) => {
+    if (error !== null || writes.length === 1) done(error);
+    else writeTo(file, writes.slice(1), done);
+  });
 }
 
 /** Writes everything, and continues after short writes. */

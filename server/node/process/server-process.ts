@@ -30,6 +30,7 @@ import { serveConsole } from '../console/console.ts';
 import { WriteTimes } from '../console/write-times.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
+import { FlushThread } from '../files/flush-thread.ts';
 import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
 import type { Figures } from '../metrics/metrics.ts';
 import { scrape } from '../metrics/scrape.ts';
@@ -84,6 +85,7 @@ export class ServerProcess {
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
   readonly #calls: ServerCalls;
+  readonly #flushThread = new FlushThread();
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
@@ -178,7 +180,7 @@ export class ServerProcess {
     this.#tls = tls;
     this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#peers.members });
     const reserveBytes = config.limits.diskReserveBytes;
-    this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log });
+    this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
     const epoch = randomInt(1, 2 ** 32);
     this.#peers = new ServerPeers({
       ...{ config, release, folder, tls, epoch, log },
@@ -308,6 +310,7 @@ export class ServerProcess {
     // Nothing may still be written when the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
+    await this.#flushThread.close();
     this.#metrics?.close();
     this.#calls.close();
     await this.#access.close();

@@ -1,0 +1,33 @@
+import { fdatasyncSync, writeSync } from 'node:fs';
+import { parentPort, workerData } from 'node:worker_threads';
+import { FlushMemory, Phase } from './flush-memory.ts';
+
+// This thread sleeps until it is given a flush. Clients wait for it, so it keeps its priority.
+
+const memory = new FlushMemory(workerData as SharedArrayBuffer);
+
+enter(Phase.idle);
+parentPort!.postMessage('ready');
+try {
+  for (;;) {
+    // The logic thread may be slow to tell of a flush that has been seen and done already.
+    while (Atomics.load(memory.phase, 0) !== Phase.asked) Atomics.wait(memory.phase, 0, Phase.idle);
+    memory.forEachWrite(writeAll);
+    fdatasyncSync(memory.fd);
+    enter(Phase.idle);
+  }
+} catch (error) {
+  memory.failure = (error as Error).message;
+  enter(Phase.failed);
+}
+
+function writeAll(offset: number, bytes: Uint8Array): void {
+  for (let at = 0; at < bytes.length; ) {
+    at += writeSync(memory.fd, bytes, at, bytes.length - at, offset + at);
+  }
+}
+
+function enter(phase: number): void {
+  Atomics.store(memory.phase, 0, phase);
+  Atomics.notify(memory.phase, 0);
+}
