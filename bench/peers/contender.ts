@@ -8,8 +8,8 @@ import type { Session, Site, System } from './systems/system.ts';
 import { BATCH, type Payments, type Workload } from './workload.ts';
 
 /**
- * Before the first turn each workload runs this long, or as long as a run if that is shorter. A
- * server of Evenkeel takes some CPU seconds to compile its code.
+ * Before the first turn each workload and each open loop runs this long, or as long as a run if that
+ * is shorter. A server of Evenkeel takes some CPU seconds to compile the code for each.
  */
 const WARM_UP_SECONDS = 10;
 /** Each turn starts with this much load that isn't measured. */
@@ -51,8 +51,13 @@ export class Contender {
       await session.settle();
       this.#emptyBytes = this.system.diskBytes();
       const seconds = Math.min(WARM_UP_SECONDS, this.#plan.seconds);
-      for (const workload of this.#workloads) await this.#closedLoop(session, workload, seconds);
-      await session.settle();
+      for (const workload of this.#workloads) {
+        const [before, startMs] = [this.#accepted, performance.now()];
+        await this.#closedLoop(session, workload, seconds);
+        const perSecond = ((this.#accepted - before) * 1_000) / (performance.now() - startMs);
+        await session.settle();
+        if (workload === 'callers') await this.#openLoops(session, perSecond, seconds);
+      }
     });
   }
 
@@ -68,7 +73,11 @@ export class Contender {
         const run = await this.#run(session, workload);
         this.#runs.push(run);
         this.#memoryMib = Math.max(this.#memoryMib, memoryMib(this.system.pids));
-        if (workload === 'callers') await this.#openLoops(session, run.transfers / run.seconds);
+        if (workload === 'callers') {
+          const seconds = this.#plan.seconds * OPEN_LOOP_SHARE;
+          const loops = await this.#openLoops(session, run.transfers / run.seconds, seconds);
+          for (const [rate, latenciesMs] of loops) this.#openLoopsMs.get(rate)!.push(latenciesMs);
+        }
         await checkBooks(session, this.#payments, this.#accepted);
       }
     });
@@ -174,17 +183,22 @@ export class Contender {
     return latenciesMs;
   }
 
-  /** Leaves out rates beyond the system's best, where latency would only tell the run's length. */
-  async #openLoops(session: Session, bestPerSecond: number): Promise<void> {
+  /**
+   * Gives the latencies by the rate. Leaves out rates beyond the system's best, where latency would
+   * only tell the run's length.
+   */
+  async #openLoops(session: Session, bestPerSecond: number, seconds: number) {
     const send = async (number: number) => {
       const accepted = await session.bookOne(this.#payments.between, number);
       this.#accepted += accepted;
     };
-    for (const [perSecond, turns] of this.#openLoopsMs) {
+    const latenciesMs = new Map<number, number[]>();
+    for (const perSecond of this.#openLoopsMs.keys()) {
       if (perSecond > bestPerSecond) continue;
-      turns.push(await sendAtRate(perSecond, this.#plan.seconds * OPEN_LOOP_SHARE, send));
+      latenciesMs.set(perSecond, await sendAtRate(perSecond, seconds, send));
     }
     await session.settle();
+    return latenciesMs;
   }
 }
 
