@@ -7,10 +7,10 @@ import type { Loan } from '../loans/loan.ts';
 import { BATCH_LOANS, type Uncharged, unchargedOf } from '../loans/uncharged.ts';
 
 /**
- * A batch waits for three answers in turn, so a few must be under way to keep the servers busy. More
+ * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
  * would only stand in the same queues as the customers.
  */
-const BATCHES_AT_ONCE = 3;
+const BATCHES_AT_ONCE = 2;
 
 /** Charges loans through a day, in batches of one unit each, while further ones are being found. */
 export class Charging {
