@@ -3,8 +3,8 @@ import { invariant } from '../invariant.ts';
 const CHUNK_SHIFT = 12;
 const CHUNK_ROWS = 1 << CHUNK_SHIFT;
 const CHUNK_MASK = CHUNK_ROWS - 1;
-/** A fold seldom drops more chunks at once. */
-const SPARES_MAX = 8;
+/** The rows of a full fold take 13 chunks, and may all be dropped at once. */
+const SPARES_MAX = 16;
 
 /**
  * Rows of one width stand in the order in which they came, and the oldest are dropped first. They

@@ -44,7 +44,12 @@ export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): void {
   port.postMessage({ unit, bytes, rows, requested, events } satisfies Commit, buffers);
 }
 
-/** The receiver calls this once for each commit, when it holds it no more. */
-export function release({ freeBytes }: FeedEnd, { bytes }: Commit): void {
+/**
+ * The receiver calls this once for each commit, when it holds it no more. The rows are freed at once,
+ * so that the next commit gets the same memory: the collector would wait for many, and give all back
+ * to the kernel.
+ */
+export function release({ freeBytes }: FeedEnd, { rows, bytes }: Commit): void {
+  (rows.buffer as ArrayBuffer).transfer(0);
   Atomics.add(freeBytes, 0, bytes);
 }
