@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EvenkeelClient } from './client.ts';
-import { ClientError } from './error.ts';
+import { ClientError, isLastRefusal } from './error.ts';
 import { FakeServer, nothingDone } from './testing/fake-server.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 
@@ -71,4 +71,16 @@ describe.each(Object.entries(CALLS))('%s, refused since all disks are full', (_,
     expect(error).toMatchObject({ code: 'outcome_unknown' });
     expect(String(error)).toContain(FULL);
   });
+});
+
+it.each([
+  [{ tookMs: 5, pauseMs: 20 }, false],
+  [{ tookMs: 5, pauseMs: 950 }, true],
+  [{ tookMs: 300, pauseMs: 20 }, false],
+  [{ tookMs: 300, pauseMs: 200 }, true],
+])('with a second left a refusal of %j is the last: %s', ({ tookMs, pauseMs }, isLast) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(tookMs);
+  onTestFinished(() => now.mockRestore());
+  const end = { code: status.RESOURCE_EXHAUSTED, details: FULL, nothingDone: 'disk_full' } as const;
+  expect(isLastRefusal(end, { sentMs: 0, deadlineMs: tookMs + 1_000 }, pauseMs)).toBe(isLast);
 });

@@ -118,14 +118,22 @@ export function isUnbegun({ unprocessed, nothingDone }: CallEnd): boolean {
   return unprocessed === true || nothingDone !== undefined;
 }
 
+/** A try needs this long at least to be safe from a busy moment of either end. */
+const TRY_MS_MIN = 100;
+
 /**
  * A server waits before it says that disks are full, because another one might take over. If too
- * little time is left for a pause and another such try, this refusal counts: a try that is cut off
+ * little time is left for the pause and another such try, this refusal counts: a try that is cut off
  * would leave the outcome unknown.
  */
-export function isLastRefusal(end: CallEnd, sentMs: number, deadlineMs: number): boolean {
+export function isLastRefusal(
+  end: CallEnd,
+  { sentMs, deadlineMs }: { readonly sentMs: number; readonly deadlineMs: number },
+  pauseMs: number,
+): boolean {
   const nowMs = performance.now();
-  return end.nothingDone === 'disk_full' && nowMs + 3 * (nowMs - sentMs) >= deadlineMs;
+  const tryMs = Math.max(TRY_MS_MIN, 3 * (nowMs - sentMs));
+  return end.nothingDone === 'disk_full' && nowMs + pauseMs + tryMs >= deadlineMs;
 }
 
 export function gaveUp(mayBeDone: boolean, { text, nothingDone }: Reason): ClientError {

@@ -418,10 +418,11 @@ export class Submitter {
   #refuseForDisk(stream: Stream, message: number, end: CallEnd, reason: Reason): void {
     const entry = stream.unanswered.get(message);
     const mayBeDone = entry?.mayBeDone ?? false;
-    if (entry !== undefined && isLastRefusal(end, entry.sentMs, entry.deadlineMs)) {
+    const delayMs = this.#noteFailure(stream.connection.address, reason);
+    if (entry !== undefined && isLastRefusal(end, entry, delayMs)) {
       this.#reject(stream, message, gaveUp(mayBeDone, reason));
     }
-    this.#failed(stream.connection.address, reason);
+    this.#reconnect(reason, delayMs);
     if (entry !== undefined) entry.mayBeDone = mayBeDone;
   }
 
@@ -444,10 +445,15 @@ export class Submitter {
   }
 
   #failed(address: string, reason: Reason, unprocessed = false): void {
+    this.#reconnect(reason, this.#noteFailure(address, reason), unprocessed);
+  }
+
+  /** Gives the pause before the next try. */
+  #noteFailure(address: string, reason: Reason): number {
     const { servers } = this.#options;
     this.#failures += 1;
     servers.failed(address, reason.text);
-    this.#reconnect(reason, servers.delayMs(this.#failures), unprocessed);
+    return servers.delayMs(this.#failures);
   }
 
   /** `unprocessed` tells that the server has not begun with any unanswered message. */

@@ -100,7 +100,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     const isLast =
       failures + 1 === call.triesMax ||
       performance.now() + delayMs >= deadlineMs ||
-      isLastRefusal(end, sentMs, deadlineMs);
+      isLastRefusal(end, { sentMs, deadlineMs }, delayMs);
     if (!signal.aborted && isLast) {
       throw gaveUp(call.writes && mayBeDone, lastReason);
     }
