@@ -162,6 +162,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
     {
       group: groupOptions(shared, unit),
       hashSeed: env.random(),
+      foldSeed: env.random(),
       residentTransfersMax,
       idFilterWindow: options.idFilterWindow ?? ID_FILTER_WINDOW_IDS,
       compaction: {

@@ -22,6 +22,8 @@ import { assertKnownRules } from './known-rules.ts';
 
 export interface AppliedStateOptions {
   readonly machine: MachineOptions;
+  /** A random u32 sets this replica's folds apart from those of others. */
+  readonly foldSeed: number;
   /** Each slot has the number of the unit that owns it. */
   readonly slots: Uint16Array;
   /** The newest rules that this server can apply. */
@@ -66,7 +68,7 @@ export class AppliedState implements StateMachine {
     this.#options = options;
     this.#env = env;
     this.#log = log;
-    this.#foldTimer = new FoldTimer(options.machine.hashSeed);
+    this.#foldTimer = new FoldTimer(options.foldSeed);
     this.books = env.openBooks(unit);
     const image = this.books.load();
     this.#machine = this.#load(image);

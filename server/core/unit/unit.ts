@@ -28,6 +28,7 @@ import { type UnansweredRequest, UnansweredRequests } from './unanswered-request
 export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   readonly group: GroupOptions;
   readonly hashSeed: number;
+  readonly foldSeed: number;
   readonly residentTransfersMax: number;
   readonly idFilterWindow: number;
   readonly compaction: Pick<CompactionOptions, 'keepBytes' | 'neededBytesMax' | 'pinnedAt'>;
@@ -81,6 +82,7 @@ export class LedgerUnit implements ProposalBlockers {
     this.#state = new AppliedState(
       {
         machine: machineOptions(options),
+        foldSeed: options.foldSeed,
         slots: options.slots,
         ruleVersion: options.ruleVersion,
         unpacker: options.unpacker,
