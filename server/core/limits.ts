@@ -30,8 +30,8 @@ export const UNFOLDED_BYTES_SLOW = 32 << 20;
 export const FOLD_BYTES = 8 << 20;
 export const FOLD_AGE_MS = 500;
 /**
- * A unit that applies this much in FOLD_AGE_MS is busy, and waits up to as long again, so often at
- * the most. Some hundred rows with scattered ids or user data already make each commit rewrite whole
+ * A unit that applies this much while it waits is busy, and waits up to FOLD_AGE_MS more, so often
+ * at the most. Some hundred rows with scattered ids or user data already make each commit rewrite whole
  * indexes.
  */
 export const FOLD_BUSY_BYTES = 64 << 10;
@@ -338,7 +338,7 @@ export const DISK_FULL_MS_MAX = 1_000;
 
 /**
  * At this interval the log looks whether to copy entries out of its oldest segment, and then copies
- * up to LOG_CLEAN_BYTES.
+ * up to LOG_CLEAN_BYTES. A log that outgrows that does so in every tick.
  */
 export const LOG_CLEAN_MS = 25;
 export const LOG_CLEAN_BYTES = 256 << 10;

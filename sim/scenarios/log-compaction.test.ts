@@ -159,6 +159,18 @@ describe('the log that is compacted', () => {
     expect(segments(run)).not.toContain('log-00000001.seg');
     expect(dump(run.log)).toBe(run.model.dump());
   });
+
+  it('copies entries as they lie also where earlier copies lie between newer entries', () => {
+    const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 16, cacheBytes: 0 });
+    const read = vi.spyOn(run.disk, 'read');
+    for (let index = 1; index <= 200; index++) {
+      for (const unit of [5, 6]) run.write({ unit, entry: entry(index, 8) });
+      busyTurn(run, index, 400);
+    }
+    const places = read.mock.calls.map(([name, offset]) => `${name} ${1e6 + offset}`);
+    expect(places.length).toBeGreaterThan(600);
+    expect(places).toEqual(places.toSorted());
+  });
 });
 
 /** One entry is written and compacted away. */

@@ -16,16 +16,17 @@ it('compresses no segment while the way back to the first release is open', () =
   const load = new ScenarioLoad(world, 1, 20);
   scheduler.run(60e6, () => load.isReady);
   scheduler.run(scheduler.nowUs + 1e6);
-  const full = disk
-    .list()
-    .filter((name) => name.endsWith('.seg'))
-    .slice(0, -1);
-  expect(full).not.toEqual([]);
+  const fullSegments = () =>
+    disk
+      .list()
+      .filter((name) => name.endsWith('.seg'))
+      .slice(0, -1);
+  expect(fullSegments()).not.toEqual([]);
   expect(compressed).toEqual([]);
 
   world.kill(3);
   world.host(3).release = RELEASE;
   world.restart(3);
   scheduler.run(scheduler.nowUs + 60e6, () => compressed.length > 0);
-  expect(compressed).toContain(full.at(-1));
+  expect(compressed).toContain(fullSegments()[0]);
 });

@@ -22,7 +22,11 @@ export class Cleaning {
 
   constructor(segment: number, units: readonly UnitLog[]) {
     this.#segment = segment;
-    this.#shares = units.map((unit) => ({ unit, indexes: unit.indexesIn(segment).reverse() }));
+    this.#shares = units.map((unit) => {
+      // Entries that an earlier cleaning has copied lie between much newer ones.
+      const offsetOf = (index: number) => unit.offsetIn(segment, index)!;
+      return { unit, indexes: unit.indexesIn(segment).sort((a, b) => offsetOf(b) - offsetOf(a)) };
+    });
   }
 
   goesOnIn(segment: number): boolean {

@@ -267,6 +267,11 @@ export class Log {
     return true;
   }
 
+  /** True if the log has grown well beyond the size at which its cleaning began. */
+  get isCleaningLate(): boolean {
+    return this.#contents.segments.needsCleaning(2 * SLACK_SEGMENTS * this.#segmentBytes);
+  }
+
   /**
    * Lets the disk compress the segments that have become full. The first release refuses such a
    * log, so the caller waits until there is no way back to that release.
@@ -317,6 +322,11 @@ export class Log {
   /** The caller promises to flush again as soon as the flush under way is done. */
   announceFlush(): void {
     if (!this.#buffer.empty) this.#writer.announceFlush();
+  }
+
+  /** The announced flush will not come, so the one before gets its closing mark after all. */
+  withdrawFlush(): void {
+    this.#writer.withdrawFlush();
   }
 
   /**

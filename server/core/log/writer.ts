@@ -63,7 +63,7 @@ export interface FlushSteps {
 
 /**
  * The writer brings batches to the disk in order. Each step begins when the one before has
- * completed; only closing marks are waited for by nobody.
+ * completed; only closing marks and seals are waited for by nobody.
  */
 export class Writer {
   readonly #disk: Disk;
@@ -161,6 +161,12 @@ export class Writer {
   /** More records will be written as soon as the flush under way is done. */
   announceFlush(): void {
     this.#isFollowed = true;
+  }
+
+  withdrawFlush(): void {
+    const isOwed = this.#isFollowed && !this.#busy && this.#failure === null;
+    this.#isFollowed = false;
+    if (isOwed) this.#writeClosingMark();
   }
 
   /** A failure of the votes file or of a removal stops the writer too. */
@@ -310,7 +316,11 @@ export class Writer {
     const done = this.#done;
     done(null);
     // The mark of another flush says the same as a closing mark, and would have to wait for it.
-    if (this.#busy || this.#isFollowed || this.#end.segment === 0) return;
+    if (!this.#busy && !this.#isFollowed) this.#writeClosingMark();
+  }
+
+  #writeClosingMark(): void {
+    if (this.#end.segment === 0) return;
     const { offset, chunks } = this.#nextMark(this.#end, this.#end, false);
     const nothing = this.#unlessFailed(() => {});
     this.#disk.write(segmentName(this.#end.segment), offset, chunks, nothing);

@@ -264,9 +264,10 @@ export class Server implements PeerHandlers {
     return folded;
   }
 
-  /** Ends this server for good: nothing is sent, written or answered any more. */
+  /** Ends this server for good: nothing is sent or answered any more, and no record is written. */
   stop(): void {
     this.#state = 'stopped';
+    this.#log.withdrawFlush();
     this.#copies.stop();
   }
 
@@ -408,7 +409,7 @@ export class Server implements PeerHandlers {
 
   #cleanLog(nowMs: number): void {
     if (nowMs < this.#cleanDueMs) return;
-    this.#cleanDueMs = nowMs + LOG_CLEAN_MS;
+    this.#cleanDueMs = nowMs + (this.#log.isCleaningLate ? 0 : LOG_CLEAN_MS);
     if (this.#log.cleanSegments(LOG_CLEAN_BYTES)) this.#flushes.request();
     if (doAllKnow({ cluster: this.#cluster, replicas: this.#replicas }, COMPRESSED_LOG_RULES))
       this.#log.compressSegments();

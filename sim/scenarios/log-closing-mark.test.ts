@@ -1,0 +1,57 @@
+import { expect, it, vi } from 'vitest';
+import { RECORDS_OFFSET, segmentName } from '../../server/core/log/format.ts';
+import { Log } from '../../server/core/log/log.ts';
+import { IDENTITY, LogRun, seededRandom } from '../testing/log-run.ts';
+
+const OPTIONS = { segmentBytes: 1 << 20, cacheBytes: 0 };
+const entry = (index: number) => ({ term: 1, index, kind: 1, payload: new Uint8Array(8) }) as const;
+
+/** A flush of entry 1 is under way, and one of entry 2 is announced. */
+function announced(): LogRun {
+  const run = new LogRun(seededRandom(1), OPTIONS);
+  run.write({ unit: 1, entry: entry(1) });
+  run.flush();
+  run.write({ unit: 1, entry: entry(2) });
+  run.log.announceFlush();
+  return run;
+}
+
+function findsRotInFirstFlush(run: LogRun): boolean {
+  run.drain();
+  run.disk.flipBit(segmentName(1), RECORDS_OFFSET + 20, 0);
+  return Log.open(run.disk, IDENTITY, OPTIONS).rot !== null;
+}
+
+it('leaves the closing mark to a flush that is announced', () => {
+  const run = announced();
+  const write = vi.spyOn(run.disk, 'write');
+  run.drain();
+  const before = write.mock.calls.length;
+  run.log.withdrawFlush();
+  expect(write).toHaveBeenCalledTimes(before + 1);
+  run.log.withdrawFlush();
+  expect(write).toHaveBeenCalledTimes(before + 1);
+});
+
+it('keeps what was flushed if the power goes before the announced flush', () => {
+  const run = announced();
+  run.drain();
+  run.restart('crash');
+  expect(run.log.unit(1).lastIndex()).toBe(1);
+});
+
+it.each<[string, (run: LogRun) => void]>([
+  ['comes', (run) => run.flush()],
+  ['is withdrawn', (run) => run.log.withdrawFlush()],
+])('tells rot from a torn tail once the announced flush %s', (_, end) => {
+  const run = announced();
+  run.drain();
+  end(run);
+  expect(findsRotInFirstFlush(run)).toBe(true);
+});
+
+it('does so too if the announcement is withdrawn while the flush before is under way', () => {
+  const run = announced();
+  run.log.withdrawFlush();
+  expect(findsRotInFirstFlush(run)).toBe(true);
+});
