@@ -22,8 +22,8 @@ const writeAt = promisify(write);
 const sync = promisify(fdatasync);
 
 /**
- * Measures how long writes and syncs take where `folder` lies, done as a log does them, into a file
- * of a log's size.
+ * Measures how long writes and syncs take where `folder` lies, in a file of a log's size. Each
+ * takes a trip through Node's pool, of which a server's flush thread saves some.
  */
 export async function measureDisk(folder: string): Promise<DiskTimes> {
   const own = mkdtempSync(join(folder, 'evenkeel-disk-'));

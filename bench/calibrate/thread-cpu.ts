@@ -12,7 +12,7 @@ export interface ThreadCpu {
   readonly storageUs: number;
 }
 
-/** Linux gives this name to the threads that Node starts as workers. */
+/** Linux gives this name to the threads that Node starts as workers, but for that of the log. */
 const WORKER = 'WorkerThread';
 
 export function threadCpu(pid: number): ThreadCpu {

@@ -40,7 +40,7 @@ export class Tokens {
   readonly #good = new Map<string, Token>();
   readonly #waiting = new Map<string, Promise<Token>>();
   readonly #byHost = new Map<string, HostQueue>();
-  /** Signatures are checked one by one, for the threads that do it also sync the log. */
+  /** Signatures are checked one by one, for the threads that do it also do a part of the log's work. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(keys: TokenKeys, issuer: string, audience: string) {

@@ -19,7 +19,7 @@ const PLAIN_BLOCK_BYTES = 64 << 10;
 /** Bytes that lz4 can't shorten grow by less than 1 %. */
 const STORED_BLOCK_BYTES_MAX = PLAIN_BLOCK_BYTES + (1 << 10);
 const INDEX_ENTRY_BYTES = 12;
-/** The log's writes share Node's pool of threads, and wait behind at most this much work. */
+/** Large flushes share Node's pool of threads, and wait behind at most this much work. */
 const STEP_BYTES = 1 << 20;
 
 /** Reads a compressed segment as if it were the plain one. */

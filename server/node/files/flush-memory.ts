@@ -18,7 +18,7 @@ const BYTES_AT = FIELDS_AT + 8 * FIELDS;
  */
 export class FlushMemory {
   readonly buffer: SharedArrayBuffer;
-  /** Its one number is a Phase, and is touched through Atomics alone. */
+  /** This array has one number, a Phase, which is touched through Atomics alone. */
   readonly phase: Int32Array;
   readonly #fields: Float64Array;
   readonly #bytes: Buffer;

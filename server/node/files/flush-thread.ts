@@ -4,22 +4,26 @@ import { FLUSH_WORKER } from '../../../package/files.ts';
 import type { DiskDone, DiskWrite } from '../../core/disk.ts';
 import { FlushMemory, Phase } from './flush-memory.ts';
 
+/** Linux shows the thread by this name, from Node 24 on. */
+const FLUSH_THREAD_NAME = 'log-flush';
+
 /**
  * Writes and syncs in one trip to another thread. Node's pool takes a trip for each call, and on a
  * busy machine the waiting for a core, there and back, takes longer than the disk does.
  */
 export class FlushThread {
-  /** Flushes are refused until then. This rejects if the thread can't start. */
+  /** Flushes are refused until then. This rejects if the thread can't start, and must be caught. */
   readonly ready: Promise<unknown>;
   readonly #memory = new FlushMemory();
-  readonly #worker = new Worker(FLUSH_WORKER, { workerData: this.#memory.buffer });
+  readonly #worker = new Worker(FLUSH_WORKER, {
+    name: FLUSH_THREAD_NAME,
+    workerData: this.#memory.buffer,
+  });
   #done: DiskDone | null = null;
   #isGone = false;
 
   constructor() {
     this.ready = once(this.#worker, 'message');
-    // The log does without a thread that does not start.
-    this.ready.catch(() => {});
     this.#worker.on('error', (error: Error) => {
       this.#isGone = true;
       this.#finish(error);

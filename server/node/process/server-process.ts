@@ -180,6 +180,9 @@ export class ServerProcess {
     this.#tls = tls;
     this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#peers.members });
     const reserveBytes = config.limits.diskReserveBytes;
+    this.#flushThread.ready.catch((error: unknown) =>
+      log('warn', 'the log is slower, for its thread has not started', { error: String(error) }),
+    );
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
     const epoch = randomInt(1, 2 ** 32);
     this.#peers = new ServerPeers({
@@ -213,6 +216,7 @@ export class ServerProcess {
     } catch (error) {
       this.#turns.stop();
       void this.#storage.close();
+      void this.#flushThread.close();
       if (!(error instanceof BooksDamage)) throw error;
       throw new EvenkeelError('books_rotten', error.message, { cause: error });
     }
