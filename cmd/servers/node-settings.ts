@@ -9,6 +9,9 @@ const V8_FLAGS = [
   '--min-semi-space-size=16',
   // Little survives a minor collection, and on a busy machine helpers would only be waited for.
   '--no-parallel-scavenge',
+  // After a busy spell V8 would make requests in the old space from then on. Each would keep all
+  // that it points to alive, which makes minor collections twice as long.
+  '--no-allocation-site-pretenuring',
 ];
 /** A Node that doesn't know a flag doesn't start, so these are given only where they were tried. */
 const V8_FLAGS_OF_NODE_26 = [
