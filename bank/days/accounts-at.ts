@@ -4,7 +4,7 @@ import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** A longer page would keep a server from its customers for longer. */
-const PAGE_ROWS = 512;
+const PAGE_ROWS = 768;
 const UNITS_AT_ONCE = 16;
 
 /**
