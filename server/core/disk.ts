@@ -25,7 +25,7 @@ export interface Disk {
   write(name: string, offset: number, chunks: readonly Uint8Array[], done: DiskDone): void;
   /** Makes every completed write of the file durable, with the file's size and name. */
   sync(name: string, done: DiskDone): void;
-  /** Does the writes in their order, and syncs the file if all went well. */
+  /** Does the writes in their order, and syncs the file if all went well. There must be one. */
   writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void;
   /** The file is durably gone when `done` is called. */
   remove(name: string, done: DiskDone): void;
@@ -56,23 +56,4 @@ export class DiskError extends EvenkeelError {
     super('disk_failed', `disk_failed: ${operation} of ${name}: ${reason}`, { cause });
     this.name = 'DiskError';
   }
-}
-
-/** This is `writeAndSync` for a disk that has no quicker way. There must be a write. */
-export function writeThenSync(
-  disk: Pick<Disk, 'write' | 'sync'>,
-  name: string,
-  writes: readonly DiskWrite[],
-  done: DiskDone,
-): void {
-  let left = writes.length;
-  let hasFailed = false;
-  const written: DiskDone = (error) => {
-    if (hasFailed) return;
-    hasFailed = error !== null;
-    left -= 1;
-    if (hasFailed) done(error);
-    else if (left === 0) disk.sync(name, done);
-  };
-  for (const { offset, chunks } of writes) disk.write(name, offset, chunks, written);
 }

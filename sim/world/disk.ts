@@ -1,5 +1,5 @@
 import type { Disk, DiskDone, DiskWrite } from '../../server/core/disk.ts';
-import { DiskError, writeThenSync } from '../../server/core/disk.ts';
+import { DiskError } from '../../server/core/disk.ts';
 import { type Choose, SimFile } from './disk-file.ts';
 
 /** The world completes an operation later, by calling `complete` once. */
@@ -145,7 +145,16 @@ export class SimDisk implements Disk {
   }
 
   writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void {
-    writeThenSync(this, name, writes, done);
+    let left = writes.length;
+    let hasFailed = false;
+    const written: DiskDone = (error) => {
+      if (hasFailed) return;
+      hasFailed = error !== null;
+      left -= 1;
+      if (hasFailed) done(error);
+      else if (left === 0) this.sync(name, done);
+    };
+    for (const { offset, chunks } of writes) this.write(name, offset, chunks, written);
   }
 
   remove(name: string, done: DiskDone): void {
