@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { RECORDS_OFFSET, segmentName } from '../../server/core/log/format.ts';
+import { MARK_OFFSETS, RECORDS_OFFSET, segmentName } from '../../server/core/log/format.ts';
 import { Log } from '../../server/core/log/log.ts';
 import { IDENTITY, LogRun, seededRandom } from '../testing/log-run.ts';
 
@@ -27,6 +27,8 @@ it('leaves the closing mark to a flush that is announced', () => {
   const write = vi.spyOn(run.disk, 'write');
   run.drain();
   const before = write.mock.calls.length;
+  // The flush has written its own mark, and no other one.
+  expect(write.mock.calls.filter(([, at]) => MARK_OFFSETS.some((of) => of === at))).toHaveLength(1);
   run.log.withdrawFlush();
   expect(write).toHaveBeenCalledTimes(before + 1);
   run.log.withdrawFlush();
