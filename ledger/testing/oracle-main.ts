@@ -15,6 +15,11 @@ const STEPS_PER_WORLD = 120;
 const LARGE_EVERY = 60;
 /** No public status is reached less often in a run of a million events. */
 const REACHED_MIN_PER_MILLION = 100;
+/**
+ * Rare statuses come in bursts, so a seed may fall short by chance. Its run then goes on, to at most
+ * so many times the events that were asked for.
+ */
+const OVERRUN_MAX = 2;
 
 interface Options {
   readonly events: number;
@@ -61,30 +66,39 @@ class Counts {
     ).length;
   }
 
-  /** Prints how often each public status came, and returns those that came too seldom. */
-  print(min: number): string[] {
-    const seldom: string[] = [];
-    const tables = [
-      ['create_accounts', AccountStatus, this.accounts],
-      ['create_transfers', TransferStatus, this.transfers],
-    ] as const;
-    for (const [title, statuses, counts] of tables) {
+  /** Returns how often each public status came, by the title of its table. */
+  #tables(): [title: string, counts: [name: string, count: number][]][] {
+    const named = (statuses: Record<string, number>, counts: Map<number, number>) =>
+      Object.entries(statuses).map(([name, status]): [string, number] => [
+        name,
+        counts.get(status) ?? 0,
+      ]);
+    return [
+      ['create_accounts', named(AccountStatus, this.accounts)],
+      ['create_transfers', named(TransferStatus, this.transfers)],
+      [
+        'in chains over units',
+        [
+          ['ends', this.chainResolutions],
+          ['accounts', this.chainAccounts],
+        ],
+      ],
+    ];
+  }
+
+  /** Returns what has come less than `min` times. */
+  seldom(min: number): string[] {
+    return this.#tables().flatMap(([title, counts]) =>
+      counts.filter(([, count]) => count < min).map(([name]) => `${title}: ${name}`),
+    );
+  }
+
+  print(): void {
+    for (const [title, counts] of this.#tables()) {
       process.stdout.write(`\n${title}\n`);
-      for (const [name, status] of Object.entries(statuses)) {
-        const count = counts.get(status) ?? 0;
+      for (const [name, count] of counts)
         process.stdout.write(`${String(count).padStart(10)}  ${name}\n`);
-        if (count < min) seldom.push(`${title}: ${name}`);
-      }
     }
-    process.stdout.write('\nin chains over units\n');
-    for (const [name, count] of [
-      ['ends', this.chainResolutions],
-      ['accounts', this.chainAccounts],
-    ] as const) {
-      process.stdout.write(`${String(count).padStart(10)}  ${name}\n`);
-      if (count < min) seldom.push(`in chains over units: ${name}`);
-    }
-    return seldom;
   }
 }
 
@@ -129,9 +143,13 @@ function main(): number {
   const { events, seed } = readOptions();
   const counts = new Counts();
   const worlds = new Random(seed);
+  const min = Math.floor((REACHED_MIN_PER_MILLION * Math.min(events, 1_000_000)) / 1_000_000);
+  const goesOn = () =>
+    counts.events < events ||
+    (counts.events < events * OVERRUN_MAX && counts.seldom(min).length > 0);
   let shownAt = 0;
   process.stdout.write(`seed ${seed}\n`);
-  for (let world = 1; counts.events < events; world += 1) {
+  for (let world = 1; goesOn(); world += 1) {
     const worldSeed = worlds.next32();
     const error = failureOf(worldSeed, stepsOf(worldSeed), counts.watch, (ended) =>
       counts.addWorld(ended),
@@ -146,8 +164,8 @@ function main(): number {
     process.stderr.write(`\r${counts.events} of ${events} events, ${world} units`);
   }
   process.stderr.write('\n');
-  const min = Math.floor((REACHED_MIN_PER_MILLION * Math.min(events, 1_000_000)) / 1_000_000);
-  const seldom = counts.print(min);
+  counts.print();
+  const seldom = counts.seldom(min);
   if (seldom.length > 0)
     process.stdout.write(`\nreached less than ${min} times:\n${seldom.join('\n')}\n`);
   const verdict = seldom.length > 0 ? 'INCOMPLETE' : 'EQUAL';
