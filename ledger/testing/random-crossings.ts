@@ -23,9 +23,18 @@ export class ForeignUnits {
   /** These transfers are resolved elsewhere, or were refused. */
   readonly #ended = new Set<bigint>();
   readonly #told = new Set<bigint>();
+  /**
+   * Earlier commands of the entry that is being made may end these transfers, or book less of them.
+   * Their home unit would know that, but the oracle shows it only after the entry.
+   */
+  readonly #changing = new Set<bigint>();
 
   constructor(accounts: ReadonlyMap<number, readonly bigint[]>) {
     this.#accounts = accounts;
+  }
+
+  beginEntry(): void {
+    this.#changing.clear();
   }
 
   /**
@@ -53,6 +62,7 @@ export class ForeignUnits {
     const isLess = !this.#told.has(record.id) && random.oneIn(2);
     const booked = isLess ? record.amount / BigInt(1 + random.below(3)) : record.amount;
     const tells = balancesBoth(record) && status === S.created;
+    if (tells && isLess) this.#changing.add(record.id);
     const item = tells ? { sequence, status, booked } : { sequence, status };
     const items = random.oneIn(6) ? [item, item] : [item];
     return { kind: 'complete', farUnit, items, balances: random.oneIn(2) };
@@ -68,6 +78,7 @@ export class ForeignUnits {
     // No chain can resolve what is resolved elsewhere meanwhile.
     const mustFail = chain.some(({ record }) => this.#ended.has(record.pendingId));
     const failed = mustFail || random.oneIn(3) ? random.below(chain.length) : -1;
+    for (const { record } of chain) this.#changing.add(record.pendingId);
     const own = random.pick([
       S.exceeds_debits,
       S.id_already_failed,
@@ -153,6 +164,7 @@ export class ForeignUnits {
     if (random.oneIn(3)) {
       const records = this.#chain(pool, homeUnit, sent);
       const from = known.length + fresh.length + 1;
+      for (const { pendingId } of records) this.#changing.add(pendingId);
       const kind = CrossingKind.chain;
       fresh.push(...records.map((record, i) => ({ sequence: BigInt(from + i), kind, record })));
     }
@@ -198,7 +210,9 @@ export class ForeignUnits {
       .filter(({ farUnit, kind }) => farUnit === homeUnit && isNew(kind))
       .map(({ record }) => record)
       .filter((record) => has(record, Flag.balancingCredit) && has(record, Flag.pending));
-    const record = [...early, ...pendings].find(({ id }) => !this.#ended.has(id));
+    const record = [...early, ...pendings].find(
+      ({ id }) => !this.#ended.has(id) && !this.#changing.has(id),
+    );
     if (record === undefined || random.oneIn(2)) return null;
     this.#ended.add(record.id);
     this.#told.add(record.id);

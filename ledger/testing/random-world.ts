@@ -130,6 +130,7 @@ export class RandomWorld {
       [1, 3],
     ]);
     let now = this.unit.now;
+    this.#foreign.beginEntry();
     return Array.from({ length: count }, () => {
       const command = this.#command(random, now);
       now += BigInt(countOf(command));
