@@ -257,6 +257,26 @@ describe('a chain over units', () => {
     ]);
   });
 
+  it.each([
+    ['pending_transfer_has_different_debit_account_id', pending, bank, customer],
+    ['pending_transfer_has_different_credit_account_id', pending, accountIn(2, 0), bank],
+    ['pending_transfer_not_pending', 0, bank, customer],
+  ] as const)(
+    'says %s of a post that names a member of other units wrongly',
+    (status, flags, debit, credit) => {
+      const chain = chainOf(
+        { debit: bank, credit: accountIn(1, 1) },
+        { id: 5n, debit: accountIn(2, 0), credit: customer, flags },
+        { debit, credit, pendingId: 5n, flags: TransferFlag.postPendingTransfer },
+      );
+      expect(statuses(world().begin(1, chain))).toEqual([
+        linked_event_failed,
+        linked_event_failed,
+        TransferStatus[status],
+      ]);
+    },
+  );
+
   it.each([1, 2, 3, 4, 5, 6])(
     'is whole or not there at all, whatever comes in what order: seed %i',
     (seed) => {

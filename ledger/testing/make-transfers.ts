@@ -108,7 +108,7 @@ function timeout(random: Random): number {
 
 /**
  * Makes a post or void for a chain over units, which names both accounts: of a pending transfer of
- * the chain's own, or of another.
+ * the chain's own, or of another. Now and then it names the wrong account or member.
  */
 export function makeResolution(pool: Pool, chain: readonly TransferFields[]): TransferFields {
   const { random } = pool;
@@ -116,7 +116,15 @@ export function makeResolution(pool: Pool, chain: readonly TransferFields[]): Tr
   const flag = random.oneIn(3) ? Flag.void : Flag.post;
   const record = own.length > 0 && random.oneIn(2) ? random.pick(own) : pool.openPending()?.record;
   const { debit = 0n, credit = 0n } = record ?? {};
-  return { ...resolving(pool, flag, record), debit, credit };
+  const event = { ...resolving(pool, flag, record), debit, credit };
+  if (chain.length === 0 || !random.oneIn(5)) return event;
+  const member = random.pick(chain);
+  return random.pick([
+    { ...event, debit: random.pick(pool.accounts) },
+    { ...event, credit: random.pick(pool.accounts) },
+    { ...event, pendingId: member.id },
+    { ...event, id: member.id, pendingId: member.pendingId },
+  ]);
 }
 
 /** Makes a post or void of something pending, seldom of something resolved. */

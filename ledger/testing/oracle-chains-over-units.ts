@@ -170,18 +170,24 @@ function attempt(
     const clearing = legOf(ledger, record, time);
     clearings.push(clearing?.id ?? null);
     const isOpen = i === records.length - 1 && (record.flags & LINKED) !== 0;
+    const earlier = before.get(record.pendingId);
     const result = isOpen
       ? plain(linked_event_chain_open, time)
       : ((asked === null ? null : first(ledger, asked[i]!, i, time, imported)) ??
         known(ledger, record, before, time) ??
         (asked === null ? null : refusal(statusOfRecord(record), time)) ??
-        refusal(here(ledger, record, clearing, route, time), time));
+        refusal(here(ledger, record, earlier, clearing, route, time), time));
     if (result !== null) {
       ledger.rollBackChain();
       return { failed: i, result, next: undefined, clearings };
     }
+    // Only the first unit looks at members that have no account in it.
+    if (asked === null) continue;
     const isHere = isResolution(record) && ledger.touches(record);
-    before.set(record.id, isHere ? inherited(ledger, record) : record);
+    before.set(
+      record.id,
+      isHere ? inherited(record, ledger.transfers.get(record.pendingId)!) : record,
+    );
   }
   if (next === undefined) ledger.keepChain();
   else ledger.rollBackChain();
@@ -224,8 +230,11 @@ function known(
   if (ledger.isOpen(id)) return plain(InternalStatus.in_flight, time);
   const same = ledger.transfers.get(id) ?? before.get(id);
   if (same !== undefined) {
-    const isPlain = !isResolution(record) || !ledger.transfers.has(record.pendingId);
-    const status = compareTransfer(ledger, record, same, isPlain);
+    const status = compareTransfer(
+      record,
+      same,
+      ledger.transfers.get(record.pendingId) ?? before.get(record.pendingId),
+    );
     return plain(status, status === S.exists ? same.timestamp : time);
   }
   return ledger.burnt.has(id) ? plain(S.id_already_failed, time) : null;
@@ -235,6 +244,7 @@ function known(
 function here(
   ledger: OracleLedger,
   record: TransferFields,
+  earlier: TransferFields | undefined,
   clearing: AccountFields | null,
   route: readonly number[],
   time: bigint,
@@ -242,7 +252,7 @@ function here(
   const { unit } = ledger;
   const [debitUnit, creditUnit] = unitsOf(ledger.ownerOf, record);
   if (debitUnit !== unit && creditUnit !== unit) return null;
-  if (isResolution(record)) return tryResolve(ledger, record, time);
+  if (isResolution(record)) return tryResolve(ledger, record, time, earlier);
   const debit = debitUnit === unit ? ledger.seen(record.debit) : ledger.seenOf(clearing!);
   if (debit === undefined) return S.debit_account_not_found;
   const credit = creditUnit === unit ? ledger.seen(record.credit) : ledger.seenOf(clearing!);

@@ -185,7 +185,8 @@ function farOutcome(
     ({ kind, record: { id } }) => isNew(kind) && id === record.id,
   )?.record;
   const known = open ?? ledger.transfers.get(record.id);
-  if (known !== undefined) return compareTransfer(ledger, record, known);
+  if (known !== undefined)
+    return compareTransfer(record, known, ledger.transfers.get(record.pendingId));
   if (ledger.burnt.has(record.id)) return S.id_already_failed;
   const own = ledger.seen(ownId);
   if (own === undefined) return isDebit ? S.debit_account_not_found : S.credit_account_not_found;

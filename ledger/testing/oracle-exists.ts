@@ -1,22 +1,21 @@
 import { TransferStatus as S } from '../status.ts';
 import { Flag, has, U128_MAX } from './oracle-flags.ts';
-import type { OracleLedger } from './oracle-ledger.ts';
 import type { TransferFields } from './records.ts';
 
 /**
- * Compares an event with the stored transfer of its id, but for the timestamps. `isPlain` says that
- * the event leaves nothing out, or that nobody here knows what that would be.
+ * Compares an event with the stored transfer of its id, but for the timestamps. A post or void takes
+ * what it leaves out from `pending`, if that is known here.
  */
 export function compareTransfer(
-  ledger: OracleLedger,
   event: TransferFields,
   known: TransferFields,
-  isPlain = !has(known, Flag.post | Flag.void),
+  pending: TransferFields | undefined,
 ): number {
   if (event.flags !== known.flags) return S.exists_with_different_flags;
   if (event.pendingId !== known.pendingId) return S.exists_with_different_pending_id;
   if (event.timeout !== known.timeout) return S.exists_with_different_timeout;
-  const asked = isPlain ? event : inherited(ledger, event);
+  const isPlain = pending === undefined || !has(event, Flag.post | Flag.void);
+  const asked = isPlain ? event : inherited(event, pending);
   if (asked.debit !== known.debit) return S.exists_with_different_debit_account_id;
   if (asked.credit !== known.credit) return S.exists_with_different_credit_account_id;
   const isBalancing = has(known, Flag.balancingDebit | Flag.balancingCredit);
@@ -31,8 +30,7 @@ export function compareTransfer(
 }
 
 /** Returns a post or void with what it leaves out taken from its pending transfer. */
-export function inherited(ledger: OracleLedger, event: TransferFields): TransferFields {
-  const pending = ledger.transfers.get(event.pendingId)!;
+export function inherited(event: TransferFields, pending: TransferFields): TransferFields {
   const all = has(event, Flag.post) ? U128_MAX : 0n;
   return {
     ...event,

@@ -40,7 +40,7 @@ export function createTransfer(
   if (known !== undefined) {
     const isUntold = known.pendingId !== 0n && ledger.isUntold(known.pendingId);
     if (isUntold) return refuse(InternalStatus.in_flight);
-    const status = compareTransfer(ledger, event, known);
+    const status = compareTransfer(event, known, ledger.transfers.get(event.pendingId));
     if (status !== S.exists) return refuse(status);
     return { result: plain(status, known.timestamp), shows: batch.balances ? known : null };
   }

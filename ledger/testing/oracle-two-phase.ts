@@ -28,7 +28,7 @@ export function resolvePending(
   }
   const isHere = pending.crossed?.side !== 'far';
   if (isHere && ledger.isUntold(event.pendingId)) return InternalStatus.in_flight;
-  const asked = inherited(ledger, event);
+  const asked = inherited(event, pending.record);
   const record = { ...asked, timestamp };
   const status = statusAgainst(asked, pending) ?? statusOfState(ledger, record, pending, at);
   if (status !== null) return status;
@@ -43,24 +43,39 @@ export function resolvePending(
 
 /**
  * Tries a post or void of a chain over units, of which this unit has a side. The record has its
- * timestamp. Returns null if it is booked.
+ * timestamp. `earlier` is the member of the chain that it names as pending, if this unit knows of one.
+ * Returns null if it is booked.
  */
-export function tryResolve(ledger: OracleLedger, event: TransferFields, at: bigint): number | null {
+export function tryResolve(
+  ledger: OracleLedger,
+  event: TransferFields,
+  at: bigint,
+  earlier: TransferFields | undefined,
+): number | null {
   const { pendingId } = event;
   if (ledger.isOpen(pendingId) || ledger.isUntold(pendingId)) return InternalStatus.in_flight;
-  if (!ledger.transfers.has(pendingId)) return S.pending_transfer_not_found;
+  if (!ledger.transfers.has(pendingId)) return statusAgainstOthers(event, earlier);
   const pending = ledger.pendings.get(pendingId);
   if (pending === undefined) return S.pending_transfer_not_pending;
-  const asked = inherited(ledger, event);
+  const asked = inherited(event, pending.record);
   const status = statusAgainst(asked, pending) ?? statusOfState(ledger, asked, pending, at);
   if (status === null) book(ledger, asked, pending, event.amount, at, true);
   return status;
 }
 
+/** A member that has no account here can't have both of those that a post or void here names. */
+function statusAgainstOthers(event: TransferFields, member: TransferFields | undefined): number {
+  if (member === undefined) return S.pending_transfer_not_found;
+  if (!has(member, Flag.pending)) return S.pending_transfer_not_pending;
+  return event.debit === member.debit
+    ? S.pending_transfer_has_different_credit_account_id
+    : S.pending_transfer_has_different_debit_account_id;
+}
+
 /** Books a post or void once its chain over units is decided. */
 export function settleResolution(ledger: OracleLedger, event: TransferFields, at: bigint): void {
   const pending = ledger.pendings.get(event.pendingId)!;
-  book(ledger, inherited(ledger, event), pending, event.amount, at, true);
+  book(ledger, inherited(event, pending.record), pending, event.amount, at, true);
 }
 
 function debitHere({ record, crossed }: Pending): bigint {
