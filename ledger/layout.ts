@@ -122,8 +122,10 @@ export const RuleVersion = {
   layout: 17,
   /** The books go over to format 12, which older servers don't open. */
   accountChanges: 17,
+  /** The books go over to format 13, which older servers don't open. */
+  rowBlocks: 18,
   /** This release can apply no newer rules. */
-  last: 17,
+  last: 18,
 } as const;
 
 /**
@@ -337,7 +339,7 @@ export const TransferRowWord = {
    * account that the leg is on, from 0, and the high 16 name the other unit.
    */
   leg: 36,
-  /** On disk this is the CRC-32 of the 37 words before it. */
+  /** In a row that is stored by itself this is the CRC-32 of the 37 words before it. */
   crc: 37,
   /**
    * In rows that a look-up or a scan gives this is a PendingState. In folds and in the machine's
@@ -352,7 +354,7 @@ export const TransferRowWord = {
    */
   rowTimestamp: 38,
 } as const;
-/** The books store all of a row but its key. */
+/** A row that is stored by itself has all words but its key. */
 export const TRANSFER_ROW_STORED_WORDS = 38;
 
 export const Leg = {

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
-import type { Database } from 'better-sqlite3';
 import {
   ACCOUNT_ROW_WORDS,
   AccountWord,
   Leg,
-  RECORD_WORDS,
+  TRANSFER_ROW_WORDS,
   TransferRowWord,
   WORD_BYTES,
 } from '../../ledger/layout.ts';
 import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
 import { readAccounts } from '../../server/node/books/read/image-reader.ts';
+import { rowChunks } from '../../server/node/books/verify/chunk.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 
@@ -28,7 +28,6 @@ const CLEARING_PARTY = 2n ** 64n - 1n;
  * its row, whose form depends on when each server has folded.
  */
 const TABLES = [
-  'SELECT timestamp, row FROM transfer_row ORDER BY timestamp',
   'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',
   'SELECT timestamp, state, deadline, resolved FROM pending_row ORDER BY timestamp',
   'SELECT timestamp, amount FROM requested_row ORDER BY timestamp',
@@ -75,7 +74,7 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let balanced = true;
   let ownDebits = 0n;
   for (const file of files) {
-    // This reader hides where a replica has stored a row short, or has let a change wait.
+    // The readers hide where a replica has begun a block, or has let a change wait.
     const opened = new CheckedFile(file, { numbers: false });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
@@ -88,7 +87,10 @@ function readCopy(files: readonly string[]): CopyOfBooks {
     const sums = sumAccounts(opened);
     balanced &&= sums.posted === 0n && sums.pending === 0n;
     ownDebits += sums.own;
-    countTransfers(books, seen);
+    for (const { rows } of rowChunks(opened)) {
+      digest.update(rows);
+      countTransfers(Buffer.from(rows.buffer), seen);
+    }
     books.close();
   }
   // The clearing accounts of a unit balance it by themselves; without them only all units together
@@ -114,8 +116,9 @@ function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; own:
   return { posted, pending, own };
 }
 
-function countTransfers(books: Database, seen: Map<bigint, number>): void {
-  for (const row of rowsOf(books, 'transfer_row')) {
+function countTransfers(rows: Buffer, seen: Map<bigint, number>): void {
+  for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS * WORD_BYTES) {
+    const row = rows.subarray(at);
     const leg = row.readUInt32LE(TransferRowWord.leg * 4) & 0xff;
     // The far leg of a crossing and rows that are no transfers have the higher numbers.
     if (leg >= Leg.far) continue;
@@ -129,17 +132,6 @@ function* accountsOf(file: CheckedFile): Generator<Buffer> {
   for (const { buffer, byteOffset, byteLength } of readAccounts(file, () => {})) {
     for (let at = 0; at < byteLength; at += rowBytes)
       yield Buffer.from(buffer, byteOffset + at, rowBytes);
-  }
-}
-
-function* rowsOf(books: Database, table: string): Generator<Buffer> {
-  for (const row of books
-    .prepare(`SELECT row FROM ${table}`)
-    .pluck()
-    .iterate() as Iterable<Buffer>) {
-    if (row.length < RECORD_WORDS * 4)
-      throw new Error(`${table} holds a row of ${row.length} bytes`);
-    yield row;
   }
 }
 

@@ -5,25 +5,20 @@ import {
   HistoryRowWord,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
-  TRANSFER_ROW_STORED_WORDS,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
-  WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
 import { type BooksChunk, CopyTable, copyRowsMax } from '../../../core/books/copy.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
-import { crc32OfWords } from '../file/crc32.ts';
 import { unsealRow } from '../file/sealed.ts';
 import { historyRow } from '../read/history-reader.ts';
 import { requestedRow } from '../read/row-reader.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 
 const BETWEEN = 'timestamp > ? AND timestamp <= ? ORDER BY timestamp';
-
-const TRANSFERS = `SELECT timestamp & 0xffffffff, timestamp >> 32, row FROM transfer_row
-  WHERE ${BETWEEN} LIMIT ?`;
 
 const REQUESTED = `SELECT timestamp & 0xffffffff, timestamp >> 32, amount FROM requested_row
   WHERE ${BETWEEN} LIMIT ${copyRowsMax(CopyTable.requested)}`;
@@ -59,32 +54,14 @@ export class CopyRows {
 
   /** Yields at most `rowsMax` rows, and gives the timestamp of the last one. */
   *transfers(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
-    const next = this.#file.database.prepare(TRANSFERS).raw();
+    const stored = new StoredRows(this.#file);
     let last = after;
     for (let count = 0; count < rowsMax; ) {
       const limit = Math.min(copyRowsMax(CopyTable.transfers), rowsMax - count);
-      const all = this.#file.reading('transfer_row', () => next.all(last, upTo, limit)) as [
-        number,
-        number,
-        Uint8Array,
-      ][];
-      if (all.length === 0) return last;
-      const rows = new Uint32Array(all.length * TRANSFER_ROW_WORDS);
-      const bytes = new Uint8Array(rows.buffer);
-      for (const [position, [lo, hi, blob]] of all.entries()) {
-        const at = position * TRANSFER_ROW_WORDS;
-        bytes.set(blob.subarray(0, TRANSFER_ROW_STORED_WORDS * WORD_BYTES), at * WORD_BYTES);
-        rows[at + TransferRowWord.rowTimestamp] = lo;
-        rows[at + TransferRowWord.rowTimestamp + 1] = hi;
-        const crc = at + TransferRowWord.crc;
-        if (crc32OfWords(rows, at, TransferRowWord.crc) !== rows[crc]) {
-          const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
-          throw this.#file.damage('transfer_row', `row ${timestamp} fails its CRC-32`);
-        }
-        rows[crc] = 0;
-      }
+      const rows = stored.within({ from: last + 1n, to: upTo, limit });
+      if (rows.length === 0) return last;
       last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
-      count += all.length;
+      count += rows.length / TRANSFER_ROW_WORDS;
       yield { table: CopyTable.transfers, rows };
     }
     return last;

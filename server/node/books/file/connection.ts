@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { syncPath } from '../../files/whole-file.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
-import { showWholeRows } from './stored-row.ts';
 
 /** File systems and disks write a page of this size whole, and one random id dirties one page. */
 export const PAGE_BYTES = 8_192;
@@ -85,7 +84,6 @@ export function openToBuild(file: string): Database {
 export function openToRead(file: string): Database {
   const database = open(file, true);
   database.pragma(`cache_size = -${READER_CACHE_KIB}`);
-  showWholeRows(database);
   return database;
 }
 

@@ -7,9 +7,10 @@ import { RuleVersion } from '../../../../ledger/layout.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { CopyReader } from '../copy/reader.ts';
 import { CopyWriter } from '../copy/writer.ts';
+import { shortenRows } from '../testing/short-rows.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
-import { openToRead, prepareFile } from './connection.ts';
+import { openToRead, openToWrite, prepareFile } from './connection.ts';
 import { viewsOf } from './views.ts';
 
 const UNIT = 2;
@@ -26,7 +27,9 @@ function reading(file: string) {
   const all = (sql: string): unknown[] => database.prepare(sql).raw().safeIntegers().all();
   const form = () => ({
     format: all('SELECT format_version FROM meta').join(),
-    lengths: all('SELECT DISTINCT length(row) FROM main.transfer_row ORDER BY 1').join(),
+    lengths: all(
+      "SELECT DISTINCT iif(length(row) > 152, 'block', length(row)) FROM transfer_row ORDER BY 1",
+    ).join(),
     difference: verifyBooks(file, () => {}).difference,
   });
   return { all, form };
@@ -48,25 +51,36 @@ function booksOf(...ruleVersions: number[]) {
 
 const FORMAT_10 = { format: '10', lengths: '152', difference: null };
 
-test('the views of format 10 are those that the first release wrote', () => {
-  expect(crc32(Object.values(viewsOf(false, false)).join())).toBe(1_550_879_335);
-});
+test.each([
+  [10, 'whole', false, 1_550_879_335],
+  [11, 'short', false, 1_501_585_681],
+  [12, 'short', true, 557_551_794],
+] as const)(
+  'the views of format %i are those that its first release wrote',
+  (_, rows, changes, crc) => {
+    expect(crc32(Object.values(viewsOf(rows, changes)).join())).toBe(crc);
+  },
+);
 
-test('books go over to short rows with the rules, and read as they would without', () => {
-  const [older, newer] = [booksOf(OLDER, OLDER), booksOf(OLDER, NEWER)];
-  expect(older.form()).toEqual(FORMAT_10);
-  expect(newer.form()).toEqual({ format: '11', lengths: '96,152', difference: null });
-  for (const from of [
-    '* FROM transfer',
-    '* FROM pending',
-    '* FROM expiry',
-    'hex(row) FROM transfer_row',
-  ]) {
-    const expected = older.all(`SELECT ${from}`);
-    expect(expected).not.toEqual([]);
-    expect(newer.all(`SELECT ${from}`)).toEqual(expected);
-  }
-});
+test.each([
+  ['11', [OLDER, NEWER], '96,152'],
+  ['13', [OLDER, NEWER, RuleVersion.rowBlocks], '96,152,block'],
+])(
+  'books go over to format %s with the rules, and read as they would without',
+  (format, rules, lengths) => {
+    const [older, newer] = [booksOf(...rules.map(() => OLDER)), booksOf(...rules)];
+    const database = openToWrite(newer.file);
+    shortenRows(database);
+    database.close();
+    expect(older.form()).toEqual(FORMAT_10);
+    expect(newer.form()).toEqual({ format, lengths, difference: null });
+    for (const view of ['transfer', 'pending', 'expiry']) {
+      const expected = older.all(`SELECT * FROM ${view}`);
+      expect(expected).not.toEqual([]);
+      expect(newer.all(`SELECT * FROM ${view}`)).toEqual(expected);
+    }
+  },
+);
 
 test('a commit that fails leaves the format as it was', () => {
   const { writer, maker, form } = booksOf(OLDER);
@@ -80,6 +94,7 @@ test.each([
   [OLDER, '10'],
   [NEWER, '11'],
   [RuleVersion.accountChanges, '12'],
+  [RuleVersion.rowBlocks, '13'],
 ])('a copy of books with rules %i has format %s', async (ruleVersion, format) => {
   const source = new CopyReader(booksOf(ruleVersion).file, null, null);
   const file = newFile();
@@ -93,14 +108,4 @@ test.each([
   for (const chunk of source.chunks()) copy.add(chunk);
   copy.finish(source.offer.state);
   expect(reading(file).form()).toMatchObject({ format, difference: null });
-});
-
-test.each([
-  'SELECT max(timestamp) FROM transfer_row',
-  'SELECT row FROM transfer_row WHERE timestamp > 5 ORDER BY timestamp DESC LIMIT 9',
-  "SELECT row FROM transfer_id LEFT JOIN transfer_row USING (timestamp) WHERE id = x'01'",
-])('whole rows are found without a scan: %s', (sql) => {
-  const plan = booksOf().all(`EXPLAIN QUERY PLAN ${sql}`).join();
-  expect(plan).toContain('SEARCH main.transfer_row');
-  expect(plan).not.toMatch(/SCAN|MATERIALIZE|TEMP B-TREE/);
 });

@@ -48,7 +48,7 @@ test('what is left of the former WAL, kept there by a reader, is never taken for
   write(next, 5);
   switchGeneration(file, next);
   expect(verifyBooks(file, () => {})).toMatchObject({ index: 5, difference: null });
-  expect(reader.prepare('SELECT count(*) FROM transfer_row').pluck().get()).toBe(100);
+  expect(reader.prepare('SELECT transfer_count FROM meta').pluck().get()).toBe(100);
   reader.close();
   dropOtherGenerations(file);
   expect(verifyBooks(file, () => {})).toMatchObject({ index: 5, difference: null });

@@ -14,15 +14,21 @@ export const FIRST_FORMAT_VERSION = 10;
  */
 export const COMPACT_FORMAT_VERSION = 11;
 /** Changes of accounts may wait in a table of their own (account-changes.ts). */
-export const FORMAT_VERSION = 12;
-const FORMATS = [FIRST_FORMAT_VERSION, COMPACT_FORMAT_VERSION, FORMAT_VERSION];
+const CHANGES_FORMAT_VERSION = 12;
+/** Rows of transfers may be in blocks (row-block.ts). */
+export const FORMAT_VERSION = 13;
+const FORMATS = [
+  FIRST_FORMAT_VERSION,
+  COMPACT_FORMAT_VERSION,
+  CHANGES_FORMAT_VERSION,
+  FORMAT_VERSION,
+];
 
 /**
  * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
  * packed forms of ledger/layout.ts:
- * - transfer_row.row: TRANSFER_ROW_STORED_WORDS, the last of which is the CRC-32 of the others. The
- *   table has rows of all legs, whole or short; transfer_id and transfer_id_run lead to those that
- *   are transfers.
+ * - transfer_row.row: one row or a block of them (stored-row.ts). The table has rows of all legs;
+ *   transfer_id and transfer_id_run lead to those that are transfers.
  * - transfer_id.burnt: 0 for a transfer. For a burnt id it is 2^32 + the CRC-32 of (id, timestamp),
  *   because nothing else in the books tells what the id was.
  * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
@@ -148,10 +154,15 @@ const ACCOUNT_CHANGES = `
   ) STRICT;
 `;
 
-/** Each later format comes with a unit's rules, and adds tables. */
+/** Each later format comes with a unit's rules, and may add tables. */
 export const UPGRADES = [
   { format: COMPACT_FORMAT_VERSION, ruleVersion: RuleVersion.compactBooks, tables: ID_RUNS },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.accountChanges, tables: ACCOUNT_CHANGES },
+  {
+    format: CHANGES_FORMAT_VERSION,
+    ruleVersion: RuleVersion.accountChanges,
+    tables: ACCOUNT_CHANGES,
+  },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -218,8 +229,13 @@ export function hasAccountChanges(format: number): boolean {
   return format > COMPACT_FORMAT_VERSION;
 }
 
+export function hasBlocks(format: number): boolean {
+  return format > CHANGES_FORMAT_VERSION;
+}
+
 function putViews(database: Database, format: number): void {
-  const views = viewsOf(isCompact(format), hasAccountChanges(format));
+  const rows = hasBlocks(format) ? 'blocks' : isCompact(format) ? 'short' : 'whole';
+  const views = viewsOf(rows, hasAccountChanges(format));
   for (const [name, sql] of Object.entries(views)) {
     database.exec(`DROP VIEW IF EXISTS ${name}`);
     database.exec(sql);

@@ -183,10 +183,10 @@ test('the view of expiries names the pending transfer', () => {
   ]);
 });
 
-test('the views find rows by their timestamp without a scan', () => {
-  const sql = 'EXPLAIN QUERY PLAN SELECT amount FROM transfer WHERE row_timestamp = 5';
-  const steps = read(sql).map((row) => row.detail);
-  expect(steps.join()).toContain('SEARCH transfer_row USING INTEGER PRIMARY KEY');
+test('the view of pending transfers finds their rows without a scan', () => {
+  const steps = read('EXPLAIN QUERY PLAN SELECT sum(amount) FROM pending').map((row) => row.detail);
+  expect(steps.join()).toContain('SEARCH transfer_row USING INTEGER PRIMARY KEY (rowid=?)');
+  expect(steps.join()).not.toMatch(/SCAN transfer_/);
 });
 
 test('a sqlite3 shell older than our library reads the same, where there is one', (context) => {

@@ -7,19 +7,34 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { GAP_END_WORD, GAP_WORD, SHORT_ROW_BYTES, WHOLE_ROW_BYTES } from './stored-row.ts';
+import { ALL_ROWS, PENDING_ROWS, WITH_BYTES } from './whole-rows.ts';
 
 /**
  * The views show plain columns over the packed little-endian rows. They use SQL alone, so that a
- * sqlite3 shell of any age (3.8.3 and later) reads the books without our code.
+ * sqlite3 shell reads the books without our code.
  * `verify-books` compares their text, so that of a format must never change.
  */
-export function viewsOf(hasShortRows: boolean, hasAccountChanges: boolean): Record<string, string> {
-  const cut = hasShortRows ? ofEitherForm : ofWholeRow;
+export function viewsOf(
+  rows: 'whole' | 'short' | 'blocks',
+  hasAccountChanges: boolean,
+): Record<string, string> {
+  const account = accountView(ofWholeRow, hasAccountChanges ? NEWEST_ACCOUNT_ROWS : 'account_row');
+  if (rows === 'blocks') {
+    return {
+      account,
+      transfer_whole: `CREATE VIEW transfer_whole AS ${ALL_ROWS}`,
+      transfer: transferView(ofWholeRow, 'transfer_whole'),
+      pending: pendingView(ofWholeRow, `(${PENDING_ROWS}) AS pending_row`, ''),
+      expiry: expiryView(ofWholeRow, 'transfer_whole'),
+    };
+  }
+  const cut = rows === 'short' ? ofEitherForm : ofWholeRow;
+  const join = 'LEFT JOIN transfer_row ON transfer_row.timestamp = pending_row.timestamp';
   return {
-    account: accountView(ofWholeRow, hasAccountChanges ? NEWEST_ACCOUNT_ROWS : 'account_row'),
-    transfer: transferView(cut),
-    pending: pendingView(cut),
-    expiry: expiryView(cut),
+    account,
+    transfer: transferView(cut, 'transfer_row'),
+    pending: pendingView(cut, 'pending_row', join),
+    expiry: expiryView(cut, 'transfer_row'),
   };
 }
 
@@ -82,7 +97,7 @@ const transferColumns = (cut: Cut): string[] => [
 ];
 
 /** The view leaves out rows that only move pending amounts, so it has transfers alone. */
-function transferView(cut: Cut): string {
+function transferView(cut: Cut, table: string): string {
   const columns = [
     ...transferColumns(cut),
     `${bigEndianHex(cut, TransferWord.pendingId)} AS pending_id`,
@@ -97,20 +112,20 @@ function transferView(cut: Cut): string {
     `${integer(cut, TransferRowWord.leg, 1)} AS leg`,
     `${integer(cut, TransferRowWord.leg, 2, 2)} AS other_unit`,
     `${STATE} AS pending_state`,
-    'transfer_row.timestamp AS row_timestamp',
+    `${table}.timestamp AS row_timestamp`,
   ];
-  const states = 'LEFT JOIN pending_row ON pending_row.timestamp = transfer_row.timestamp';
+  const states = `LEFT JOIN pending_row ON pending_row.timestamp = ${table}.timestamp`;
   const legs = [Leg.both, Leg.home, Leg.far].map(legBytes).join(', ');
   return view(
     'transfer',
     columns,
-    'transfer_row',
+    table,
     `${states} WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`,
   );
 }
 
 /** The view shows pending transfers, and what became of each. */
-function pendingView(cut: Cut): string {
+function pendingView(cut: Cut, table: string, join: string): string {
   const columns = [
     ...transferColumns(cut),
     `${STATE} AS state`,
@@ -118,34 +133,23 @@ function pendingView(cut: Cut): string {
     'nullif(deadline, 0) AS deadline',
     'nullif(resolved, 0) AS resolved_timestamp',
   ];
-  const rows = 'LEFT JOIN transfer_row ON transfer_row.timestamp = pending_row.timestamp';
-  return view('pending', columns, 'pending_row', rows);
+  return view('pending', columns, table, join);
 }
 
 /** The view shows expiries of pending transfers. `id` is that of the pending transfer. */
-function expiryView(cut: Cut): string {
+function expiryView(cut: Cut, table: string): string {
   const columns = [
-    'transfer_row.timestamp AS timestamp',
+    `${table}.timestamp AS timestamp`,
     ...transferColumns(cut),
     `${u64(cut, TransferWord.timestamp)} AS pending_timestamp`,
   ];
   const legs = [Leg.expiry, Leg.homeExpiry, Leg.farExpiry].map(legBytes).join(', ');
-  return view(
-    'expiry',
-    columns,
-    'transfer_row',
-    `WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`,
-  );
+  return view('expiry', columns, table, `WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`);
 }
 
-/**
- * `bytes.b` holds all byte values in order, so `instr(b, x) - 1` is the number that the byte x
- * stands for.
- */
 function view(name: string, columns: string[], table: string, rest = ''): string {
-  const all = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
   return `CREATE VIEW ${name} AS
-    WITH bytes(b) AS (SELECT x'${all.join('')}')
+    ${WITH_BYTES}
     SELECT ${columns.join(',\n      ')}
     FROM ${table} CROSS JOIN bytes ${rest}`;
 }

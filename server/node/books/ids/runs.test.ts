@@ -27,12 +27,14 @@ rows.lookUp(new Uint32Array(4));
 const database = openToWrite(path);
 addNumbers(database);
 const meta = readMeta(database);
-const formatVersion = upgradeFormat(database, meta.formatVersion, RuleVersion.compactBooks);
+const formatVersion = upgradeFormat(database, meta.formatVersion, RuleVersion.last);
 writeMeta(database, { ...meta, formatVersion });
 const [bulkIds, bulkRows] = [new BulkIds(database), new BulkTransfers(database)];
 
 /** Maps each id that was booked to the timestamp of its row. */
 const booked = new Map<bigint, bigint>();
+/** No timestamp is used twice, for the readers count on it that a row never changes. */
+let timestamp = 2n ** 60n;
 
 function empty(): void {
   database.exec('DELETE FROM transfer_row; DELETE FROM transfer_id; DELETE FROM transfer_id_run');
@@ -57,7 +59,6 @@ const wordsOf = (all: readonly bigint[], rowWords = 4) =>
 
 function book(all: readonly bigint[]): void {
   const halves = rowsOf(all, TRANSFER_ROW_WORDS);
-  let timestamp = 2n ** 60n + BigInt(booked.size);
   for (const [i, id] of all.entries()) {
     halves[(i * TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp) / 2] = ++timestamp;
     booked.set(id, timestamp);

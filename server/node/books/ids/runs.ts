@@ -13,7 +13,7 @@ export const RUNS_TABLE = 'transfer_id_run';
 const FROM = `SELECT last_id, entries FROM ${RUNS_TABLE} WHERE last_id >= ? ORDER BY last_id`;
 const LAST_ID = `SELECT max(last_id) FROM ${RUNS_TABLE}`;
 /** The commit that brings the table names its format last. In that format no table is an error. */
-const HAS_RUNS = `SELECT format_version IN (${COMPACT_FORMAT_VERSION}, ${FORMAT_VERSION})
+const HAS_RUNS = `SELECT format_version BETWEEN ${COMPACT_FORMAT_VERSION} AND ${FORMAT_VERSION}
   OR EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '${RUNS_TABLE}') FROM meta`;
 const CRC_BYTES = 4;
 

@@ -15,28 +15,20 @@ import { crc32OfWords } from '../file/crc32.ts';
 import { hasAccountChanges, readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
+import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** With a bare parameter as its limit SQLite compiles a statement anew for each run. */
 const LIMIT = 'LIMIT ? + 0';
 
-/**
- * SQL joins thousands of rows to one value, which takes a quarter of the time of a value a row.
- * Eight bytes follow each row, where a TRANSFER row has its timestamp. SQLite is slow to turn a
- * number into bytes, so the timestamps come apart, in decimal digits with a comma after each.
- */
-const TRANSFERS = `SELECT CAST(group_concat(row, '........') || '........' AS BLOB),
-    CAST(group_concat(timestamp) || ',' AS BLOB)
-  FROM (SELECT timestamp, row FROM transfer_row WHERE timestamp > ? ORDER BY timestamp ${LIMIT})`;
-
 const REQUESTED = `SELECT timestamp & 0xffffffff, timestamp >> 32, amount FROM requested_row
   WHERE timestamp > ? AND timestamp <= ? ORDER BY timestamp`;
 
+/** SQL joins many rows to one value, which takes a quarter of the time of a value a row. */
 const EVENTS = `SELECT CAST(group_concat(row, '') AS BLOB)
   FROM (SELECT row FROM event WHERE sequence > ? ORDER BY sequence ${LIMIT})`;
 
 /** The audit log reads each row once and in order, so a larger cache would not help. */
 const CACHE_KIB = 512;
-const DIGIT_0 = 0x30;
 const SEALED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
 
 /**
@@ -67,14 +59,10 @@ export class AuditReader implements AuditSource {
     return (this.#open ?? this.#inForce()).transfers();
   }
 
-  /**
-   * The file holds this many rows of transfers after this timestamp. Counting looks at each of
-   * them.
-   */
+  /** The file holds this many rows of transfers after this timestamp. */
   transfersAfter(row: bigint): number {
     if (row === 0n) return this.transfers();
-    const count = 'SELECT count(*) FROM transfer_row WHERE timestamp > ?';
-    return this.#inForce().file.database.prepare(count).pluck().get(row) as number;
+    return this.#inForce().rows.countAfter(row);
   }
 
   /** Tells whether the file has format 12 or a later one. */
@@ -101,7 +89,7 @@ export class AuditReader implements AuditSource {
 class OpenFile {
   readonly path: string;
   readonly file: CheckedFile;
-  readonly #transfers: Statement;
+  readonly rows: StoredRows;
   readonly #requested: Statement;
   readonly #events: Statement;
   readonly #count: Statement;
@@ -113,7 +101,7 @@ class OpenFile {
     const { database } = this.file;
     database.pragma(`cache_size = -${CACHE_KIB}`);
     readMeta(database);
-    this.#transfers = database.prepare(TRANSFERS).raw();
+    this.rows = new StoredRows(this.file);
     this.#requested = database.prepare(REQUESTED).raw();
     this.#events = database.prepare(EVENTS).pluck();
     this.#count = database.prepare('SELECT transfer_count FROM meta').pluck();
@@ -131,26 +119,13 @@ class OpenFile {
   }
 
   #read(after: AuditCursor, limit: number): AuditBatch {
-    const rows = this.#readTransfers(after.row, limit);
+    const rows = this.rows.within({ from: after.row + 1n, to: TIMESTAMP_MAX, limit });
     const last = rows.length === 0 ? after.row : timeOf(rows, rows.length - TRANSFER_ROW_WORDS);
     const requested = rows.length === 0 ? rows : this.#readRequested(after.row, last);
     // The batch is full and ends with its last transfer, so later events belong to the next batch.
     const until = rows.length < limit * TRANSFER_ROW_WORDS ? null : last;
     const events = this.#readEvents(after.event, limit, until);
     return mergeRecords(after, { rows, requested, events }, limit);
-  }
-
-  #readTransfers(after: bigint, limit: number): Uint32Array {
-    const found = this.file.reading('transfer_row', () => this.#transfers.get(after, limit));
-    const [blob, timestamps] = found as [Uint8Array | null, Uint8Array];
-    if (blob === null) return new Uint32Array(0);
-    const rows = wordsOf(blob);
-    for (let at = 0, digit = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-      digit = parseU64(timestamps, digit, rows, at + TransferRowWord.rowTimestamp);
-      if (crc32OfWords(rows, at, TransferRowWord.crc) === rows[at + TransferRowWord.crc]) continue;
-      throw this.file.damage('transfer_row', `row ${timeOf(rows, at)} fails its CRC-32`);
-    }
-    return rows;
   }
 
   #readRequested(after: bigint, through: bigint): Uint32Array {
@@ -204,22 +179,6 @@ class OpenFile {
     }
     return rows;
   }
-}
-
-/** Writes the number whose digits begin at `from` to word `at`, and gives where the next begins. */
-function parseU64(text: Uint8Array, from: number, words: Uint32Array, at: number): number {
-  // The low word is exact. The double is off by some thousands, which is nothing to the high word.
-  let low = 0;
-  let roughly = 0;
-  let next = from;
-  for (; text[next]! >= DIGIT_0; next += 1) {
-    const digit = text[next]! - DIGIT_0;
-    low = (Math.imul(low, 10) + digit) | 0;
-    roughly = roughly * 10 + digit;
-  }
-  words[at] = low;
-  words[at + 1] = Math.round((roughly - (low >>> 0)) / 2 ** 32);
-  return next + 1;
 }
 
 function timeOf(rows: Uint32Array, at: number): bigint {

@@ -13,7 +13,10 @@ import {
   sealRows,
 } from '../../../core/books/books.fixture.ts';
 import { u64At } from '../../../core/words.ts';
-import { booksFile, openToWrite, prepareFile } from '../file/connection.ts';
+import { addNumbers, booksFile, openToWrite, prepareFile } from '../file/connection.ts';
+import { FIRST_FORMAT_VERSION } from '../file/schema.ts';
+import { shortenRows } from '../testing/short-rows.ts';
+import { BulkTransfers } from '../write/bulk-transfers.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { BooksReader } from './reader.ts';
 import { walkTransfers } from './walk.ts';
@@ -75,22 +78,45 @@ test('sound books load', () => {
 });
 
 describe('a flipped bit is found when it is read, and named', () => {
-  const SECOND = 'SELECT row FROM transfer_row ORDER BY timestamp LIMIT 1 OFFSET 1';
+  const FIRST = 'SELECT row FROM transfer_row ORDER BY timestamp LIMIT 1';
 
-  test.each([0, 17, 55, 56, 91, 92, 95])('in byte %i of a transfer', (byte) => {
-    rot(SECOND, byte);
+  test.each([0, 38, 40, 41, 43, 44, 200, 4_000])('in byte %i of a block of transfers', (byte) => {
+    rot(FIRST, byte);
     const second = rows.slice(40, 80);
     const timestamp = u64At(second, TransferRowWord.rowTimestamp);
-    const message = `${file}: table transfer_row: row ${timestamp} fails its CRC-32`;
+    const message = new RegExp(
+      `^${file}: table transfer_row: the block up to row \\d+ fails its CRC`,
+    );
     expect(() => reading((reader) => reader.lookUp(second.slice(0, 4)))).toThrow(message);
     expect(() => reading((reader) => reader.transferAt(timestamp))).toThrow(message);
+  });
+
+  test.each([
+    [152, [0, 17, 55, 56, 111, 112, 147, 151]],
+    [96, [0, 55, 56, 91, 92, 95]],
+  ])('in a transfer that is stored by itself, in %i bytes', (length, bytes) => {
+    const row = maker.next({ transfers: 1 }).transfers;
+    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
+    const database = openToWrite(file);
+    addNumbers(database);
+    new BulkTransfers(database).insert(row, FIRST_FORMAT_VERSION);
+    if (length === 96) shortenRows(database);
+    database.close();
+    const stored = `SELECT row FROM transfer_row WHERE length(row) = ${length}`;
+    const read = () => reading((reader) => reader.transferAt(timestamp));
+    for (const byte of bytes) {
+      expect(read()).toEqual(row);
+      rot(stored, byte);
+      expect(read).toThrow(`${file}: table transfer_row: row ${timestamp} fails its CRC-32`);
+      rot(stored, byte);
+    }
   });
 
   test('in a row that a walk passes', () => {
     const handle = [1, 2, 3, 4, 5].find(
       (each) => rows.slice(44, 48).join() === maker.accountId(each).join(),
     );
-    rot(SECOND, 50);
+    rot(FIRST, 50);
     const query = {
       newestRowTimestamp: maker.newestRowTimestamp(handle ?? 0),
       accountId: maker.accountId(handle ?? 0),
@@ -148,7 +174,11 @@ describe('damage that SQL could do is found too', () => {
 
   test('a page that SQLite itself calls malformed is named with its file', () => {
     const content = readFileSync(file);
-    content.fill(0xff, content.length - 3 * 8_192);
+    const database = new Sqlite(file, { readonly: true });
+    const sql = `SELECT max(pgoffset) FROM dbstat WHERE name = 'transfer_row'`;
+    const page = database.prepare(sql).pluck().get() as number;
+    database.close();
+    content.fill(0xff, page, page + 8_192);
     writeFileSync(file, content);
     const all = Uint32Array.from(
       { length: 300 * 4 },

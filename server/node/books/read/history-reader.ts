@@ -13,10 +13,10 @@ import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { putId, u64Of } from '../file/columns.ts';
 import { unsealRow } from '../file/sealed.ts';
+import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** The lower byte of an account's flags lies here in its row. */
 const FLAGS_AT = AccountWord.codeAndFlags * WORD_BYTES + 2;
-const TIMESTAMP_MAX = 2n ** 63n - 1n;
 
 /** Reads the balances that accounts had, of which only some are stored. */
 export class HistoryReader {

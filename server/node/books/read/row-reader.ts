@@ -5,7 +5,6 @@ import {
   PendingState,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
-  TRANSFER_ROW_STORED_WORDS,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   WORD_BYTES,
@@ -25,28 +24,22 @@ import {
   u64Of,
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
-import { crc32OfWords } from '../file/crc32.ts';
 import { burntSeal, unsealRow } from '../file/sealed.ts';
 import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
 import { PendingReader } from './pending-reader.ts';
+import { type RowSpan, StoredRows } from './stored-rows.ts';
 
 /**
  * The statement gives a row for each id that is known. A number of JavaScript has 53 bits, so
  * timestamps come in halves.
  */
-const LOOK_UP = `SELECT i, burnt, transfer_id.timestamp & 0xffffffff, transfer_id.timestamp >> 32, row
-  FROM temp.numbers
-  CROSS JOIN transfer_id ON id = ${idAt('ids')}
-  LEFT JOIN transfer_row ON NOT burnt AND transfer_row.timestamp = transfer_id.timestamp
-  WHERE i < :count`;
-
-const ROWS_AT = `SELECT i, row FROM temp.numbers
-  CROSS JOIN transfer_row ON timestamp = ${numberAt('timestamps')} WHERE i < :count`;
+const LOOK_UP = `SELECT i, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM temp.numbers
+  CROSS JOIN transfer_id ON id = ${idAt('ids')} WHERE i < :count`;
 
 const REQUESTED_AT = `SELECT i, amount FROM temp.numbers
   CROSS JOIN requested_row ON timestamp = ${numberAt('timestamps')} WHERE i < :count`;
 
-type Found = [i: number, burnt: number, lo: number, hi: number, row: Uint8Array | null];
+type Found = [i: number, burnt: number, lo: number, hi: number];
 
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
@@ -56,8 +49,7 @@ export class RowReader {
   readonly #runs: IdRuns;
   readonly #file: CheckedFile;
   readonly #lookUp: Statement;
-  readonly #rowAt: Statement;
-  readonly #rowsAt: Statement;
+  readonly #stored: StoredRows;
   readonly #requestedAt: Statement;
 
   constructor(file: CheckedFile) {
@@ -66,8 +58,7 @@ export class RowReader {
     this.#file = file;
     const { database } = file;
     this.#lookUp = database.prepare(LOOK_UP).raw();
-    this.#rowAt = database.prepare('SELECT row FROM transfer_row WHERE timestamp = ?').pluck();
-    this.#rowsAt = database.prepare(ROWS_AT).raw();
+    this.#stored = new StoredRows(file);
     this.#requestedAt = database.prepare(REQUESTED_AT).raw();
   }
 
@@ -92,46 +83,50 @@ export class RowReader {
 
   /** Gives the row booked at this timestamp. A missing row is damage. */
   transferAt(timestamp: bigint): Uint32Array {
-    const blob = this.#file.reading('transfer_row', () => this.#rowAt.get(timestamp));
-    const lo = Number(timestamp & 0xffff_ffffn);
-    return this.transfer((blob ?? null) as Uint8Array | null, lo, Number(timestamp >> 32n));
+    const row = this.#stored.at(timestamp);
+    if (row === null) throw this.#file.damage('transfer_row', `row ${timestamp} is missing`);
+    return this.#withState(row);
   }
 
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
-    return this.#at(this.#rowsAt, 'transfer_row', timestamps, (blob, lo, hi) =>
-      this.transfer(blob, lo, hi),
+    return Array.from({ length: timestamps.length / 2 }, (_, i) => {
+      const row = this.#stored.at(u64At(timestamps, 2 * i));
+      return row && this.#withState(row);
+    });
+  }
+
+  rowsWithin(span: RowSpan): Uint32Array[] {
+    const rows = this.#stored.within(span);
+    return Array.from({ length: rows.length / TRANSFER_ROW_WORDS }, (_, i) =>
+      this.#withState(slice(rows, TRANSFER_ROW_WORDS, i, 1).slice()),
     );
   }
 
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
-    return this.#at(this.#requestedAt, 'requested_row', timestamps, (blob, lo, hi) => {
-      const row = requestedRow([lo, hi, blob]);
-      if (row === null) {
-        throw this.#file.damage('requested_row', `row ${u64Of(lo, hi)} fails its CRC-32`);
+    const results: (Uint32Array | null)[] = new Array(timestamps.length / 2).fill(null);
+    const column = u64Column(timestamps, 2, 0);
+    for (const [from, count] of chunks(results.length, NUMBERS)) {
+      const bound = { timestamps: slice(column, NUMBER_WORDS, from, count), count };
+      const all = this.#file.reading('requested_row', () => this.#requestedAt.all(bound));
+      for (const [i, blob] of all as [number, Uint8Array][]) {
+        const [lo, hi] = [timestamps[(from + i) * 2]!, timestamps[(from + i) * 2 + 1]!];
+        const row = requestedRow([lo, hi, blob]);
+        if (row === null) {
+          throw this.#file.damage('requested_row', `row ${u64Of(lo, hi)} fails its CRC-32`);
+        }
+        results[from + i] = row.slice(RequestedRowWord.amount);
       }
-      return row.slice(RequestedRowWord.amount);
-    });
+    }
+    return results;
   }
 
-  /** Unpacks and checks a stored row, and adds its pending state. */
-  transfer(blob: Uint8Array | null, lo: number, hi: number): Uint32Array {
-    const row = new Uint32Array(TRANSFER_ROW_WORDS);
-    if (blob?.byteLength !== TRANSFER_ROW_STORED_WORDS * WORD_BYTES) {
-      const text = `row ${u64Of(lo, hi)} is missing or short`;
-      throw this.#file.damage('transfer_row', text);
-    }
-    new Uint8Array(row.buffer).set(blob);
-    if (crc32OfWords(row, 0, TransferRowWord.crc) !== row[TransferRowWord.crc]) {
-      throw this.#file.damage('transfer_row', `row ${u64Of(lo, hi)} fails its CRC-32`);
-    }
-    row[TransferRowWord.rowTimestamp] = lo;
-    row[TransferRowWord.rowTimestamp + 1] = hi;
+  #withState(row: Uint32Array): Uint32Array {
     const pending = isPendingTransfer(row);
     row[TransferRowWord.pendingState] = pending ? this.pendings.stateOf(row) : PendingState.none;
     return row;
   }
 
-  #known([, burnt, lo, hi, blob]: Found, ids: Uint32Array, at: number): Uint32Array | 'burnt' {
+  #known([, burnt, lo, hi]: Found, ids: Uint32Array, at: number): Uint32Array | 'burnt' {
     if (burnt !== 0) {
       const sealed = new Uint32Array(BURNT_ROW_WORDS);
       sealed.set(ids.subarray(at, at + 4), BurntRowWord.id);
@@ -139,7 +134,7 @@ export class RowReader {
       if (burntSeal(sealed, 0) === burnt) return 'burnt';
       throw this.#file.damage('transfer_id', `burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
     }
-    return this.#ofId(this.transfer(blob, lo, hi), ids, at, 'transfer_id');
+    return this.#ofId(this.transferAt(u64Of(lo, hi)), ids, at, 'transfer_id');
   }
 
   /** `table` has led from the id to this row. */
@@ -147,25 +142,6 @@ export class RowReader {
     if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
     const timestamp = u64At(row, TransferRowWord.rowTimestamp);
     throw this.#file.damage(table, `its row ${timestamp} has another id`);
-  }
-
-  #at(
-    statement: Statement,
-    table: string,
-    timestamps: Uint32Array,
-    decode: (blob: Uint8Array, lo: number, hi: number) => Uint32Array,
-  ): (Uint32Array | null)[] {
-    const results: (Uint32Array | null)[] = new Array(timestamps.length / 2).fill(null);
-    const column = u64Column(timestamps, 2, 0);
-    for (const [from, count] of chunks(results.length, NUMBERS)) {
-      const part = slice(column, NUMBER_WORDS, from, count);
-      const all = this.#file.reading(table, () => statement.all({ timestamps: part, count }));
-      for (const [i, blob] of all as [number, Uint8Array][]) {
-        const at = (from + i) * 2;
-        results[from + i] = decode(blob, timestamps[at]!, timestamps[at + 1]!);
-      }
-    }
-    return results;
   }
 }
 

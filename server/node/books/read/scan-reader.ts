@@ -1,28 +1,19 @@
 import type { Statement } from 'better-sqlite3';
-import { PendingState, TransferRowWord } from '../../../../ledger/layout.ts';
+import { PendingState } from '../../../../ledger/layout.ts';
 import type { ScanQuery } from '../../../core/books/books.ts';
 import { assertScan, isInScan } from '../../../core/books/scan.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { RowReader } from './row-reader.ts';
+import { TIMESTAMP_MAX } from './stored-rows.ts';
 
-type Kind = ScanQuery['source']['kind'];
-type Found = [lo: number, hi: number, row: Uint8Array | null];
+type Indexed = Exclude<ScanQuery['source']['kind'], 'all'>;
 
-/** Each kind of scan finds its rows here, in order of their timestamps. */
-const SOURCES: Record<Kind, string> = {
-  all: 'FROM transfer_row AS source WHERE true',
-  userData: `FROM user_data AS source LEFT JOIN transfer_row USING (timestamp)
-    WHERE bits = :bits AND value = :value`,
-  pending: `FROM pending_row AS source INDEXED BY pending_unresolved
-    LEFT JOIN transfer_row USING (timestamp) WHERE state = ${PendingState.pending}`,
+/** Each kind of scan that has an index finds the timestamps of its rows here, in order. */
+const SOURCES: Record<Indexed, string> = {
+  userData: 'user_data WHERE bits = :bits AND value = :value',
+  pending: `pending_row INDEXED BY pending_unresolved WHERE state = ${PendingState.pending}`,
 };
-const TABLES: Record<Kind, string> = {
-  all: 'transfer_row',
-  userData: 'user_data',
-  pending: 'pending_row',
-};
-
-const TIMESTAMP_MAX = 2n ** 63n - 1n;
+const TABLES: Record<Indexed, string> = { userData: 'user_data', pending: 'pending_row' };
 
 /** Reads runs of a unit's rows, whichever accounts they belong to. */
 export class ScanReader {
@@ -40,6 +31,9 @@ export class ScanReader {
     assertScan(query);
     const { source, fromTimestamp, toTimestamp, reversed, limit } = query;
     if (fromTimestamp > TIMESTAMP_MAX || limit <= 0) return [];
+    if (source.kind === 'all') {
+      return this.#rows.rowsWithin({ from: fromTimestamp, to: toTimestamp, limit, reversed });
+    }
     const table = TABLES[source.kind];
     const bound = {
       from: fromTimestamp,
@@ -51,11 +45,10 @@ export class ScanReader {
       }),
     };
     const statement = this.#statement(source.kind, reversed);
-    const all = this.#file.reading(table, () => statement.all(bound)) as Found[];
-    return all.map(([lo, hi, blob]) => {
-      const row = this.#rows.transfer(blob, lo, hi);
+    const all = this.#file.reading(table, () => statement.all(bound)) as bigint[];
+    return all.map((timestamp) => {
+      const row = this.#rows.transferAt(timestamp);
       if (isInScan(row, source)) return row;
-      const timestamp = row[TransferRowWord.rowTimestamp];
       throw this.#file.damage(
         table,
         `an entry leads to row ${timestamp}, which is none of its own`,
@@ -63,17 +56,18 @@ export class ScanReader {
     });
   }
 
-  #statement(kind: Kind, reversed: boolean): Statement {
+  #statement(kind: Indexed, reversed: boolean): Statement {
     const key = `${kind} ${reversed}`;
     const known = this.#statements.get(key);
     if (known !== undefined) return known;
     const order = reversed ? 'DESC' : 'ASC';
     const statement = this.#file.database
       .prepare(
-        `SELECT source.timestamp & 0xffffffff, source.timestamp >> 32, row ${SOURCES[kind]}
-         AND source.timestamp BETWEEN :from AND :to ORDER BY source.timestamp ${order} LIMIT :limit`,
+        `SELECT timestamp FROM ${SOURCES[kind]}
+         AND timestamp BETWEEN :from AND :to ORDER BY timestamp ${order} LIMIT :limit`,
       )
-      .raw();
+      .pluck()
+      .safeIntegers();
     this.#statements.set(key, statement);
     return statement;
   }

@@ -9,6 +9,7 @@ import { NUMBERS } from '../file/connection.ts';
 import { burntSeal } from '../file/sealed.ts';
 import { ENTRY_TIMESTAMP, ENTRY_WORDS, entriesOf } from '../ids/entries.ts';
 import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 import type { RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { idText } from './words.ts';
@@ -22,8 +23,7 @@ const FIND = `SELECT i, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM temp
 const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE burnt <> 0 AND id > ? ORDER BY id LIMIT ${NUMBERS}`;
 
-const LOST = `SELECT id, transfer_id.timestamp & 0xffffffff, transfer_id.timestamp >> 32, row
-  FROM transfer_id LEFT JOIN transfer_row ON transfer_row.timestamp = transfer_id.timestamp
+const LOST = `SELECT id, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE burnt = 0 AND id > ? ORDER BY id LIMIT ${NUMBERS}`;
 
 type Found = [i: number, burnt: number, lo: number, hi: number];
@@ -127,13 +127,14 @@ export class IdCheck {
    */
   #nameLost(): void {
     const next = this.#file.database.prepare(LOST).raw();
+    const rows = new StoredRows(this.#file);
     let last: Uint8Array = new Uint8Array(0);
     for (;;) {
       const all = this.#file.reading(TABLE, () => next.all(last));
       if (all.length === 0) return;
-      for (const [id, lo, hi, blob] of all as [Uint8Array, number, number, Uint8Array | null][]) {
+      for (const [id, lo, hi] of all as [Uint8Array, number, number][]) {
         const timestamp = u64Of(lo, hi);
-        const row = blob === null ? null : new Uint32Array(new Uint8Array(blob).buffer);
+        const row = rows.at(timestamp);
         if (row === null || !sameId(row, 0, idWords(id), 0) || !hasOwnId(row)) {
           const key = `id ${Buffer.from(id).toString('hex')}`;
           differ(TABLE, key, 'no entry', `the transfer of row ${timestamp}`);

@@ -19,24 +19,17 @@ import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { RowReader } from '../read/row-reader.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 import { offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { firstUnequal, idText } from './words.ts';
 
 const TABLE = 'pending_row';
 const NS_PER_SECOND = 1_000_000_000n;
-const STATES = `SELECT pending_row.timestamp, state, resolved, pending.row, resolving.row FROM pending_row
-  LEFT JOIN transfer_row AS pending ON pending.timestamp = pending_row.timestamp
-  LEFT JOIN transfer_row AS resolving ON resolving.timestamp = resolved
-  WHERE pending_row.timestamp > ? ORDER BY pending_row.timestamp LIMIT ${NUMBERS}`;
+const STATES = `SELECT timestamp, state, resolved FROM pending_row
+  WHERE timestamp > ? ORDER BY timestamp LIMIT ${NUMBERS}`;
 
-type State = [
-  timestamp: bigint,
-  state: bigint,
-  resolved: bigint,
-  pending: Uint8Array | null,
-  resolving: Uint8Array | null,
-];
+type State = [timestamp: bigint, state: bigint, resolved: bigint];
 
 const STATE_NAMES = Object.keys(PendingState);
 
@@ -154,17 +147,19 @@ export class PendingCheck {
    */
   #nameLost(): void {
     const next = this.#file.database.prepare(STATES).raw().safeIntegers();
+    const rows = new StoredRows(this.#file);
     let last = -(2n ** 63n);
     for (;;) {
       const all = this.#file.reading(TABLE, () => next.all(last)) as State[];
       if (all.length === 0) return;
-      for (const [timestamp, state, resolved, pendingBlob, resolvingBlob] of all) {
+      for (const [timestamp, state, resolved] of all) {
         const name = `row ${timestamp}`;
-        const pending = rowWords(pendingBlob);
+        const pending = rows.at(timestamp);
         if (pending === null || !isPendingTransfer(pending)) {
           differ(TABLE, name, 'no row', 'the state of a pending transfer');
         }
-        const byNone = Number(state) !== PendingState.pending && !resolves(resolvingBlob, pending);
+        const byNone =
+          Number(state) !== PendingState.pending && !resolves(rows.at(resolved), pending);
         if (byNone) differ(TABLE, `${name} resolved`, 'a row that resolves it', `row ${resolved}`);
         last = timestamp;
       }
@@ -172,16 +167,8 @@ export class PendingCheck {
   }
 }
 
-function resolves(blob: Uint8Array | null, pending: Uint32Array): boolean {
-  const row = rowWords(blob);
+function resolves(row: Uint32Array | null, pending: Uint32Array): boolean {
   if (row === null) return false;
   if (isExpiry(row)) return sameId(row, TransferWord.id, pending, TransferWord.id);
   return resolvesPending(row, 0) && sameId(row, TransferWord.pendingId, pending, TransferWord.id);
-}
-
-function rowWords(blob: Uint8Array | null): Uint32Array | null {
-  if (blob === null) return null;
-  const row = new Uint32Array(TRANSFER_ROW_WORDS);
-  new Uint8Array(row.buffer).set(blob);
-  return row;
 }

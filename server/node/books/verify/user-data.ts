@@ -1,5 +1,5 @@
 import type { Statement } from 'better-sqlite3';
-import { TRANSFER_ROW_WORDS, WORD_BYTES } from '../../../../ledger/layout.ts';
+import { WORD_BYTES } from '../../../../ledger/layout.ts';
 import { isTransfer } from '../../../core/books/row.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
@@ -12,6 +12,7 @@ import {
   putId,
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 import {
   rowsWithUserData,
   USER_DATA_FIELDS,
@@ -32,12 +33,10 @@ const FIND = `SELECT i FROM temp.numbers CROSS JOIN user_data
  * The order is that of the key. It begins with the width of the field, so that a few entries never
  * hide among many.
  */
-const ALL = `SELECT bits, value, user_data.timestamp, row FROM user_data
-  LEFT JOIN transfer_row ON transfer_row.timestamp = user_data.timestamp
-  WHERE (bits, value, user_data.timestamp) > (?, ?, ?)
-  ORDER BY bits, value, user_data.timestamp LIMIT ${NUMBERS}`;
+const ALL = `SELECT bits, value, timestamp FROM user_data WHERE (bits, value, timestamp) > (?, ?, ?)
+  ORDER BY bits, value, timestamp LIMIT ${NUMBERS}`;
 
-type Entry = [bits: bigint, value: Uint8Array, timestamp: bigint, row: Uint8Array | null];
+type Entry = [bits: bigint, value: Uint8Array, timestamp: bigint];
 
 /** Checks that every transfer with user data is found by it, and that there is no other entry. */
 export class UserDataCheck {
@@ -93,12 +92,13 @@ export class UserDataCheck {
    */
   #nameLost(): void {
     const next = this.#file.database.prepare(ALL).raw().safeIntegers();
+    const rows = new StoredRows(this.#file);
     let last: readonly [bigint, Uint8Array, bigint] = [-(2n ** 63n), new Uint8Array(0), 0n];
     for (;;) {
       const all = this.#file.reading(TABLE, () => next.all(...last)) as Entry[];
       if (all.length === 0) return;
-      for (const [bits, value, timestamp, row] of all) {
-        if (!isOf(Number(bits), value, row)) {
+      for (const [bits, value, timestamp] of all) {
+        if (!isOf(Number(bits), value, rows.at(timestamp))) {
           const key = `user_data_${bits} ${Buffer.from(value).toString('hex')}`;
           differ(TABLE, key, `no entry for row ${timestamp}`, 'an entry');
         }
@@ -108,12 +108,9 @@ export class UserDataCheck {
   }
 }
 
-function isOf(bits: number, value: Uint8Array, blob: Uint8Array | null): boolean {
+function isOf(bits: number, value: Uint8Array, row: Uint32Array | null): boolean {
   const field = USER_DATA_FIELDS.find((each) => each.bits === bits);
-  if (field === undefined || blob === null) return false;
-  const row = new Uint32Array(TRANSFER_ROW_WORDS);
-  new Uint8Array(row.buffer).set(blob);
-  if (!isTransfer(row)) return false;
+  if (field === undefined || row === null || !isTransfer(row)) return false;
   const from = field.word * WORD_BYTES;
   const own = new Uint8Array(row.buffer).slice(from, from + bits / 8).reverse();
   return Buffer.from(own).equals(value);

@@ -2,16 +2,18 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../../ledger/layout.ts';
-import { nextRowCrc } from './row-crcs.ts';
+import { crcChange } from './row-crcs.ts';
 
-test("a row's CRC-32 is that of zlib, whichever words differ from the row before", () => {
+test("a row's CRC-32 changes as that of zlib, whichever word changes", () => {
   const word = fc.oneof(fc.constantFrom(0, 2 ** 32 - 1), fc.nat(2 ** 32 - 1));
-  const length = 2 * TRANSFER_ROW_WORDS;
+  const length = TRANSFER_ROW_WORDS;
+  const crcOf = (row: Uint32Array) => crc32(row.subarray(0, TransferRowWord.crc));
   fc.assert(
-    fc.property(fc.array(word, { minLength: length, maxLength: length }), (words) => {
-      const rows = Uint32Array.from(words);
-      const crcAt = (at: number) => crc32(rows.subarray(at, at + TransferRowWord.crc));
-      expect(nextRowCrc(crcAt(0), rows, TRANSFER_ROW_WORDS) >>> 0).toBe(crcAt(TRANSFER_ROW_WORDS));
+    fc.property(fc.array(word, { minLength: length, maxLength: length }), word, (words, bits) => {
+      const row = Uint32Array.from(words);
+      for (const [at, value] of row.entries()) {
+        expect(crcChange(at, bits)).toBe(crcOf(row) ^ crcOf(row.with(at, value ^ bits)));
+      }
     }),
   );
 });

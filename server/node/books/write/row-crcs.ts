@@ -2,31 +2,29 @@ import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../../ledger/layout.t
 import { crc32OfWords } from '../file/crc32.ts';
 
 // A CRC-32 is linear: a bit that changes in a row always changes the same bits of the row's CRC.
-// Most words of a transfer's row are those of the row before, so only the others need any work.
+// Rows of a block differ from the first in a few words, so only these need any work.
 
 const CHECKED_WORDS = TransferRowWord.crc;
 const WORD_TABLE = 4 * 256;
-/** For each byte of a row, this tells what each change of it does to the CRC. */
+/**
+ * For each byte of a row, this tells what each change of it does to the CRC. The words that the CRC
+ * does not cover have zeros.
+ */
 const CHANGES = makeChanges();
 
-/** Gives the CRC-32 of the row at `at` from that of the row before it. */
-export function nextRowCrc(crcBefore: number, rows: Uint32Array, at: number): number {
-  let crc = crcBefore | 0;
-  for (let word = 0; word < CHECKED_WORDS; word += 1) {
-    const bits = rows[at + word]! ^ rows[at + word - TRANSFER_ROW_WORDS]!;
-    if (bits === 0) continue;
-    const table = word * WORD_TABLE;
-    crc ^=
-      CHANGES[table | (bits & 0xff)]! ^
-      CHANGES[table | 0x100 | ((bits >>> 8) & 0xff)]! ^
-      CHANGES[table | 0x200 | ((bits >>> 16) & 0xff)]! ^
-      CHANGES[table | 0x300 | (bits >>> 24)]!;
-  }
-  return crc;
+/** Tells which bits of a row's CRC-32 change if these bits of one of its words do. */
+export function crcChange(word: number, bits: number): number {
+  const table = word * WORD_TABLE;
+  return (
+    CHANGES[table | (bits & 0xff)]! ^
+    CHANGES[table | 0x100 | ((bits >>> 8) & 0xff)]! ^
+    CHANGES[table | 0x200 | ((bits >>> 16) & 0xff)]! ^
+    CHANGES[table | 0x300 | (bits >>> 24)]!
+  );
 }
 
 function makeChanges(): Int32Array {
-  const changes = new Int32Array(CHECKED_WORDS * WORD_TABLE);
+  const changes = new Int32Array(TRANSFER_ROW_WORDS * WORD_TABLE);
   const row = new Uint32Array(CHECKED_WORDS);
   const bytes = new Uint8Array(row.buffer);
   const ofZeros = crc32OfWords(row, 0, CHECKED_WORDS);
