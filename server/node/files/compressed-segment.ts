@@ -84,7 +84,7 @@ export class CompressedSegment {
 }
 
 /**
- * Compresses a segment in Node's pool of threads, and asks `mayGoOn` before each step. The result
+ * Compresses a segment in Node's pool of threads, and asks `mayGoOn` at each step. The result
  * says whether `target` is complete and smaller than `source`.
  */
 export async function compressSegment(
@@ -98,9 +98,10 @@ export async function compressSegment(
   let end = front.length;
   let number = 0;
   for (let at = 0; at < size; at += STEP_BYTES) {
-    if (!mayGoOn()) return false;
     const plain = buffer.subarray(0, size - at);
     const { bytesRead } = await source.read(plain, 0, plain.length, at);
+    // A segment that was removed meanwhile may be cut short already.
+    if (!mayGoOn()) return false;
     if (bytesRead < plain.length) throw new Error(`byte ${at + bytesRead} can't be read`);
     if (at === 0) front.set(compressedHeader(plain, size));
     const blocks = await Promise.all(blocksOf(plain).map((block) => compress(block)));

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { type Disk, type DiskDone, DiskError, type DiskWrite } from '../../core/disk.ts';
 import { Compressor, type CompressorOptions } from './compressor.ts';
 import type { FlushThread } from './flush-thread.ts';
+import { freeFile } from './free-file.ts';
 import { isDraft, OpenFile } from './open-file.ts';
 
 /** Linux takes at most this many chunks in a call (IOV_MAX). */
@@ -113,8 +114,10 @@ export class NodeDisk implements Disk {
           return;
         }
         this.#files.delete(name);
-        // Closing frees all the file's pages and blocks, which the logic thread must not wait for.
-        close(file.fd, () => fsync(this.#folderFd, end));
+        fsync(this.#folderFd, (syncError) => {
+          if (syncError === null) freeFile(file.fd).then(() => end(null), end);
+          else close(file.fd, () => end(syncError));
+        });
       });
     });
   }

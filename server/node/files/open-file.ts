@@ -1,7 +1,9 @@
 import { close, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { CompressedSegment, compressSegment } from './compressed-segment.ts';
+import { freeFile } from './free-file.ts';
 import { readAt } from './read-at.ts';
 
 type Task = (finished: () => void) => void;
@@ -128,8 +130,12 @@ export class OpenFile {
       [this.#fd, spare] = [spare, this.#fd];
       this.#compressed = compressed;
       this.nameDurable = false;
-    } finally {
+      const folder = await open(dirname(this.#path), 'r');
+      await folder.sync().finally(() => folder.close());
+    } catch (error) {
       await promisify(close)(spare);
+      throw error;
     }
+    await freeFile(spare);
   }
 }
