@@ -46,7 +46,7 @@ export async function restoreBooks(chain: Chain, options: BooksOptions): Promise
       for await (const block of chain.blocksOf(unit)) {
         writing(unit, () => {
           writer.commit(rebuild.add(block));
-          writer.checkpointIfDue();
+          writer.keepUpWal();
         });
         done += block.records.length / AUDIT_RECORD_WORDS;
         onProgress(done, chain.records);

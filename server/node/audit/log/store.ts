@@ -19,9 +19,13 @@ const NEWEST_VERSION = 2;
 const VERSIONS = [FIRST_VERSION, NEWEST_VERSION];
 const FILE_ENDS = ['', '-wal', '-shm'];
 const CACHE_KIB = 2 * 1_024;
-const PAGE_BYTES = 4_096;
-/** The WAL may take 4 MiB. */
-const WAL_PAGES = 1_024;
+/**
+ * The WAL is synced and copied into the file at 1 MiB. The log's syncs wait behind whatever the
+ * kernel has yet to write, and it may write that of all units at once.
+ */
+const WAL_PAGES = 256;
+/** A WAL that a large seal has made longer is cut back to this size. */
+const WAL_BYTES_KEPT = 4 << 20;
 
 /**
  * - log: the first key of the log, as C2SP's vkey. With another secret nothing in the file would be
@@ -166,11 +170,10 @@ export class AuditStore {
       database.pragma(`user_version = ${FIRST_VERSION}`);
     });
     if (version === 0) create.immediate();
-    // SQLite syncs only at checkpoints of the WAL. These are rare, because transfers wait for the
-    // same disk.
+    // SQLite syncs only at checkpoints of the WAL.
     database.pragma('synchronous = NORMAL');
     database.pragma(`wal_autocheckpoint = ${WAL_PAGES}`);
-    database.pragma(`journal_size_limit = ${WAL_PAGES * PAGE_BYTES}`);
+    database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
     assertKey(database, firstKey);
     return new AuditStore(database);
   }

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
@@ -39,10 +38,9 @@ export function prepareFile(file: string, unit: number, clusterId: string): void
 
 /**
  * With synchronous=NORMAL SQLite syncs a WAL at checkpoints alone. A power cut may take back whole
- * commits, never parts of one, and the server's log replays them. A sync for each commit would make
- * every transfer wait behind it on the same disk (docs/decisions.md). Automatic checkpoints swallow
- * a failed sync, so `checkpointIfDue` makes them. There is no mmap, for an I/O error would then be
- * a signal instead of an exception that names the file.
+ * commits, never parts of one, and the server's log replays them. Automatic checkpoints swallow a
+ * failed sync, so `WalUpkeep` makes them. There is no mmap, for an I/O error would then be a signal
+ * instead of an exception that names the file.
  */
 export function openToWrite(file: string): Database {
   const database = open(file, false);
@@ -110,38 +108,6 @@ export function addNumbers(database: Database): void {
     WHERE high.i < :highs AND low.i < :few`;
   const highs = NUMBERS / FEW;
   database.prepare(sql).run({ last: Math.max(highs, FEW) - 1, highs, few: FEW });
-}
-
-/** A longer WAL would save few writes, and make reads and restarts slower. */
-const CHECKPOINT_BYTES_MAX = 12 * 1_024 * 1_024;
-const CHECKPOINT_BYTES_MIN = CHECKPOINT_BYTES_MAX / 4;
-
-/**
- * Gives the length at which a WAL is next copied into its file. The log's syncs wait behind that.
- * Replicas get the same rows, so with one length for all every server would be slow at once.
- */
-export function drawCheckpointBytes(): number {
-  return randomInt(CHECKPOINT_BYTES_MIN, CHECKPOINT_BYTES_MAX);
-}
-
-/**
- * Tells whether it was due. Throws if the file can't be written or synced, and the process must
- * then stop.
- */
-export function checkpointIfDue(database: Database, dueBytes: number): boolean {
-  const [state] = database.pragma('wal_checkpoint(NOOP)') as WalState[];
-  if (state === undefined) throw new Error(`${database.name}: no answer about its WAL`);
-  if ((state.log - state.checkpointed) * PAGE_BYTES < dueBytes) return false;
-  database.pragma('wal_checkpoint(PASSIVE)');
-  return true;
-}
-
-/**
- * `log` counts the pages in the WAL, and `checkpointed` those of them that are in the file already.
- */
-interface WalState {
-  readonly log: number;
-  readonly checkpointed: number;
 }
 
 /**

@@ -111,7 +111,7 @@ function commit(unit: number, id: number, fold: Fold): void {
   if (feed !== null) handOn(feed, fold);
   post({ kind: 'done', id, error: null });
   try {
-    writer.checkpointIfDue();
+    writer.keepUpWal();
   } catch (error) {
     post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
   }

@@ -20,16 +20,10 @@ import {
 } from '../../../core/books/fold.ts';
 import { addSums, burntSum, eventsSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
-import {
-  addNumbers,
-  checkpointIfDue,
-  drawCheckpointBytes,
-  isLocked,
-  limitWriterCache,
-  openToWrite,
-} from '../file/connection.ts';
+import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
 import { hasAccountChanges, readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
+import { WalUpkeep } from '../file/wal-upkeep.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
 import { BulkIds } from './bulk-ids.ts';
@@ -50,6 +44,7 @@ export class BooksLocked extends Error {
 export class BooksWriter {
   readonly #unit: number;
   readonly #database: Database;
+  readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
   readonly #ids: BulkIds;
@@ -63,7 +58,6 @@ export class BooksWriter {
   readonly #dropSeals: Statement;
   /** Books of a format before 12 lack the tables that this needs. */
   #changedAccounts: ChangedAccounts | null = null;
-  #checkpointBytes = drawCheckpointBytes();
 
   /** Throws `BooksLocked` while another program has locked the file. */
   constructor(file: string, unit: number) {
@@ -73,6 +67,7 @@ export class BooksWriter {
     database.pragma('busy_timeout = 0');
     addNumbers(database);
     this.#database = database;
+    this.#wal = new WalUpkeep(database);
     this.#bulk = new BulkTables(database);
     this.#rows = new BulkTransfers(database);
     this.#ids = new BulkIds(database);
@@ -113,9 +108,8 @@ export class BooksWriter {
   }
 
   /** Call this between two commits, after `done` was sent. */
-  checkpointIfDue(): void {
-    if (checkpointIfDue(this.#database, this.#checkpointBytes))
-      this.#checkpointBytes = drawCheckpointBytes();
+  keepUpWal(): void {
+    this.#wal.run();
   }
 
   close(): void {
