@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openToWrite } from './connection.ts';
+import { openToRead, openToWrite } from './connection.ts';
 import {
   CHECKPOINT_BYTES_MAX,
   CHECKPOINT_BYTES_MIN,
@@ -38,7 +38,7 @@ function newWriter() {
     if (statSync(file).size > before) return 'c';
     return synced.pop() === statSync(`${file}-wal`).ino ? 's' : '.';
   };
-  return { commit, sync };
+  return { file, commit, sync };
 }
 
 test('a WAL is synced every few commits, and checkpointed at lengths that differ', () => {
@@ -55,6 +55,15 @@ test('a WAL is synced every few commits, and checkpointed at lengths that differ
   expect(Math.max(...lengths)).toBeLessThan(CHECKPOINT_BYTES_MAX);
   expect(Math.min(...lengths)).toBeGreaterThan(CHECKPOINT_BYTES_MIN / 2);
   expect(new Set(lengths).size).toBeGreaterThan(1);
+});
+
+test('it is synced as often while a reader holds back all checkpoints', () => {
+  const { file, commit } = newWriter();
+  const reader = openToRead(file);
+  onTestFinished(() => void reader.close());
+  reader.exec('BEGIN; SELECT * FROM filler');
+  const done = Array.from({ length: (1.5 * CHECKPOINT_BYTES_MAX) / COMMIT_BYTES }, commit);
+  expect(done.join('')).not.toMatch(/\.{6}/);
 });
 
 test('a sync that fails is not swallowed', () => {

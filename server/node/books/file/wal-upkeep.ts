@@ -36,21 +36,23 @@ export class WalUpkeep {
    * must then stop.
    */
   run(): void {
-    const database = this.#database;
-    const [state] = database.pragma('wal_checkpoint(NOOP)') as WalState[];
-    if (state === undefined) throw new Error(`${database.name}: no answer about its WAL`);
-    const { log, checkpointed } = state;
-    if ((log - checkpointed) * PAGE_BYTES >= this.#checkpointBytes) {
-      database.pragma('wal_checkpoint(PASSIVE)');
+    let state = this.#checkpoint('NOOP');
+    if ((state.log - state.checkpointed) * PAGE_BYTES >= this.#checkpointBytes) {
+      state = this.#checkpoint('PASSIVE');
       this.#checkpointBytes = drawCheckpointBytes();
-      this.#syncedPages = 0;
-    } else if (
-      (log - Math.max(checkpointed, this.#syncedPages)) * PAGE_BYTES >=
-      UNSYNCED_BYTES_MAX
-    ) {
-      syncPath(this.#wal);
-      this.#syncedPages = log;
     }
+    // A reader may have held the checkpoint back. After a whole one the WAL begins anew.
+    const { log, checkpointed } = state;
+    if (checkpointed === log || log < this.#syncedPages) this.#syncedPages = 0;
+    if ((log - Math.max(checkpointed, this.#syncedPages)) * PAGE_BYTES < UNSYNCED_BYTES_MAX) return;
+    syncPath(this.#wal);
+    this.#syncedPages = log;
+  }
+
+  #checkpoint(mode: 'NOOP' | 'PASSIVE'): WalState {
+    const [state] = this.#database.pragma(`wal_checkpoint(${mode})`) as WalState[];
+    if (state === undefined) throw new Error(`${this.#database.name}: no answer about its WAL`);
+    return state;
   }
 }
 
