@@ -55,6 +55,7 @@ test.each([
   [10, 'whole', false, 1_550_879_335],
   [11, 'short', false, 1_501_585_681],
   [12, 'short', true, 557_551_794],
+  [13, 'blocks', true, 3_486_563_095],
 ] as const)(
   'the views of format %i are those that its first release wrote',
   (_, rows, changes, crc) => {
@@ -81,6 +82,18 @@ test.each([
     }
   },
 );
+
+test('the views show rows that are alone in their blocks', () => {
+  const [older, newer] = [OLDER, RuleVersion.rowBlocks].map((ruleVersion) => {
+    const { writer, maker, all } = booksOf(ruleVersion);
+    for (let i = 0; i < 60; i += 1) writer.commit({ ...maker.next({ transfers: 1 }), ruleVersion });
+    return all;
+  });
+  expect(newer!('SELECT 1 FROM transfer_row WHERE length(row) = 208')).not.toEqual([]);
+  for (const view of ['transfer', 'pending', 'expiry']) {
+    expect(newer!(`SELECT * FROM ${view}`)).toEqual(older!(`SELECT * FROM ${view}`));
+  }
+});
 
 test('a commit that fails leaves the format as it was', () => {
   const { writer, maker, form } = booksOf(OLDER);

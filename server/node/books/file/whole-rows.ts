@@ -19,7 +19,8 @@ export const WITH_BYTES = `WITH bytes(b) AS (SELECT x'${ALL_BYTES}')`;
 const HEADER_BYTES = HEADER_WORDS * WORD_BYTES;
 const GAP_BYTE = GAP_WORD * WORD_BYTES;
 const IS_BLOCK = `length(row) > ${WHOLE_ROW_BYTES}`;
-const WIDTH_BYTES = `(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)) * ${WORD_BYTES})`;
+/** A block of one row has the width 0, for which `unicode` gives NULL. */
+const WIDTH_BYTES = `(ifnull(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)), 0) * ${WORD_BYTES})`;
 const SHARED_BYTES = `(${TRANSFER_ROW_WORDS * WORD_BYTES} - ${WIDTH_BYTES})`;
 
 const NUMBERS = `(WITH RECURSIVE n(i) AS
