@@ -119,7 +119,7 @@ describe('a malformed entry is refused', () => {
   it.each<[string, () => Uint32Array, string]>([
     ['empty', () => new Uint32Array(0), 'no whole header'],
     ['older rules', () => changed(oneTransfer(), EntryWord.ruleVersion, 7), 'version is 7'],
-    ['newer rules', () => changed(oneTransfer(), EntryWord.ruleVersion, 18), 'version is 18'],
+    ['newer rules', () => changed(oneTransfer(), EntryWord.ruleVersion, 999), 'version is 999'],
     ['too long', () => new Uint32Array(ENTRY_BYTES_MAX / 4 + 1), 'bytes'],
     ['a sub-batch missing', () => changed(oneTransfer(), EntryWord.subBatchCount, 2), 'cut off'],
     [

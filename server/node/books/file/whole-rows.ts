@@ -53,14 +53,14 @@ const TIMESTAMP = `CASE WHEN places IS NULL THEN key ELSE ${timestampOfBlock()} 
 const WORDS = Array.from({ length: TransferRowWord.crc }, (_, word) => cut(word, 0, WORD_BYTES));
 const ROW = `CASE WHEN places IS NULL THEN words ELSE CAST(${WORDS.join(' || ')} AS BLOB) END`;
 
-/** It has `timestamp` and `row`, as a table of whole rows does. */
+/** This query gives `timestamp` and `row`, as a table of whole rows does. */
 export const ALL_ROWS = `${WITH_BYTES}
     SELECT ${TIMESTAMP} AS timestamp, ${ROW} AS row
     FROM (SELECT ${WORDS_AND_PLACES}
       FROM transfer_row CROSS JOIN ${NUMBERS} WHERE i < ${ROW_COUNT} ${ONCE})
     CROSS JOIN bytes ${ONCE}`;
 
-/** It has the columns of pending_row and `row`, and looks only at the blocks of pending transfers. */
+/** This query gives the columns of pending_row and `row`, and reads no other blocks than theirs. */
 export const PENDING_ROWS = `SELECT timestamp, state, deadline, resolved, ${ROW} AS row
     FROM (SELECT pending_row.*, ${WORDS_AND_PLACES}
       FROM pending_row CROSS JOIN transfer_row ON transfer_row.timestamp =
