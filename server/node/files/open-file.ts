@@ -130,12 +130,20 @@ export class OpenFile {
       [this.#fd, spare] = [spare, this.#fd];
       this.#compressed = compressed;
       this.nameDurable = false;
-      const folder = await open(dirname(this.#path), 'r');
-      await folder.sync().finally(() => folder.close());
+      await syncFolder(dirname(this.#path));
     } catch (error) {
       await promisify(close)(spare);
       throw error;
     }
     await freeFile(spare);
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  try {
+    await folder.sync();
+  } finally {
+    await folder.close();
   }
 }
