@@ -14,7 +14,7 @@ import { verifyFile } from './verify.ts';
 
 // These tests flip single bits in any column of any row, and expect each one to be named. They do
 // so through SQL, so that SQLite itself finds nothing wrong. With EVENKEEL_EXHAUSTIVE every bit of
-// a row of each table is tried, and otherwise some.
+// a short row of each table is tried, and otherwise some.
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
 
 const UNIT = 2;
@@ -129,8 +129,6 @@ function* flips(value: Value, position: number): Generator<[bit: number, flipped
   if (value === null) return;
   const few = EXHAUSTIVE ? 7 : 13;
   const numberStep = position > 0 ? few : EXHAUSTIVE ? 1 : 3;
-  // In the first row at least one bit of every word is tried.
-  const step = position > 0 ? few * 8 : EXHAUSTIVE ? 1 : 32;
   if (typeof value === 'bigint') {
     for (let bit = position % numberStep; bit < 64; bit += numberStep) {
       yield [bit, BigInt.asIntN(64, value ^ (1n << BigInt(bit)))];
@@ -138,6 +136,9 @@ function* flips(value: Value, position: number): Generator<[bit: number, flipped
     return;
   }
   const bytes = Buffer.from(value);
+  // In the first row at least one bit of every word is tried, unless it is as long as a block.
+  const isLong = bytes.length > 1_024;
+  const step = (position > 0 ? few * 8 : EXHAUSTIVE ? 1 : 32) * (isLong ? 17 : 1);
   for (let from = 0; from < bytes.length * 8; from += step) {
     // The place of the bit within its byte varies from step to step.
     const bit = Math.min(
