@@ -321,7 +321,8 @@ describe('members', () => {
     const isLedBySecond = () => groups(world, 2).some(({ serving }) => serving);
     const isLedByFirst = () => groups(world, 1)[0]!.serving;
     run(world, 'its place', () => areMembers(world, 4, [1, 2, 3, 4]));
-    run(world, 'all at home', () => isLedBySecond() && isLedByFirst());
+    // For a moment the second server may lead a unit that is not at home there, and gives it up.
+    run(world, 'all at home', () => groups(world, 2)[1]!.serving && isLedByFirst());
     world.network.cut(1, 2);
     world.network.cut(2, 1);
     pause(world, 2);
