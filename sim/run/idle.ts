@@ -23,7 +23,7 @@ export function skipIdle(world: World, load: RunningLoad, endUs: number): void {
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
     if (!isIdle(world, load)) return;
     // A clock reading that is on its way would be told too late.
-    if (network.underWay === 0) {
+    if (network.underWay === 0 && !world.hosts.some(({ isAtWork }) => isAtWork)) {
       scheduler.skipIdle(MARGIN_US, Math.min(endUs, nextDeadlineUs(world)));
       return;
     }

@@ -299,6 +299,11 @@ export class Host {
     return this.disk.doing === 'idle' && !committing;
   }
 
+  /** A logic thread that is at work may hold frames that have arrived, or are yet to leave. */
+  get isAtWork(): boolean {
+    return this.#threads?.logic.isIdle === false;
+  }
+
   /** Somebody removes the files of the books while the server is down. */
   loseBooks(): void {
     this.#books.clear();
