@@ -319,9 +319,9 @@ export class Log {
     return this.#flushes;
   }
 
-  /** The caller promises to flush again as soon as the flush under way is done. */
+  /** The caller promises to flush again soon after the flush under way, or to withdraw this. */
   announceFlush(): void {
-    if (!this.#buffer.empty) this.#writer.announceFlush();
+    if (this.flushing) this.#writer.announceFlush();
   }
 
   /** The announced flush will not come, so the one before gets its closing mark after all. */

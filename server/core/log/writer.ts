@@ -158,7 +158,7 @@ export class Writer {
     else before(start);
   }
 
-  /** More records will be written as soon as the flush under way is done. */
+  /** More records will probably be written soon after the flush under way. */
   announceFlush(): void {
     this.#isFollowed = true;
   }

@@ -3,6 +3,8 @@ import type { AfterFlush } from '../replication/group.ts';
 
 /** A flush that has seen so many ticks has lasted for a whole one at least. */
 const SLOW_TICKS = 2;
+/** For so many ticks after a flush has begun, the mark of the next one may stand for its closing mark. */
+const CLOSING_TICKS = 4;
 
 export interface FlushesOptions {
   /** The disk has begun to make something durable, or has ended it. */
@@ -25,7 +27,7 @@ export class Flushes {
   #steps: AfterFlush[] = [];
   #callbacks: (() => void)[] = [];
   #isRequested = false;
-  #ticksUnderWay = 0;
+  #ticksSinceStart = 0;
 
   constructor(log: Log, options: FlushesOptions) {
     this.#log = log;
@@ -37,11 +39,12 @@ export class Flushes {
    * since the other replicas can commit without this disk.
    */
   get isWorthWaitingFor(): boolean {
-    return this.#log.flushing && this.#ticksUnderWay < SLOW_TICKS;
+    return this.#log.flushing && this.#ticksSinceStart < SLOW_TICKS;
   }
 
   tick(): void {
-    this.#ticksUnderWay += 1;
+    this.#ticksSinceStart += 1;
+    if (this.#ticksSinceStart === CLOSING_TICKS) this.#log.withdrawFlush();
   }
 
   runAfter(step: AfterFlush): void {
@@ -61,9 +64,7 @@ export class Flushes {
 
   /** Call this once a turn. */
   startIfRequested(): void {
-    if (!this.#isRequested) return;
-    if (this.#log.flushing) this.#log.announceFlush();
-    else this.start();
+    if (this.#isRequested && !this.#log.flushing) this.start();
   }
 
   start(): void {
@@ -71,7 +72,7 @@ export class Flushes {
     const callbacks = this.#callbacks.splice(0);
     this.#steps = [];
     this.#isRequested = false;
-    this.#ticksUnderWay = 0;
+    this.#ticksSinceStart = 0;
     this.#options.started();
     this.#log.flush((error) => {
       this.#options.ended();
@@ -84,5 +85,6 @@ export class Flushes {
       if (!this.#isRequested) steps.push(...this.#steps.splice(0));
       this.#options.flushed(steps, callbacks);
     });
+    this.#log.announceFlush();
   }
 }
