@@ -84,6 +84,56 @@ describe('commits in two cities', () => {
   });
 });
 
+describe('a peer that the last commit did without', () => {
+  /** The acks of `slow` come late, and entry a is committed. The result lists what it is sent. */
+  function outpaced(slow: number) {
+    const { cluster } = twoCities();
+    const sent: number[] = [];
+    cluster.tick(2);
+    cluster.hold = ({ from, type }) => from === slow && type === 'appendReply';
+    const propose = (...texts: string[]) => {
+      for (const text of texts) {
+        cluster.propose(1, text);
+        cluster.settle();
+      }
+    };
+    propose('a');
+    cluster.onMessage = (message) => {
+      if (message.type === 'append' && message.to === slow && message.entries.length > 0)
+        sent.push(message.entries.length);
+    };
+    return { cluster, propose, sent };
+  }
+
+  it('C147 gets what has gathered every second tick, if it is in another city', () => {
+    const { cluster, propose, sent } = outpaced(3);
+    propose('b', 'c');
+    cluster.tick();
+    propose('d');
+    expect(sent).toEqual([]);
+    cluster.tick();
+    expect(sent).toEqual([3]);
+  });
+
+  it('C147 gets each entry at once in the city of the leader', () => {
+    const { propose, sent } = outpaced(2);
+    propose('b', 'c');
+    expect(sent).toEqual([1, 1]);
+  });
+
+  it('C147 gets each entry at once from when it is needed', () => {
+    const { cluster, propose, sent } = outpaced(3);
+    cluster.drop = ({ to }) => to === 2;
+    propose('b');
+    cluster.hold = () => false;
+    cluster.network.push(...cluster.held.splice(0));
+    cluster.settle();
+    propose('c');
+    expect(sent).toEqual([1, 1]);
+    expect(cluster.node(1).raft.commit).toBe(cluster.status(1).lastIndex);
+  });
+});
+
 describe('a joint change that its leader holds', () => {
   function held() {
     const cluster = new Cluster({ size: 4, voters: VOTERS });

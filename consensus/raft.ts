@@ -37,6 +37,7 @@ import {
   handleAppendReply,
   handleHeartbeat,
   handleHeartbeatReply,
+  sendToOutpaced,
 } from './replication.ts';
 import { becomeFollower, forgetLeader, hearLeader } from './roles.ts';
 import { handleSnapshot, snapshotEnded, wantsSnapshot } from './snapshot.ts';
@@ -232,6 +233,7 @@ export class Raft {
       dropLeavers(core);
     }
     tickTransfer(core);
+    sendToOutpaced(core);
     // All groups of a server beat in the same tick, so that their heartbeats share a packet.
     if (core.ticks % core.config.heartbeatTicks === 0) broadcastHeartbeat(core);
   }

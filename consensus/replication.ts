@@ -15,6 +15,9 @@ import type { Append, AppendReply, Entry, Heartbeat, HeartbeatReply, ServerId } 
 
 const NO_ENTRIES: readonly Entry[] = [];
 
+/** A peer that nobody waits for gets what has gathered every 10 ms. */
+const OUTPACED_APPEND_TICKS = 2;
+
 /** The leader acknowledges its own entry like a peer, once that is on its disk. */
 export function appendOwn(core: Core, kind: number, payload: Uint8Array): number {
   const index = core.log.lastIndex() + 1;
@@ -28,6 +31,24 @@ export function broadcastAppend(core: Core): void {
 }
 
 function sendAppends(core: Core, progress: Progress): void {
+  if (!isOutpaced(core, progress)) sendWindow(core, progress);
+}
+
+/** Call this each tick of a leader. */
+export function sendToOutpaced(core: Core): void {
+  if (core.ticks % OUTPACED_APPEND_TICKS !== 0) return;
+  for (const progress of core.progress) if (isOutpaced(core, progress)) sendWindow(core, progress);
+}
+
+/**
+ * The last commit was made without this peer in another city, so nobody waits for it. Each append
+ * would cost it a sync, and both ends two messages. Once it is needed it is level with the commit.
+ */
+function isOutpaced({ self, config, log }: Core, { id, state, match }: Progress): boolean {
+  return state === 'replicate' && match < log.commit && config.cityOf(id) !== config.cityOf(self);
+}
+
+function sendWindow(core: Core, progress: Progress): void {
   let isSent = true;
   while (isSent) isSent = sendAppend(core, progress, false);
 }

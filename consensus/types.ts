@@ -357,7 +357,10 @@ export interface RaftConfig {
    * needs acks of two zones where the voters have two.
    */
   readonly zoneOf: (server: ServerId) => number;
-  /** Cities are numbered as zones are. They count where the membership says `inTwoCities`. */
+  /**
+   * Cities are numbered as zones are. They count for a commit where the membership says
+   * `inTwoCities`, and a peer of another city gets fewer appends while no commit needs it.
+   */
   readonly cityOf: (server: ServerId) => number;
   /** A leader sends heartbeats every 10 ticks, which are 50 ms. */
   readonly heartbeatTicks: number;

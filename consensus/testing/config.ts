@@ -25,7 +25,7 @@ export function testConfig(
     self,
     membership: votersOnly(voters),
     zoneOf: (server) => server,
-    cityOf: (server) => server,
+    cityOf: () => 0,
     heartbeatTicks: 10,
     voteRefusalTicks: 60,
     candidacyTicksMin: 64,

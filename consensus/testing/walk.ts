@@ -57,6 +57,7 @@ export class Walk {
       config: (id) => ({
         random: seeded(options.seed * 31 + id),
         zoneOf: (server) => (inZones ? (zones[server - 1] as number) : server),
+        cityOf: (server) => Number(inZones && server % 3 === 0),
         // With small limits, windows, pages and quotas are met.
         maxInflightAppends: 1 + this.#below(4),
         maxAppendBytes: 1 + this.#below(24),
