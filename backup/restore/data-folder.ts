@@ -11,7 +11,7 @@ import { booksFile } from '../../server/node/books/file/connection.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { openDataFolder } from '../../server/node/files/data-folder.ts';
 import { NodeDisk } from '../../server/node/files/disk.ts';
-import { syncPath } from '../../server/node/files/whole-file.ts';
+import { syncPath } from '../../server/node/files/sync-path.ts';
 import type { RestoredBooks } from './books.ts';
 
 const POLL_MS = 5;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { syncPath } from '../../server/node/files/whole-file.ts';
+import { syncPath } from '../../server/node/files/sync-path.ts';
 import { type SharedStore, storeFailed } from './store.ts';
 
 const ADVICE = 'see that the folder is there, has room, and that this user may use it';

@@ -1,6 +1,7 @@
-import { appendFile, mkdir, open, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogLine } from '../../core/log-line.ts';
+import { syncPathInBackground } from '../files/sync-path.ts';
 import {
   EMPTY_HEAD,
   type Entry,
@@ -78,7 +79,7 @@ export class Chain {
       if (tornBytes > 0 || whole.length === 0) await cut(path, whole.length);
       if (whole.length === 0) continue;
       // A process that was killed may have written lines that are not durable yet.
-      await sync(path);
+      await syncPathInBackground(path);
       await this.#syncNames();
       return { head: headOf(segment, whole), path, offset: whole.length };
     }
@@ -122,7 +123,7 @@ export class Chain {
 
   /** Makes the names durable that lead from the data folder to a segment. */
   async #syncNames(): Promise<void> {
-    for (const up of ['.', '..', '../..']) await sync(join(this.#folder, up));
+    for (const up of ['.', '..', '../..']) await syncPathInBackground(join(this.#folder, up));
   }
 }
 
@@ -141,13 +142,4 @@ async function sizeOf(path: string): Promise<number> {
 async function cut(path: string, length: number): Promise<void> {
   if (length === 0) await rm(path, { force: true });
   else if ((await sizeOf(path)) > length) await truncate(path, length);
-}
-
-async function sync(path: string): Promise<void> {
-  const file = await open(path, 'r');
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }

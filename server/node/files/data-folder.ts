@@ -5,7 +5,8 @@ import Database from 'better-sqlite3';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogIdentity } from '../../core/log/log.ts';
-import { syncPath, writeWhole } from './whole-file.ts';
+import { syncPath } from './sync-path.ts';
+import { writeWhole } from './whole-file.ts';
 
 const IDENTITY_FILE = 'identity.json';
 const IDENTITY_DRAFT = `${IDENTITY_FILE}.tmp`;

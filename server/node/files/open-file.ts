@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { CompressedSegment, compressSegment } from './compressed-segment.ts';
 import { freeFile } from './free-file.ts';
 import { readAt } from './read-at.ts';
+import { syncPathInBackground } from './sync-path.ts';
 
 type Task = (finished: () => void) => void;
 
@@ -130,20 +131,11 @@ export class OpenFile {
       [this.#fd, spare] = [spare, this.#fd];
       this.#compressed = compressed;
       this.nameDurable = false;
-      await syncFolder(dirname(this.#path));
+      await syncPathInBackground(dirname(this.#path));
     } catch (error) {
       await promisify(close)(spare);
       throw error;
     }
     await freeFile(spare);
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
   }
 }

@@ -1,5 +1,6 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { syncPath } from './sync-path.ts';
 
 /** Writes a small JSON file durably. After a power cut it is there whole or not at all. */
 export function writeWhole(folder: string, name: string, value: unknown): void {
@@ -23,14 +24,4 @@ export function writeWholeText(folder: string, name: string, text: string, mode 
   }
   renameSync(draft, join(folder, name));
   syncPath(folder);
-}
-
-/** Makes a file durable, or the names of the files in a folder. */
-export function syncPath(path: string): void {
-  const fd = openSync(path, 'r');
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
 }

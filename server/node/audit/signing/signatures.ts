@@ -16,7 +16,8 @@ import {
   signatureLine,
   signText,
 } from '../../../../ledger/audit/note.ts';
-import { syncPath, writeWholeText } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
+import { writeWholeText } from '../../files/whole-file.ts';
 import { AuditKeys, cosignerName, originOf } from './keys.ts';
 
 const KEY_FILE = 'cosigner.key';

@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { EvenkeelError } from '../../../core/error.ts';
-import { syncPath } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
 
 /** A slot holds the size of a log twice. Slots never cross the end of a sector. */
 const SLOT_BYTES = 16;

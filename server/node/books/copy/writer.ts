@@ -1,4 +1,3 @@
-import { closeSync, fsyncSync, openSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import {
   CHANNEL_ROW_WORDS,
@@ -10,6 +9,7 @@ import {
 import { type BooksChunk, type BooksState, CopyTable } from '../../../core/books/copy.ts';
 import { CopyTotals } from '../../../core/books/copy-totals.ts';
 import { u64At } from '../../../core/words.ts';
+import { syncPath } from '../../files/sync-path.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
 import {
@@ -169,12 +169,7 @@ export class CopyWriter {
     this.#database.exec('COMMIT');
     this.#database.pragma('journal_mode = WAL');
     this.#database.close();
-    const handle = openSync(this.#file, 'r+');
-    try {
-      fsyncSync(handle);
-    } finally {
-      closeSync(handle);
-    }
+    syncPath(this.#file);
   }
 
   get #format(): number {

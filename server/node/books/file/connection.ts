@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
-import { syncPath } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
 
 /** File systems and disks write a page of this size whole, and one random id dirties one page. */

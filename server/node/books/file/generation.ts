@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { syncPath } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
 
 /**
  * Names the generation that is built beside the one in force.

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
-import { syncPath } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
 import { isLocked } from './connection.ts';
 
 const CHUNK_BYTES = 1 << 20;

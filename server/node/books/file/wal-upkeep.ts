@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
-import { syncPath } from '../../files/whole-file.ts';
+import { syncPath } from '../../files/sync-path.ts';
 import { PAGE_BYTES } from './connection.ts';
 
 /** A longer WAL would save few writes, and make reads and restarts slower. */
