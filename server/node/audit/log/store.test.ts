@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -33,6 +33,17 @@ function sealFold(epoch: number, leaf: number, accounts: readonly number[]): Sea
     changed: [{ accounts: Uint32Array.from(accounts), states }],
   };
 }
+
+it('keeps its WAL short, for the syncs of the log wait behind what is unwritten', () => {
+  const file = newFile();
+  const store = open(file);
+  const note = 'signed'.repeat(10_000);
+  for (let size = 1; size <= 60; size += 1) {
+    store.transaction(() => store.addCheckpoint({ size, timestamp: size, note }));
+  }
+  expect(statSync(`${file}-wal`).size).toBeLessThan(1.25 * 2 ** 20);
+  store.close();
+});
 
 describe('hashes', () => {
   it('are written again after a transaction that failed, be it for a full disk', () => {
