@@ -267,10 +267,10 @@ export function assertIdentity(meta: Meta, file: string, unit: number, clusterId
 
 export function hasSchema(database: Database): boolean {
   const tables = database.prepare('SELECT name FROM sqlite_schema').pluck().all();
-  if (tables.length > 0 && !tables.includes('meta')) {
-    throw foreign(`${database.name} is a database, but not the books of a unit`);
-  }
-  return tables.length > 0;
+  if (tables.length === 0) return false;
+  if (tables.includes('meta')) return true;
+  if (tables.includes('transfer_row')) throw rotten(`${database.name}: table meta is missing`);
+  throw foreign(`${database.name} is a database, but not the books of a unit`);
 }
 
 const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVersion,
@@ -281,6 +281,7 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
 export function readMeta(database: Database): Meta {
   const row = readMetaRow(database);
   if (row === undefined) throw rotten(`${database.name}: table meta is empty`);
+  if (!hasItsTypes(row)) throw rotten(`${database.name}: table meta has a value of a wrong type`);
   const meta = metaOf(row);
   // Another format may have its checksum over other fields, so the format is checked first.
   if (!FORMATS.includes(meta.formatVersion)) {
@@ -302,6 +303,8 @@ function readMetaRow(database: Database): MetaRow | undefined {
     const row = database.prepare(`SELECT ${META_COLUMNS} FROM meta`).safeIntegers().get();
     return row as MetaRow | undefined;
   } catch (error) {
+    // Of a row that SQLite calls corrupt the first columns can still be read, but as wrong values.
+    if ((error as { code?: unknown }).code !== 'SQLITE_ERROR') throw error;
     // Another format may have other columns, but every format has this one.
     const format = database.prepare('SELECT format_version FROM meta').pluck().get();
     if (format === undefined || FORMATS.includes(format as number)) throw error;
@@ -310,6 +313,18 @@ function readMetaRow(database: Database): MetaRow | undefined {
 }
 
 type MetaRow = Record<keyof Meta | 'crc', bigint | string | Uint8Array | null>;
+
+/**
+ * SQLite checks the types of a STRICT table when it is written, and not when it is read. No later
+ * format may give one of these columns another type.
+ */
+function hasItsTypes({ clusterId, digest, membership, slots, ...integers }: MetaRow): boolean {
+  return (
+    [clusterId, digest].every((text) => typeof text === 'string') &&
+    [membership, slots].every((blob) => blob === null || blob instanceof Uint8Array) &&
+    Object.values(integers).every((integer) => typeof integer === 'bigint')
+  );
+}
 
 function metaOf(row: MetaRow): Meta {
   return {

@@ -27,6 +27,8 @@ const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
 vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
 
 const UNIT = 2;
+/** The table `meta` is made first, so it has the second page. */
+const META_PAGE_AT = 8_192;
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-damage-'));
 const file = booksFile(folder, UNIT);
 const sound = join(folder, 'sound.sqlite');
@@ -267,6 +269,29 @@ describe('damage below SQL', () => {
       }),
       { numRuns: EXHAUSTIVE ? 2_000 : 40 },
     );
+  });
+
+  test.each([
+    // The name stands twice in the schema, and the number of the table's page follows it.
+    ['its entry in the schema', (content: Buffer) => content.lastIndexOf('tablemetameta') - 5, 19],
+    ['the head of its page', () => META_PAGE_AT, 10],
+    [
+      'the types of its row',
+      (content: Buffer) => META_PAGE_AT + content.readUInt16BE(META_PAGE_AT + 8),
+      25,
+    ],
+  ])('of table meta is not taken for books of another kind: %s', (_, startIn, bytes) => {
+    const content = readFileSync(sound);
+    const start = startIn(content);
+    const step = EXHAUSTIVE ? 1 : 7;
+    let named = 0;
+    for (let bit = 0; bit < 8 * bytes; bit += step) {
+      const damaged = Buffer.from(content);
+      damaged[start + (bit >> 3)]! ^= 1 << (bit & 7);
+      writeFileSync(file, damaged);
+      if (verify() !== null) named += 1;
+    }
+    expect(named).toBeGreaterThan((6 * bytes) / step);
   });
 
   test('of a type, after which a value still counts as before, is named', () => {
