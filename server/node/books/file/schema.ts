@@ -303,7 +303,7 @@ function readMetaRow(database: Database): MetaRow | undefined {
     const row = database.prepare(`SELECT ${META_COLUMNS} FROM meta`).safeIntegers().get();
     return row as MetaRow | undefined;
   } catch (error) {
-    // Of a row that SQLite calls corrupt the first columns can still be read, but as wrong values.
+    // SQLite still reads the first columns of a row that it calls corrupt, but as wrong values.
     if ((error as { code?: unknown }).code !== 'SQLITE_ERROR') throw error;
     // Another format may have other columns, but every format has this one.
     const format = database.prepare('SELECT format_version FROM meta').pluck().get();
