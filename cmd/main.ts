@@ -19,9 +19,12 @@ if (process.argv[2] === 'server') {
   restartWithNodeSettings();
   const { compileInBackground } = await import('../server/node/priority.ts');
   compileInBackground();
+  const { serverMain } = await import('../package/server-bundle.ts');
+  await import(serverMain().href);
+} else {
+  const { main } = await import('./program.ts');
+  await main();
 }
-const { main } = await import('./program.ts');
-await main();
 
 function userCache(): string | null {
   try {

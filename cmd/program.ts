@@ -1,5 +1,4 @@
-import { Command, Help, type Option } from 'commander';
-import { VERSION } from '../server/node/process/version.ts';
+import type { Command } from 'commander';
 import { register as access } from './access/access.ts';
 import { register as audit } from './audit/audit.ts';
 import { register as backup } from './backup/backup.ts';
@@ -14,6 +13,7 @@ import { register as status } from './cluster/status.ts';
 import { register as survive } from './cluster/survive.ts';
 import { register as unit } from './cluster/unit.ts';
 import { register as zone } from './cluster/zone.ts';
+import { programOf, runCommandLine } from './command-line.ts';
 import { register as compare } from './compare/compare.ts';
 import { register as completion } from './completion/completion.ts';
 import { register as demo } from './demo/demo.ts';
@@ -34,77 +34,50 @@ import { register as replay } from './replay/replay.ts';
 import { register as server } from './servers/server.ts';
 import { register as up } from './servers/up.ts';
 import { register as verifyBooks } from './servers/verify-books.ts';
-import { ERROR_PREFIX, exitWith } from './terminal/exit-with.ts';
 
-/** Runs the `evenkeel` command. Each subcommand has a file of its own. */
-export async function main(): Promise<void> {
-  // Errors in the command line come before its options are known.
-  const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
-  try {
-    await createProgram(json).parseAsync();
-  } catch (error) {
-    exitWith(error, json);
-  }
+/** Each subcommand has a file of its own. */
+const COMMANDS = [
+  demo,
+  up,
+  init,
+  doctor,
+  server,
+  cert,
+  access,
+  status,
+  member,
+  zone,
+  unit,
+  survive,
+  ledger,
+  account,
+  transfer,
+  statement,
+  balance,
+  trialBalance,
+  query,
+  watch,
+  feed,
+  bank,
+  day,
+  loan,
+  replay,
+  compare,
+  generateBank,
+  verifyBooks,
+  backup,
+  restore,
+  audit,
+  bench,
+  drill,
+  completion,
+];
+
+/** Runs the `evenkeel` command. */
+export function main(): Promise<void> {
+  return runCommandLine(COMMANDS);
 }
 
-/** With `json` commander prints no errors, so that they can be written as JSON. */
 export function createProgram(json: boolean): Command {
-  const program = new Command('evenkeel')
-    .description('A distributed core-banking ledger that stays level when a data centre goes down.')
-    .version(VERSION)
-    .showHelpAfterError(!json && '(--help shows what there is)')
-    // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
-    .enablePositionalOptions()
-    .configureOutput({
-      outputError: (text, write) => {
-        if (!json) write(text.replace(/^error: /, ERROR_PREFIX));
-      },
-    })
-    .configureHelp({ optionDescription })
-    .exitOverride();
-
-  for (const register of [
-    demo,
-    up,
-    init,
-    doctor,
-    server,
-    cert,
-    access,
-    status,
-    member,
-    zone,
-    unit,
-    survive,
-    ledger,
-    account,
-    transfer,
-    statement,
-    balance,
-    trialBalance,
-    query,
-    watch,
-    feed,
-    bank,
-    day,
-    loan,
-    replay,
-    compare,
-    generateBank,
-    verifyBooks,
-    backup,
-    restore,
-    audit,
-    bench,
-    drill,
-    completion,
-  ]) {
-    register(program);
-  }
-  return program;
-}
-
-function optionDescription(this: Help, option: Option): string {
-  const text = Help.prototype.optionDescription.call(this, option);
-  return option.mandatory ? `(required) ${text}` : text;
+  return programOf(COMMANDS, json);
 }

@@ -36,5 +36,6 @@ if (!isLean() || ['pack', 'publish'].includes(process.env.npm_command)) {
   rmSync(DIST, { recursive: true, force: true });
   await compile(new URL('tsconfig.json', import.meta.url));
   await compile(new URL('tsconfig.console.json', import.meta.url));
+  await import(new URL('package/bundler.js', DIST).href);
   await copyOthers();
 }

@@ -6,16 +6,27 @@ const ROOT = new URL('../', import.meta.url);
 /** A checkout runs its sources; the installed package has JavaScript made of them. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
 
+/** The bundler defines this. */
+declare const IN_SERVER_BUNDLE: true | undefined;
+
 const code = (path: string) => new URL(`${path}${ENDING}`, ROOT);
+
+/** A server that runs from its bundle takes the threads from there too. */
+const thread = (name: string, path: string) =>
+  typeof IN_SERVER_BUNDLE === 'undefined' ? code(path) : new URL(`${name}.js`, SERVER_BUNDLE);
 
 /** The command itself, which runs its servers as processes of their own. */
 export const MAIN = code('cmd/main');
 export const PLAN_CHILD = code('cmd/drill/plan-child');
 
+export const SERVER_MAIN = code('cmd/servers/main');
+export const SERVER_BUNDLE = new URL('.server-bundle/', ROOT);
+export const BUNDLER = code('package/bundler');
+
 export const FLUSH_WORKER = code('server/node/files/flush-worker');
-export const STORAGE_WORKER = code('server/node/books/storage/worker');
+export const STORAGE_WORKER = thread('storage', 'server/node/books/storage/worker');
 export const COPY_WORKER = code('server/node/books/copy/worker');
-export const AUDIT_WORKER = code('server/node/audit/thread/worker');
+export const AUDIT_WORKER = thread('audit', 'server/node/audit/thread/worker');
 export const EXPORT_WORKER = code('server/node/audit/export/worker');
 export const OPENING_WORKER = code('server/node/process/opening-worker');
 export const SMALL_CLIENT_WORKER = code('bench/overload/small-client-worker');

@@ -5,7 +5,15 @@ import { dirname, join } from 'node:path';
 import type { Place } from './place.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
-const LEFT_OUT = new Set(['.git', 'node_modules', 'coverage', 'data', 'dist', 'tmp']);
+const LEFT_OUT = new Set([
+  '.git',
+  '.server-bundle',
+  'node_modules',
+  'coverage',
+  'data',
+  'dist',
+  'tmp',
+]);
 
 /**
  * Makes copies of the checkout to plant bugs in. They are gone when this process ends, if not

@@ -1,0 +1,59 @@
+// Writes the server's bundle (server-bundle.ts), from the sources of a checkout or from what the
+// build has compiled of them.
+
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isAbsolute, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { rolldown } from 'rolldown';
+import { AUDIT_WORKER, BUNDLER, SERVER_BUNDLE, SERVER_MAIN, STORAGE_WORKER } from './files.ts';
+import { digestOf, SOURCES_FILE } from './server-bundle.ts';
+
+const THREADS = { server: SERVER_MAIN, storage: STORAGE_WORKER, audit: AUDIT_WORKER };
+const sources: Record<string, string> = {};
+
+mkdirSync(SERVER_BUNDLE, { recursive: true });
+read(fileURLToPath(BUNDLER));
+const files = await Promise.all(
+  Object.entries(THREADS).map(async ([name, entry]) => [name, await bundle(entry)] as const),
+);
+// A bundle that is half replaced must not pass for that of the former sources.
+rmSync(new URL(SOURCES_FILE, SERVER_BUNDLE), { force: true });
+for (const [name, code] of files) replace(`${name}.js`, code);
+replace(SOURCES_FILE, JSON.stringify(sources));
+
+async function bundle(entry: URL): Promise<string> {
+  const build = await rolldown({
+    input: fileURLToPath(entry),
+    platform: 'node',
+    external: (name) => !name.startsWith('.') && !isAbsolute(name),
+    transform: { define: { IN_SERVER_BUNDLE: 'true' } },
+    plugins: [{ name: 'evenkeel', load }],
+  });
+  const { output } = await build.generate({ codeSplitting: false, keepNames: true });
+  await build.close();
+  return output[0].code;
+}
+
+/** A module still finds the files that lie beside its source. */
+function load(path: string): string | null {
+  if (!isAbsolute(path)) return null;
+  const ownUrl = `new URL(${JSON.stringify(fromBundle(path))}, import.meta.url).href`;
+  return read(path).replaceAll('import.meta.url', ownUrl);
+}
+
+function read(path: string): string {
+  const text = readFileSync(path, 'utf8');
+  sources[fromBundle(path)] = digestOf(text);
+  return text;
+}
+
+function fromBundle(path: string): string {
+  return relative(fileURLToPath(SERVER_BUNDLE), path).replaceAll(sep, '/');
+}
+
+/** Servers that start together each write the bundle, and none may read half a file. */
+function replace(name: string, text: string): void {
+  const unfinished = new URL(`${name}.${process.pid}.tmp`, SERVER_BUNDLE);
+  writeFileSync(unfinished, text, { flush: true });
+  renameSync(unfinished, new URL(name, SERVER_BUNDLE));
+}
