@@ -22,6 +22,7 @@ const SLOW = [
   'sim/scenarios/members.test.ts',
   'test/bank*.test.ts',
   'test/mutants/test-runs.test.ts',
+  'test/server-bundle.test.ts',
 ];
 
 export default defineConfig({

@@ -1,25 +1,26 @@
 // Writes the server's bundle (server-bundle.ts), from the sources of a checkout or from what the
 // build has compiled of them.
 
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { isAbsolute, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { AUDIT_WORKER, BUNDLER, SERVER_BUNDLE, SERVER_MAIN, STORAGE_WORKER } from './files.ts';
-import { digestOf, SOURCES_FILE } from './server-bundle.ts';
+import { DIGESTS_FILE, digestOf } from './server-bundle.ts';
 
 const THREADS = { server: SERVER_MAIN, storage: STORAGE_WORKER, audit: AUDIT_WORKER };
-const sources: Record<string, string> = {};
+const digests: Record<string, string> = {};
 
 mkdirSync(SERVER_BUNDLE, { recursive: true });
 read(fileURLToPath(BUNDLER));
 const files = await Promise.all(
   Object.entries(THREADS).map(async ([name, entry]) => [name, await bundle(entry)] as const),
 );
-// A bundle that is half replaced must not pass for that of the former sources.
-rmSync(new URL(SOURCES_FILE, SERVER_BUNDLE), { force: true });
-for (const [name, code] of files) replace(`${name}.js`, code);
-replace(SOURCES_FILE, JSON.stringify(sources));
+for (const [name, code] of files) {
+  replace(`${name}.js`, code);
+  digests[`${name}.js`] = digestOf(code);
+}
+replace(DIGESTS_FILE, JSON.stringify(digests));
 
 async function bundle(entry: URL): Promise<string> {
   const build = await rolldown({
@@ -43,7 +44,7 @@ function load(path: string): string | null {
 
 function read(path: string): string {
   const text = readFileSync(path, 'utf8');
-  sources[fromBundle(path)] = digestOf(text);
+  digests[fromBundle(path)] = digestOf(text);
   return text;
 }
 

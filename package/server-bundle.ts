@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { BUNDLER, SERVER_BUNDLE, SERVER_MAIN } from './files.ts';
 
-/** This file of a bundle has the digest of each source, by its URL from the bundle's folder. */
-export const SOURCES_FILE = 'sources.json';
+/** This file has the digests of a bundle's sources and of its own files, by their paths from there. */
+export const DIGESTS_FILE = 'digests.json';
 const BUNDLING_MS_MAX = 60_000;
 
 export function digestOf(text: string): string {
@@ -32,10 +32,10 @@ export function serverMain(): URL {
 function isCurrent(): boolean {
   const read = (path: string) => readFileSync(new URL(path, SERVER_BUNDLE), 'utf8');
   try {
-    const sources = JSON.parse(read(SOURCES_FILE)) as Record<string, string>;
-    return Object.entries(sources).every(([path, digest]) => digestOf(read(path)) === digest);
+    const digests = JSON.parse(read(DIGESTS_FILE)) as Record<string, string>;
+    return Object.entries(digests).every(([path, digest]) => digestOf(read(path)) === digest);
   } catch {
-    return false; // There is no bundle yet, or one of its sources is gone.
+    return false; // There is no bundle yet, or one of those files is gone.
   }
 }
 

@@ -1,0 +1,34 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { makeCopies } from './mutants/copy.ts';
+
+it('a checkout runs its server from a bundle, and never from one of other sources', () => {
+  const { copies, remove } = makeCopies(1);
+  onTestFinished(remove);
+  const path = (name: string) => join(copies[0]!, name);
+  const [source, bundle] = [path('cmd/servers/server.ts'), path('.server-bundle/server.js')];
+  const original = readFileSync(source, 'utf8');
+  /** The server says this word as it loads, and from which file. */
+  const edit = (word: string) =>
+    writeFileSync(source, `${original}console.error('${word}', import.meta.filename);\n`);
+  const start = () =>
+    spawnSync(process.execPath, [path('cmd/main.ts'), 'server', '--help'], { encoding: 'utf8' })
+      .stderr;
+
+  edit('first');
+  expect(start()).toBe(`first ${bundle}\n`);
+  const { ino } = statSync(bundle);
+  expect(start()).toBe(`first ${bundle}\n`);
+  expect(statSync(bundle).ino).toBe(ino);
+
+  edit('second');
+  expect(start()).toBe(`second ${bundle}\n`);
+  writeFileSync(bundle, '');
+  expect(start()).toBe(`second ${bundle}\n`);
+
+  edit('third');
+  rmSync(path('package/bundler.ts'));
+  expect(start()).toBe(`third ${source}\n`);
+});
