@@ -1,12 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { programOf } from './command-line.ts';
 import { SCRIPTS } from './completion/scripts.ts';
 import { placesOf } from './completion/words.ts';
-import { createProgram } from './program.ts';
+import { commandsFor, createProgram } from './program.ts';
 import { exitWith } from './terminal/exit-with.ts';
 
-const PROGRAM = createProgram(false);
+const PROGRAM = await createProgram(false);
 const PLACES = placesOf(PROGRAM);
+
+it('a command is loaded alone by its name, but for the one that lists all others', async () => {
+  const all = PROGRAM.commands.map((command) => command.name());
+  for (const name of all) {
+    const { commands } = programOf(await commandsFor(name), false);
+    expect(commands.map((command) => command.name())).toEqual(name === 'completion' ? all : [name]);
+  }
+});
 
 it('help marks the options that are required, and no others', () => {
   const create = PROGRAM.commands.find((one) => one.name() === 'account')!.commands[0]!;
@@ -46,7 +55,9 @@ it.each(['nothing', 'status --nothing', 'account create 1', 'account show', 'tra
       vi.restoreAllMocks();
       process.exitCode = undefined;
     });
-    await createProgram(false).parseAsync(line.split(' '), { from: 'user' }).catch(exitWith);
+    await (await createProgram(false))
+      .parseAsync(line.split(' '), { from: 'user' })
+      .catch(exitWith);
     expect(said).toMatch(/^evenkeel: (?!error)/);
     expect(process.exitCode).toBe(2);
   },

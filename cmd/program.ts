@@ -1,83 +1,56 @@
 import type { Command } from 'commander';
-import { register as access } from './access/access.ts';
-import { register as audit } from './audit/audit.ts';
-import { register as backup } from './backup/backup.ts';
-import { register as restore } from './backup/restore.ts';
-import { register as bank } from './bank/bank.ts';
-import { register as day } from './bank/day.ts';
-import { register as loan } from './bank/loan.ts';
-import { register as bench } from './bench/bench.ts';
-import { register as cert } from './cert/cert.ts';
-import { register as member } from './cluster/member.ts';
-import { register as status } from './cluster/status.ts';
-import { register as survive } from './cluster/survive.ts';
-import { register as unit } from './cluster/unit.ts';
-import { register as zone } from './cluster/zone.ts';
-import { programOf, runCommandLine } from './command-line.ts';
-import { register as compare } from './compare/compare.ts';
-import { register as completion } from './completion/completion.ts';
-import { register as demo } from './demo/demo.ts';
-import { register as doctor } from './doctor/doctor.ts';
-import { register as drill } from './drill/drill.ts';
-import { register as feed } from './feed/feed.ts';
-import { register as init } from './init/init.ts';
-import { register as account } from './ledger/account.ts';
-import { register as balance } from './ledger/balance.ts';
-import { register as ledger } from './ledger/ledger.ts';
-import { register as query } from './ledger/query.ts';
-import { register as statement } from './ledger/statement.ts';
-import { register as transfer } from './ledger/transfer.ts';
-import { register as trialBalance } from './ledger/trial-balance.ts';
-import { register as watch } from './ledger/watch.ts';
-import { register as generateBank } from './replay/generate-bank.ts';
-import { register as replay } from './replay/replay.ts';
-import { register as server } from './servers/server.ts';
-import { register as up } from './servers/up.ts';
-import { register as verifyBooks } from './servers/verify-books.ts';
+import { programOf, type Register, runCommandLine } from './command-line.ts';
 
-/** Each subcommand has a file of its own. */
-const COMMANDS = [
-  demo,
-  up,
-  init,
-  doctor,
-  server,
-  cert,
-  access,
-  status,
-  member,
-  zone,
-  unit,
-  survive,
-  ledger,
-  account,
-  transfer,
-  statement,
-  balance,
-  trialBalance,
-  query,
-  watch,
-  feed,
-  bank,
-  day,
-  loan,
-  replay,
-  compare,
-  generateBank,
-  verifyBooks,
-  backup,
-  restore,
-  audit,
-  bench,
-  drill,
-  completion,
-];
+/** Each subcommand has a file of its own. Loading all of them takes a second. */
+const COMMANDS = new Map<string, () => Promise<{ readonly register: Register }>>([
+  ['demo', () => import('./demo/demo.ts')],
+  ['up', () => import('./servers/up.ts')],
+  ['init', () => import('./init/init.ts')],
+  ['doctor', () => import('./doctor/doctor.ts')],
+  ['server', () => import('./servers/server.ts')],
+  ['cert', () => import('./cert/cert.ts')],
+  ['access', () => import('./access/access.ts')],
+  ['status', () => import('./cluster/status.ts')],
+  ['member', () => import('./cluster/member.ts')],
+  ['zone', () => import('./cluster/zone.ts')],
+  ['unit', () => import('./cluster/unit.ts')],
+  ['survive', () => import('./cluster/survive.ts')],
+  ['ledger', () => import('./ledger/ledger.ts')],
+  ['account', () => import('./ledger/account.ts')],
+  ['transfer', () => import('./ledger/transfer.ts')],
+  ['statement', () => import('./ledger/statement.ts')],
+  ['balance', () => import('./ledger/balance.ts')],
+  ['trial-balance', () => import('./ledger/trial-balance.ts')],
+  ['query', () => import('./ledger/query.ts')],
+  ['watch', () => import('./ledger/watch.ts')],
+  ['feed', () => import('./feed/feed.ts')],
+  ['bank', () => import('./bank/bank.ts')],
+  ['day', () => import('./bank/day.ts')],
+  ['loan', () => import('./bank/loan.ts')],
+  ['replay', () => import('./replay/replay.ts')],
+  ['compare', () => import('./compare/compare.ts')],
+  ['generate-bank', () => import('./replay/generate-bank.ts')],
+  ['verify-books', () => import('./servers/verify-books.ts')],
+  ['backup', () => import('./backup/backup.ts')],
+  ['restore', () => import('./backup/restore.ts')],
+  ['audit', () => import('./audit/audit.ts')],
+  ['bench', () => import('./bench/bench.ts')],
+  ['drill', () => import('./drill/drill.ts')],
+  ['completion', () => import('./completion/completion.ts')],
+]);
 
 /** Runs the `evenkeel` command. */
-export function main(): Promise<void> {
-  return runCommandLine(COMMANDS);
+export async function main(): Promise<void> {
+  await runCommandLine(await commandsFor(process.argv[2]));
 }
 
-export function createProgram(json: boolean): Command {
-  return programOf(COMMANDS, json);
+export async function createProgram(json: boolean): Promise<Command> {
+  return programOf(await commandsFor(), json);
+}
+
+/** Loads the command of that name. Help, completion and a mistyped name need all of them. */
+export async function commandsFor(name = ''): Promise<Register[]> {
+  const only = name === 'completion' ? undefined : COMMANDS.get(name);
+  const loads = only === undefined ? [...COMMANDS.values()] : [only];
+  return (await Promise.all(loads.map((load) => load()))).map(({ register }) => register);
 }

@@ -22,7 +22,7 @@ async function as(name: string, line: string): Promise<string> {
     .split(' ')
     .map((word) => (word.startsWith('@') ? cluster.path(word.slice(1)) : word));
   try {
-    await createProgram(true).parseAsync(words, { from: 'user' });
+    await (await createProgram(true)).parseAsync(words, { from: 'user' });
     return printed.join('\n');
   } catch (error) {
     return errorJson(error);
