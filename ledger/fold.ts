@@ -3,7 +3,7 @@ import { RuleVersion } from './layout.ts';
 /**
  * A fold has all that a run of applied entries changed, packed for the books: the machine's memory
  * at one index, without what the books have already. Rows are in the forms of layout.ts. The
- * receiver owns every buffer, so that it can move to another thread without a copy.
+ * receiver owns every buffer, and may change it.
  */
 export interface Fold {
   readonly unit: number;

@@ -1,4 +1,5 @@
 import type { Fold } from '../fold.ts';
+import type { RoomFor } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import {
   ACCOUNT_ROW_WORDS,
@@ -67,7 +68,7 @@ export class Folds {
   }
 
   /** Takes everything since the last fold; null: no entry was applied since. */
-  take({ index, term, lastTimestamp }: Position): Fold | null {
+  take({ index, term, lastTimestamp }: Position, roomForRows?: RoomFor): Fold | null {
     const { accounts, ids, channels, history, pendings, requested, slots, unit } = this.#state;
     const { digest, ruleVersion, seals, events, keyGeneration } = this.#state;
     if (index === this.#taken.throughIndex) return null;
@@ -83,7 +84,7 @@ export class Folds {
       membership: null,
       slots: this.#slotsTaken || slots === null ? null : slots.slice(),
       accounts: accounts.takeChanged(),
-      transfers: ids.rows.copyFrom(this.#taken.rows),
+      transfers: ids.rows.copyFrom(this.#taken.rows, roomForRows),
       pendings: pendings.take(),
       requested: requested.copyFrom(this.#taken.requested),
       history: history.take(),

@@ -6,6 +6,9 @@ const CHUNK_MASK = CHUNK_ROWS - 1;
 /** The rows of a full fold take 13 chunks, and may all be dropped at once. */
 const SPARES_MAX = 16;
 
+/** Gives an array of so many words, whose content may be anything. */
+export type RoomFor = (words: number) => Uint32Array;
+
 /**
  * Rows of one width stand in the order in which they came, and the oldest are dropped first. They
  * lie in chunks, so that growth copies nothing.
@@ -66,12 +69,12 @@ export class RowRing {
   }
 
   /** Copies the rows from this serial on up to the newest. */
-  copyFrom(serial: number): Uint32Array {
+  copyFrom(serial: number, roomFor: RoomFor = (words) => new Uint32Array(words)): Uint32Array {
     invariant(
       serial >= this.#begin && serial <= this.#end,
       'rows were dropped before they were folded',
     );
-    const rows = new Uint32Array((this.#end - serial) * this.#rowWords);
+    const rows = roomFor((this.#end - serial) * this.#rowWords);
     let to = 0;
     while (serial < this.#end) {
       const from = this.offsetOf(serial);

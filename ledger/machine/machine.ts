@@ -19,6 +19,7 @@ import type { BooksImage, Fold } from '../fold.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import type { LookUpResult, Missing } from '../ids/look-up.ts';
+import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -365,9 +366,12 @@ export class Machine {
     return this.#state.slots?.[slot] ?? -1;
   }
 
-  /** Takes everything since the last fold; null: no index was applied since. */
-  takeFold(): Fold | null {
-    return this.#folds.take(this);
+  /**
+   * Takes everything since the last fold; null: no index was applied since. The rows of transfers
+   * are written into what `roomForRows` gives.
+   */
+  takeFold(roomForRows?: RoomFor): Fold | null {
+    return this.#folds.take(this, roomForRows);
   }
 
   /**

@@ -62,7 +62,12 @@ export class SimulatedBooks implements Books {
     return this.#tables.image();
   }
 
-  /** The fold's buffers are taken away at once, as a move to another thread does. */
+  /** The memory is as dirty as that of real books may be. */
+  roomForRows(words: number): Uint32Array {
+    return new Uint32Array(words).fill(0xdead_beef);
+  }
+
+  /** The fold's buffers are taken away at once, so that a later use of them shows. */
   commit(fold: Fold, done: Done): void {
     if (this.#closed) throw new Error(`the books of unit ${this.#unit} are closed`);
     if (this.#inFlight !== null) throw new Error(`the books of unit ${this.#unit} are committing`);

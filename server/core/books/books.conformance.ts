@@ -4,6 +4,7 @@ import {
   ACCOUNT_ROW_WORDS,
   BURNT_ROW_WORDS,
   PendingState,
+  RECORD_WORDS,
   SEALS_KEPT,
   SLOT_COUNT,
   TRANSFER_ROW_WORDS,
@@ -126,12 +127,18 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       expect(() => [...accounts]).toThrow('before all accounts were loaded');
     });
 
-    test('a fold takes its buffers away', async () => {
-      const fold = new FoldMaker(UNIT).next({ accounts: 2 });
-      await new Promise((done) => {
-        books.commit(fold, done);
-        expect(fold.accounts.length).toBe(0);
-      });
+    test('rows stay as they were committed, though later ones get the same room', async () => {
+      const maker = new FoldMaker(UNIT, { mix: 'plain' });
+      const firsts: Uint32Array[] = [];
+      for (let i = 0; i < 3; i += 1) {
+        const fold = maker.next({ accounts: 2, transfers: 1_000 });
+        firsts.push(fold.transfers.slice(0, RECORD_WORDS));
+        const transfers = books.roomForRows(fold.transfers.length);
+        transfers.set(fold.transfers);
+        await commit(books, { ...fold, transfers });
+      }
+      const found = firsts.map((record) => books.lookUp(record.subarray(0, 4))[0]);
+      expect(found.map((row) => row?.slice(0, RECORD_WORDS))).toEqual(firsts);
     });
 
     test('a second commit before the first is done is an error of the caller', async () => {

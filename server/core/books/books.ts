@@ -14,6 +14,11 @@ export interface Books {
    */
   load(): BooksImage;
   /**
+   * Gives memory of any content for the `transfers` of the next commit. Once that is begun, the
+   * memory is the books' again, and must not be touched.
+   */
+  roomForRows(words: number): Uint32Array;
+  /**
    * Adds applied entries to the books, later. A unit has one commit at a time, and
    * `fold.afterIndex` must be the index of the books. `done` comes once the reads below see the
    * commit, which need not be durable by then: a power cut may take whole commits back, and the log

@@ -191,7 +191,7 @@ export class AppliedState implements StateMachine {
     if (this.#isFolding) return true;
     if (this.#copied !== null) return false;
     const machine = this.#machine;
-    const fold = machine.takeFold();
+    const fold = machine.takeFold((words) => this.books.roomForRows(words));
     if (fold === null) return false;
     this.#isFolding = true;
     this.books.commit({ ...fold, membership: encodeMembership(membership) }, (error) => {

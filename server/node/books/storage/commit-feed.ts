@@ -2,12 +2,13 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { BookedAfter } from '../../../../ledger/audit/merge.ts';
 import type { Fold } from '../../../../ledger/fold.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
+import { freeRows } from './shared-rows.ts';
 
-// The storage thread gives the rows that it has committed to the audit thread, without a copy. Any
+// The storage thread gives the rows that it has committed to the audit thread (shared-rows.ts). Any
 // commit may be left out, for the books have it too. So nobody ever waits for the audit thread.
 
 /** This much may be on its way to the audit thread or wait there, of all units together. */
-const FEED_BYTES_MAX = 64 << 20;
+const FEED_BYTES_MAX = 80 << 20;
 /** Fewer rows are read back from the books for less than it costs to hand them on. */
 export const FEED_ROWS_MIN = 256;
 
@@ -33,23 +34,19 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
   return { sender: { port: port1, freeBytes }, receiver: { port: port2, freeBytes } };
 }
 
-/** The fold must be committed, and is of no use afterwards. */
-export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): void {
+/** The fold must be committed. The result is true if its rows are the receiver's now. */
+export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): boolean {
   const { unit, transfers: rows, requested, events } = fold;
-  if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return;
-  const buffers = [...new Set([rows.buffer, requested.buffer, events.buffer])] as ArrayBuffer[];
-  const bytes = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
-  if (bytes > Atomics.load(freeBytes, 0)) return;
+  if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return false;
+  const bytes = rows.buffer.byteLength + requested.byteLength + events.byteLength;
+  if (bytes > Atomics.load(freeBytes, 0)) return false;
   Atomics.sub(freeBytes, 0, bytes);
-  port.postMessage({ unit, bytes, rows, requested, events } satisfies Commit, buffers);
+  port.postMessage({ unit, bytes, rows, requested, events } satisfies Commit);
+  return true;
 }
 
-/**
- * The receiver calls this once for each commit, when it holds it no more. The rows are freed at once,
- * so that the next commit gets the same memory: the collector would wait for many, and give all back
- * to the kernel.
- */
+/** The receiver calls this once for each commit, and must not read its rows afterwards. */
 export function release({ freeBytes }: FeedEnd, { rows, bytes }: Commit): void {
-  (rows.buffer as ArrayBuffer).transfer(0);
+  freeRows(rows);
   Atomics.add(freeBytes, 0, bytes);
 }

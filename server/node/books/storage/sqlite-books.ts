@@ -17,6 +17,7 @@ import { walkTransfers } from '../read/walk.ts';
 
 /** What the storage thread does for one unit. */
 export interface UnitStorage {
+  roomForRows(words: number): Uint32Array;
   commit(fold: Fold, done: (error: Error | null) => void): void;
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
@@ -72,7 +73,10 @@ export class SqliteBooks implements Books {
     return this.#reader.image();
   }
 
-  /** The fold's buffers move to the storage thread, so they are empty here afterwards. */
+  roomForRows(words: number): Uint32Array {
+    return this.#storage.roomForRows(words);
+  }
+
   commit(fold: Fold, done: (error: Error | null) => void): void {
     if (this.#state !== 'idle')
       throw new Error(`the books of unit ${this.#unit} are ${this.#state}`);

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { Database } from 'better-sqlite3';
 import type { Fold } from '../../../../ledger/fold.ts';
 import { STORAGE_WORKER } from '../../../../package/files.ts';
-import { arraysOf, foldBytes } from '../../../core/books/fold.ts';
+import { foldBytes } from '../../../core/books/fold.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import type { LogLine } from '../../../core/log-line.ts';
 import { booksFile, lockToWrite, prepareFile } from '../file/connection.ts';
@@ -11,6 +11,7 @@ import { takeInWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
 import type { FeedEnd } from './commit-feed.ts';
 import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
+import { SharedRows } from './shared-rows.ts';
 import { SqliteBooks } from './sqlite-books.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -60,6 +61,7 @@ export class StorageThread {
   readonly #worker: Worker;
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #units = new Map<number, OpenUnit>();
+  readonly #rows = new SharedRows();
   readonly #exited: Promise<void>;
   #lastId = 0;
   #pendingBytes = 0;
@@ -131,6 +133,7 @@ export class StorageThread {
       };
       dropOtherGenerations(file);
       const books = new SqliteBooks(unit, clusterId, new BooksReader(file), {
+        roomForRows: (words) => this.#rows.take(words),
         commit: (fold, done) => this.#commit(unit, fold, done),
         sync: (done) => this.#sync(unit, file, done),
         install: (generation, done) => this.#install(unit, file, generation, done),
@@ -179,7 +182,7 @@ export class StorageThread {
     this.#commits += 1;
     this.#committedBytes += bytes;
     const id = this.#begin(unit, bytes, done);
-    if (id !== null) this.#post({ kind: 'commit', id, unit, fold }, buffersOf(fold));
+    if (id !== null) this.#post({ kind: 'commit', id, unit, fold });
   }
 
   #sync(unit: number, file: string, done: Done): void {
@@ -294,12 +297,7 @@ export class StorageThread {
     for (const { done } of commits) done(this.#death);
   }
 
-  #post(message: ToStorage, transfer: ArrayBuffer[] = []): void {
-    if (this.#state !== 'dead') this.#worker.postMessage(message, transfer);
+  #post(message: ToStorage): void {
+    if (this.#state !== 'dead') this.#worker.postMessage(message);
   }
-}
-
-/** Rows of several tables may share a buffer, and a buffer can move only once. */
-function buffersOf(fold: Fold): ArrayBuffer[] {
-  return [...new Set(arraysOf(fold).map((array) => array.buffer as ArrayBuffer))];
 }

@@ -5,6 +5,7 @@ import { switchGeneration, syncWal } from '../file/generation.ts';
 import { BooksLocked, BooksWriter } from '../write/writer.ts';
 import { handOn } from './commit-feed.ts';
 import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
+import { freeRows } from './shared-rows.ts';
 import { waitAsSlow } from './throttle.ts';
 
 /**
@@ -108,7 +109,7 @@ function commit(unit: number, id: number, fold: Fold): void {
     post({ kind: 'done', id, error: describe(error) });
     return;
   }
-  if (feed !== null) handOn(feed, fold);
+  if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
   post({ kind: 'done', id, error: null });
   try {
     writer.keepUpWal();
