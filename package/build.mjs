@@ -1,11 +1,20 @@
 // Builds the package `evenkeel` into dist/: `prepare` runs this for `npm pack` and for installs
 // from a git URL. A checkout needs no build, for it runs its sources.
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, rmSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { isLean } from '../scripts/bootstrap.mjs';
 import { compile, hasCompiler } from './compile.mjs';
 
 const ROOT = new URL('../', import.meta.url);
 const DIST = new URL('dist/', ROOT);
+
+/** The Node that runs npm may be too old for the bundler, so the pinned one is preferred. */
+function bundleServer() {
+  const pinned = fileURLToPath(new URL('node_modules/node/bin/node', ROOT));
+  const bundler = fileURLToPath(new URL('package/bundler.js', DIST));
+  execFileSync(existsSync(pinned) ? pinned : process.execPath, [bundler], { stdio: 'inherit' });
+}
 
 /** What is no TypeScript lies beside the compiled files as it lies beside the sources. */
 async function copyOthers() {
@@ -36,6 +45,6 @@ if (!isLean() || ['pack', 'publish'].includes(process.env.npm_command)) {
   rmSync(DIST, { recursive: true, force: true });
   await compile(new URL('tsconfig.json', import.meta.url));
   await compile(new URL('tsconfig.console.json', import.meta.url));
-  await import(new URL('package/bundler.js', DIST).href);
+  bundleServer();
   await copyOthers();
 }
