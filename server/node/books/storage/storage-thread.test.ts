@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { receiveMessageOnPort } from 'node:worker_threads';
 import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { commit } from '../../../core/books/books.conformance.ts';
@@ -10,6 +11,7 @@ import { emptyFold, FoldMaker } from '../../../core/books/books.fixture.ts';
 import { booksFile, openToWrite } from '../file/connection.ts';
 import { FORMAT_VERSION, readMeta, writeMeta } from '../file/schema.ts';
 import { verifyBooks } from '../verify/verify.ts';
+import { type Commit, openFeed, release } from './commit-feed.ts';
 import { StorageThread } from './storage-thread.ts';
 
 let folder: string;
@@ -202,5 +204,30 @@ describe('a storage thread that dies', () => {
     expect(dying).toMatchObject({ pendingFolds: 0, pendingBytes: 0 });
     await expect(commit(books, emptyFold(1, 0, 1))).rejects.toThrow(text);
     await dying.close();
+  });
+});
+
+describe('the room of committed rows', () => {
+  async function committedRoom() {
+    const books = thread.open(1, folder, 'c');
+    const fold = new FoldMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });
+    const transfers = books.roomForRows(fold.transfers.length);
+    transfers.set(fold.transfers);
+    await commit(books, { ...fold, transfers });
+    return { isNextRoom: () => books.roomForRows(transfers.length).buffer === transfers.buffer };
+  }
+
+  test('is used again at once if there is no audit log', async () => {
+    expect((await committedRoom()).isNextRoom()).toBe(true);
+  });
+
+  test('is not used again before the audit log has released it', async () => {
+    const { sender, receiver } = openFeed();
+    await thread.close();
+    thread = new StorageThread({ feed: sender });
+    const { isNextRoom } = await committedRoom();
+    expect(isNextRoom()).toBe(false);
+    release(receiver, receiveMessageOnPort(receiver.port)!.message as Commit);
+    expect(isNextRoom()).toBe(true);
   });
 });
