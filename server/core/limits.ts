@@ -153,6 +153,11 @@ export const RESEND_ANSWER_TIMES = 5;
 export const RESEND_MS_MIN = 1_000;
 export const RESEND_MS_MAX = 20_000;
 /**
+ * A server without a copy of the unit waits only this long for a leader that is out of touch, and
+ * then asks the unit's other servers.
+ */
+export const OUT_OF_TOUCH_ANSWER_MS = 200;
+/**
  * In a cluster of more than three servers, a gateway with this many unanswered requests gathers those
  * for one leader for this share of the time that answers take, and for this long at most.
  */

@@ -4,6 +4,7 @@ import {
   ANSWER_MS_AT_FIRST,
   DISK_FULL_MS_MAX,
   LEADERLESS_ASK_MS,
+  OUT_OF_TOUCH_ANSWER_MS,
   RESEND_ANSWER_TIMES,
   RESEND_MS_MIN,
 } from '../limits.ts';
@@ -18,15 +19,22 @@ const ANY_IN_TOUCH = 3;
 
 /** A router whose clock, leaders and network the test moves by hand. */
 function setUp() {
-  const state = { nowMs: 0, leader: 2, sent: [] as { to: number; message: RequestMessage }[] };
+  const state = {
+    nowMs: 0,
+    leader: 2,
+    listed: [] as number[],
+    outOfTouch: [] as number[],
+    sent: [] as { to: number; message: RequestMessage }[],
+  };
   const router = new Router({
     self: SELF,
     epoch: EPOCH,
     nowMs: () => state.nowMs,
     leaderOf: () => state.leader,
-    listed: () => [],
+    listed: () => state.listed,
     hint: () => 0,
     hasManyPeers: () => false,
+    isInTouch: (peer) => !state.outOfTouch.includes(peer),
     anyPeerInTouch: () => ANY_IN_TOUCH,
     send: (to, message) => state.sent.push({ to, message: message as RequestMessage }),
     receive: (to, message) => state.sent.push({ to, message }),
@@ -333,5 +341,42 @@ describe('a router that may be cut off', () => {
     later(10);
     later(LEADERLESS_ASK_MS);
     expect(state.sent.map(({ to }) => to)).toEqual([ANY_IN_TOUCH, 4, ANY_IN_TOUCH]);
+  });
+});
+
+describe('a router on a server without a copy', () => {
+  /** The first listed server names server 9 as the leader, and two requests go there. */
+  function sentToNamed(outOfTouch: number[]) {
+    const all = setUp();
+    const { state, propose, reply, later } = all;
+    Object.assign(state, { leader: 0, listed: [4, 5], outOfTouch });
+    propose('a');
+    later(1);
+    reply(state.sent[0]!.message, { outcome: ReplyOutcome.notLeader, leader: 9 });
+    later(1);
+    propose('b');
+    later(OUT_OF_TOUCH_ANSWER_MS / 2);
+    return { ...all, asked: () => state.sent.map(({ to }) => to) };
+  }
+
+  it('soon leaves a named leader that is out of touch, with all that it was asked', () => {
+    const { state, later, asked } = sentToNamed([9]);
+    expect(asked()).toEqual([4, 9, 9]);
+    later(OUT_OF_TOUCH_ANSWER_MS / 2);
+    expect(asked()).toEqual([4, 9, 9, 5]);
+    expect(splitSubBatches(asWords(state.sent[3]!.message.body))).toHaveLength(2);
+  });
+
+  it('stays with one that answers by way of another server', () => {
+    const { state, reply, later, asked } = sentToNamed([9]);
+    reply(state.sent[1]!.message, {});
+    later(2 * OUT_OF_TOUCH_ANSWER_MS);
+    expect(asked()).toEqual([4, 9, 9]);
+  });
+
+  it('waits for one that is in touch', () => {
+    const { later, asked } = sentToNamed([]);
+    later(2 * OUT_OF_TOUCH_ANSWER_MS);
+    expect(asked()).toEqual([4, 9, 9]);
   });
 });

@@ -3,6 +3,7 @@ import { ENTRY_BYTES_FULL } from '../../../ledger/layout.ts';
 import {
   ANSWER_MS_AT_FIRST,
   DISK_FULL_MS_MAX,
+  OUT_OF_TOUCH_ANSWER_MS,
   REFUSED_MS_MAX,
   REFUSED_MS_MIN,
   RESEND_ANSWER_TIMES,
@@ -41,6 +42,7 @@ export interface RouterOptions {
   send(to: ServerId, message: RequestMessage | ReplyMessage): void;
   /** True if leaders hear from so many gateways that these should gather their requests. */
   hasManyPeers(): boolean;
+  isInTouch(peer: ServerId): boolean;
   /** A peer that may know a leader which this server doesn't; 0 if there is none. */
   anyPeerInTouch(): ServerId;
   /** Hands this very server a request. Its reply comes back through `reply`. */
@@ -348,7 +350,7 @@ export class Router {
     if (changed.size === 0 && now < this.#resendScanDueMs) return;
     this.#resendScanDueMs = now + RESEND_SCAN_MS;
     this.#sent = renewed(this.#sent);
-    this.#forgetSilentLeaders(now);
+    this.#forgetSilentLeaders(now, changed);
     this.#resend(
       (pending) =>
         this.#isOverdue(pending, now) ||
@@ -357,16 +359,25 @@ export class Router {
   }
 
   /**
-   * A leader that another server or the list has named, and that has said nothing since it was asked, may no
-   * longer lead.
+   * A leader that another server or the list has named, and that has said nothing since it was
+   * asked, may no longer lead. Units that have another server to ask then are added to `changed`.
    */
-  #forgetSilentLeaders(now: number): void {
+  #forgetSilentLeaders(now: number, changed: Set<number>): void {
     if (!this.#queues.some(({ leader }) => leader.isHearsay)) return;
     for (const pending of this.#sent.values()) {
-      const { leader } = this.#queue(pending.unit);
-      const isSilent = (this.#heardMs.get(pending.sentTo) ?? 0) < pending.sentMs;
-      if (isSilent && this.#isOverdue(pending, now)) leader.forget(pending.sentTo);
+      const { unit, sentTo, sentMs } = pending;
+      const isSilent = (this.#heardMs.get(sentTo) ?? 0) < sentMs;
+      if (!isSilent || !(this.#isOverdue(pending, now) || this.#isAway(pending, now))) continue;
+      const { leader } = this.#queue(unit);
+      leader.forget(sentTo);
+      if (leader.current !== sentTo && leader.current !== 0) changed.add(unit);
     }
+  }
+
+  /** A hint may name a leader that has just died. One behind a cut line answers in time. */
+  #isAway({ unit, sentTo, sentMs }: PendingRequest, now: number): boolean {
+    const { isInTouch, listed } = this.#options;
+    return now - sentMs >= OUT_OF_TOUCH_ANSWER_MS && !isInTouch(sentTo) && listed(unit).length > 0;
   }
 
   #resend(which: (pending: PendingRequest) => boolean): void {

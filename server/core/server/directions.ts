@@ -41,7 +41,10 @@ export class Directions {
     return group.raft.hearsLeader || this.#takesPart(unit) ? group.leader : 0;
   }
 
-  /** These servers are asked in turn if no leader is known. A voter waits for its election instead. */
+  /**
+   * These servers are asked in turn if no leader is known. A voter waits for its election instead.
+   * Those that are out of touch are left out while another is there, for each would cost a time-out.
+   */
   listed(unit: number): readonly ServerId[] {
     const { topology } = this.#cluster;
     const placement = placementOf(topology, unit);
@@ -51,7 +54,9 @@ export class Directions {
       ...(placement.before ?? []),
       ...topology.layout!.keepers,
     ]);
-    return [...servers].filter((id) => id !== this.#self);
+    const others = [...servers].filter((id) => id !== this.#self);
+    const inTouch = others.filter((id) => this.#isInTouch(id));
+    return inTouch.length > 0 ? inTouch : others;
   }
 
   /** A refusal names this server. The asker's registry may lag, and list none that has the unit. */

@@ -134,6 +134,7 @@ export class Server implements PeerHandlers {
       hint: (unit) => this.#directions.hint(unit),
       send: (to, message) => this.#peers.send(to, message),
       hasManyPeers: () => cluster.peers.length > 2,
+      isInTouch: (peer) => health.isInTouch(peer),
       anyPeerInTouch: () => this.#peers.anyPeerInTouch(),
       receive: (from, message) => this.request(from, message),
     });
