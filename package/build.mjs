@@ -1,5 +1,5 @@
 // Builds the package `evenkeel` into dist/: `prepare` runs this for `npm pack` and for installs
-// from a git URL. A checkout needs no build, for it runs its sources.
+// from a git URL. A checkout runs its sources, and bundles its server when one starts.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -139,7 +139,7 @@ function check(fold: Fold, holds: boolean, text: string): void {
 }
 
 /** Lists every array of the fold; several may share one buffer. */
-export function arraysOf(fold: Fold): (Uint32Array | Uint16Array)[] {
+function arraysOf(fold: Fold): (Uint32Array | Uint16Array)[] {
   const { accounts, transfers, pendings, requested, history, burnt, slots } = fold;
   const { opened, closed, decisions, channels, seals, events } = fold;
   const arrays = [accounts, transfers, pendings, requested, history, burnt, seals, events];
