@@ -376,8 +376,8 @@ export class Router {
 
   /** A hint may name a leader that has just died. One behind a cut line answers in time. */
   #isAway({ unit, sentTo, sentMs }: PendingRequest, now: number): boolean {
-    const { isInTouch, listed } = this.#options;
-    return now - sentMs >= OUT_OF_TOUCH_ANSWER_MS && !isInTouch(sentTo) && listed(unit).length > 0;
+    if (now - sentMs < OUT_OF_TOUCH_ANSWER_MS || this.#options.isInTouch(sentTo)) return false;
+    return this.#options.listed(unit).length > 0;
   }
 
   #resend(which: (pending: PendingRequest) => boolean): void {
