@@ -84,12 +84,12 @@ describe('commits in two cities', () => {
   });
 });
 
-describe('a peer that the last commit did without', () => {
+describe('a peer that commits do without', () => {
   /** The acks of `slow` come late, and entry a is committed. The result lists what it is sent. */
   function outpaced(slow: number) {
     const { cluster } = twoCities();
     const sent: number[] = [];
-    cluster.tick(2);
+    cluster.tick(12);
     cluster.hold = ({ from, type }) => from === slow && type === 'appendReply';
     const propose = (...texts: string[]) => {
       for (const text of texts) {
@@ -112,7 +112,7 @@ describe('a peer that the last commit did without', () => {
     propose('d');
     expect(sent).toEqual([]);
     cluster.tick();
-    expect(sent).toEqual([3]);
+    expect(sent).toEqual([4]);
   });
 
   it('C147 gets each entry at once in the city of the leader', () => {
@@ -127,9 +127,30 @@ describe('a peer that the last commit did without', () => {
     propose('b');
     cluster.hold = () => false;
     cluster.network.push(...cluster.held.splice(0));
-    cluster.settle();
-    propose('c');
-    expect(sent).toEqual([1, 1]);
+    cluster.tick(12);
+    expect(sent).toEqual([2]);
+    propose('c', 'd');
+    expect(sent).toEqual([2, 1, 1]);
+    expect(cluster.node(1).raft.commit).toBe(cluster.status(1).lastIndex);
+  });
+
+  it.each([
+    ['gathers for it, however quickly it answers', false, []],
+    ['gathers nothing if commits must reach two cities', true, [1, 1]],
+  ])('C147 a leader whose city keeps up %s', (_, inTwoCities, expected) => {
+    const { cluster, setRule } = twoCities();
+    setRule(inTwoCities);
+    cluster.tick(12);
+    const sent: number[] = [];
+    cluster.onMessage = (message) => {
+      if (message.type === 'append' && message.to === 3 && message.entries.length > 0)
+        sent.push(message.entries.length);
+    };
+    for (const text of ['a', 'b']) {
+      cluster.propose(1, text);
+      cluster.settle();
+    }
+    expect(sent).toEqual(expected);
     expect(cluster.node(1).raft.commit).toBe(cluster.status(1).lastIndex);
   });
 });

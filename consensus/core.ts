@@ -94,6 +94,9 @@ export interface Core {
    * are of its term.
    */
   termStart: number;
+  /** The leader's city keeps up if it can commit this index by itself at the next look. */
+  cityDueIndex: number;
+  cityKeepsUp: boolean;
   quorumElapsed: number;
   uncommittedBytes: number;
   /** The server that leadership is being transferred to, or 0. */
@@ -164,6 +167,8 @@ export function createCore(
     votes: new Map(),
     progress: [],
     termStart: 0,
+    cityDueIndex: 0,
+    cityKeepsUp: false,
     quorumElapsed: 0,
     uncommittedBytes: 0,
     transferee: 0,

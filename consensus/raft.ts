@@ -38,6 +38,7 @@ import {
   handleHeartbeat,
   handleHeartbeatReply,
   sendToOutpaced,
+  watchCity,
 } from './replication.ts';
 import { becomeFollower, forgetLeader, hearLeader } from './roles.ts';
 import { handleSnapshot, snapshotEnded, wantsSnapshot } from './snapshot.ts';
@@ -233,6 +234,7 @@ export class Raft {
       dropLeavers(core);
     }
     tickTransfer(core);
+    watchCity(core);
     sendToOutpaced(core);
     // All groups of a server beat in the same tick, so that their heartbeats share a packet.
     if (core.ticks % core.config.heartbeatTicks === 0) broadcastHeartbeat(core);

@@ -17,6 +17,8 @@ const NO_ENTRIES: readonly Entry[] = [];
 
 /** A peer that nobody waits for gets what has gathered every 10 ms. */
 const OUTPACED_APPEND_TICKS = 2;
+/** A city that commits within 30 ms is about as quick as a way to another city and back. */
+const CITY_COMMIT_TICKS = 6;
 
 /** The leader acknowledges its own entry like a peer, once that is on its disk. */
 export function appendOwn(core: Core, kind: number, payload: Uint8Array): number {
@@ -40,12 +42,24 @@ export function sendToOutpaced(core: Core): void {
   for (const progress of core.progress) if (isOutpaced(core, progress)) sendWindow(core, progress);
 }
 
+/** Call this each tick of a leader. */
+export function watchCity(core: Core): void {
+  if (core.ticks % CITY_COMMIT_TICKS !== 0) return;
+  const { self, config } = core;
+  const matchInCity = (id: ServerId) =>
+    config.cityOf(id) === config.cityOf(self) ? matchOf(core, id) : 0;
+  core.cityKeepsUp = committable(core, matchInCity) >= core.cityDueIndex;
+  core.cityDueIndex = core.log.lastIndex();
+}
+
 /**
- * The last commit was made without this peer in another city, so nobody waits for it. Each append
- * would cost it a sync, and both ends two messages. Once it is needed it is level with the commit.
+ * Nobody waits for this peer in another city: the leader's own city commits in time, or the last
+ * commit was made without the peer. Each append would cost it a sync, and both ends two messages.
  */
-function isOutpaced({ self, config, log }: Core, { id, state, match }: Progress): boolean {
-  return state === 'replicate' && match < log.commit && config.cityOf(id) !== config.cityOf(self);
+function isOutpaced(core: Core, { id, state, match }: Progress): boolean {
+  const { self, config, log, cityKeepsUp } = core;
+  const isSpare = cityKeepsUp || match < log.commit;
+  return state === 'replicate' && isSpare && config.cityOf(id) !== config.cityOf(self);
 }
 
 function sendWindow(core: Core, progress: Progress): void {
@@ -237,18 +251,21 @@ export function handleAppendReply(core: Core, message: AppendReply): void {
  * a majority of disks and still be replaced. An entry of this term commits all before it.
  */
 export function advanceCommit(core: Core): void {
-  const match = (id: ServerId) => progressOf(core, id)?.match ?? 0;
-  const { voterSets, config, log } = core;
-  let reached = quorumReachedInZones(voterSets, match, config.zoneOf);
-  // The entry that gives up the second city must itself reach that city.
-  if (log.membership.inTwoCities || log.committedMembership.inTwoCities)
-    reached = Math.min(
-      reached,
-      reachedInTwoCities(membersOf(log.membership), match, config.cityOf),
-    );
+  const reached = committable(core, (id) => matchOf(core, id));
   if (reached < core.termStart || !commitTo(core, reached)) return;
   broadcastAppend(core);
   settleMembership(core);
+}
+
+function matchOf(core: Core, id: ServerId): number {
+  return progressOf(core, id)?.match ?? 0;
+}
+
+function committable({ voterSets, config, log }: Core, match: (id: ServerId) => number): number {
+  const reached = quorumReachedInZones(voterSets, match, config.zoneOf);
+  // The entry that gives up the second city must itself reach that city.
+  if (!log.membership.inTwoCities && !log.committedMembership.inTwoCities) return reached;
+  return Math.min(reached, reachedInTwoCities(membersOf(log.membership), match, config.cityOf));
 }
 
 export function commitTo(core: Core, index: number): boolean {

@@ -62,6 +62,8 @@ export function becomeLeader(core: Core): void {
   core.quorumElapsed = 0;
   core.uncommittedBytes = 0;
   core.termStart = log.lastIndex() + 1;
+  core.cityDueIndex = core.termStart;
+  core.cityKeepsUp = false;
   traceRole(core);
   appendOwn(core, EntryKind.empty, NO_BYTES);
   broadcastAppend(core);
