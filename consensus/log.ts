@@ -24,10 +24,19 @@ interface Write {
   readonly restoring: SnapshotMark | null;
 }
 
-/** The membership counts from `index` on. */
-interface MembershipAt {
+/**
+ * The membership counts from `index` on. A literal would share its shape with all that begin with an
+ * `index`. V8 retires that shape when one of those holds a float, and may then throw away the code
+ * that reads this long-lived object each time that it has compiled it.
+ */
+class MembershipAt {
   readonly index: number;
   readonly membership: Membership;
+
+  constructor(index: number, membership: Membership) {
+    this.index = index;
+    this.membership = membership;
+  }
 }
 
 /**
@@ -96,7 +105,7 @@ export class RaftLog {
     this.#applied = applied;
     this.#applying = applied;
     this.#applyingBytesMax = applyingBytesMax;
-    this.#memberships = [{ index: first - 1, membership: store.startMembership() ?? configured }];
+    this.#memberships = [new MembershipAt(first - 1, store.startMembership() ?? configured)];
     for (const entry of store.memberships()) this.#noteMembership(entry);
   }
 
@@ -118,7 +127,7 @@ export class RaftLog {
 
   #noteMembership(entry: Entry): void {
     const membership = decodeMembership(entry.payload);
-    this.#memberships.push({ index: entry.index, membership });
+    this.#memberships.push(new MembershipAt(entry.index, membership));
   }
 
   /** A snapshot was accepted and is not durable yet. */
@@ -256,7 +265,7 @@ export class RaftLog {
     this.#applyingBytes = 0;
     this.#restoring = mark;
     this.#memberships.length = 0;
-    this.#memberships.push({ index: mark.index, membership: mark.membership });
+    this.#memberships.push(new MembershipAt(mark.index, mark.membership));
   }
 
   /** A follower whose next entry is compacted can be given this state. */
