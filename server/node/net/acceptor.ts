@@ -28,11 +28,11 @@ export class Acceptor {
   /** These have not sent their first message whole. They cost no work, and hold no place. */
   readonly #silent = new Map<Socket, NodeJS.Timeout>();
 
-  constructor(tls: ServerTls, port: Port, protocol: 'h2' | 'http/1.1' = 'h2') {
-    this.#needsAlpn = protocol === 'h2';
+  constructor(tls: ServerTls, port: Port, protocols: readonly string[] = ['h2']) {
+    this.#needsAlpn = !protocols.includes('http/1.1');
     this.#server = createServer({
       ...tls.credentials.options[port],
-      ALPNProtocols: [protocol],
+      ALPNProtocols: [...protocols],
       requestCert: true,
       rejectUnauthorized: false,
     });

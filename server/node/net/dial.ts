@@ -18,17 +18,22 @@ export class WrongCallee extends Error {
 }
 
 /**
- * Makes a new TCP connection to another server ready for HTTP/2. Nothing is sent over it before the
- * other end has proved its name. If that speaks no TLS, and servers may do without, the result is a
- * second connection in plaintext. A bad certificate is never a reason to fall back.
+ * Makes a new TCP connection to another server ready for one of the protocols. Nothing is sent over it
+ * before the other end has proved its name. If that speaks no TLS, and servers may do without, the
+ * result is a second connection in plaintext. A bad certificate is never a reason to fall back.
  */
-export async function secured(tcp: Socket, callee: Callee, tls: ServerTls | null): Promise<Socket> {
+export async function secured(
+  tcp: Socket,
+  callee: Callee,
+  tls: ServerTls | null,
+  protocols: readonly string[] = ['h2'],
+): Promise<Socket> {
   if (tls === null) return tcp;
   const { address, certName } = callee;
   const socket = connectTls({
     socket: tcp.setNoDelay(),
     secureContext: tls.credentials.context,
-    ALPNProtocols: ['h2'],
+    ALPNProtocols: [...protocols],
     ...(isIP(certName) === 0 && { servername: certName }),
     // Both are checked below. Node's own check of names takes wildcards and common names.
     rejectUnauthorized: false,

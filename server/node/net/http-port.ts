@@ -61,7 +61,7 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
     http.emit('connection', socket);
     socket.resume();
   };
-  const acceptor = port.tls === null ? null : new Acceptor(port.tls, 'users', 'http/1.1');
+  const acceptor = port.tls === null ? null : new Acceptor(port.tls, 'users', ['http/1.1']);
   const server = createServer({ noDelay: true }, (socket) =>
     acceptor === null ? take(socket) : acceptor.accept(socket, take),
   );

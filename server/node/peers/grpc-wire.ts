@@ -1,17 +1,8 @@
-// A lane is the gRPC call Peers.Lane of proto/evenkeel/v1/peer.proto. Both ends speak it directly
-// over node:http2, because they need their sockets to check names, and each entry of the log passes
-// here.
-import type { Http2Session, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
-import { unescape as percentDecoded } from 'node:querystring';
+// The messages of a lane are framed as gRPC frames them, whichever carrier they take.
 import { compressSync } from 'lz4-napi';
-import { Trailer } from '../../../proto/trailers.ts';
 import { decompress } from '../files/lz4.ts';
-import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
-import { shortLine } from '../text/plain-text.ts';
-import { HELLO_BYTES_MAX, KEEPALIVE_MS } from './limits.ts';
+import { HELLO_BYTES_MAX } from './limits.ts';
 
-export const LANE_PATH = '/evenkeel.v1.Peers/Lane';
-export const CONTENT_TYPE = { 'content-type': 'application/grpc+proto' } as const;
 /** A message follows one byte that tells of compression, and four of its length. */
 export const PREFIX_BYTES = 5;
 /**
@@ -20,32 +11,12 @@ export const PREFIX_BYTES = 5;
  */
 export const COMPRESSION_KNOWN_SINCE = 6;
 const COMPRESSED = 1;
-/** The limits of a lane bound its memory. Node's own 10 MB would end a lane that is busy. */
-export const SESSION_OPTIONS = { maxSessionMemory: 64 } as const;
 
 /** A lane has ended with this status of gRPC. */
 export interface LaneEnd {
   readonly code: number;
   readonly details: string;
   readonly isOtherDisk?: boolean | undefined;
-}
-
-export function trailersOf({ code, details, isOtherDisk }: LaneEnd): OutgoingHttpHeaders {
-  return {
-    'grpc-status': code,
-    'grpc-message': encodeURI(shortLine(details, DETAILS_CHARS_MAX)),
-    ...(isOtherDisk === true && { [Trailer.otherDisk]: '1' }),
-  };
-}
-
-/** Gives null for headers that don't end the call. */
-export function laneEndOf(headers: IncomingHttpHeaders): LaneEnd | null {
-  if (headers['grpc-status'] === undefined) return null;
-  return {
-    code: Number(headers['grpc-status']),
-    details: shortLine(percentDecoded(String(headers['grpc-message'] ?? '')), DETAILS_CHARS_MAX),
-    isOtherDisk: headers[Trailer.otherDisk] !== undefined,
-  };
 }
 
 /** Fills in the prefix of a message that has left room for it. */
@@ -112,21 +83,4 @@ export class MessageReader {
     this.#partsBytes += part.copy(this.#parts, this.#partsBytes);
     return this.#partsBytes < length ? null : this.#parts.subarray(0, length);
   }
-}
-
-/** Pings until the session ends, and calls `onSilent` if a ping has no answer by the next. */
-export function keepAlive(session: Http2Session, onSilent: () => void): void {
-  let isAnswered = true;
-  const timer = setInterval(() => {
-    if (!isAnswered || session.destroyed) {
-      clearInterval(timer);
-      onSilent();
-      return;
-    }
-    isAnswered = false;
-    session.ping((error) => {
-      isAnswered = error === null;
-    });
-  }, KEEPALIVE_MS).unref();
-  session.once('close', () => clearInterval(timer));
 }

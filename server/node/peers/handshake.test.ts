@@ -1,6 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { laneEndOf } from './grpc-wire.ts';
-import { commonVersion, decodeHello, encodeHello, type Hello, saysOtherDisk } from './handshake.ts';
+import { laneEndOf } from './grpc-carrier.ts';
+import {
+  commonVersion,
+  decodeHello,
+  decodeLaneEnd,
+  encodeHello,
+  encodeLaneEnd,
+  encodeWelcome,
+  type Hello,
+  saysOtherDisk,
+} from './handshake.ts';
 
 describe('two servers speak', () => {
   it.each([
@@ -41,5 +50,18 @@ describe('a hello', () => {
 
   it('tells which versions its sender speaks', () => {
     expect(decodeHello(encodeHello(hello))).toEqual(hello);
+  });
+});
+
+describe('the end of a bare lane', () => {
+  const end = { code: 9, details: 'größer', isOtherDisk: true };
+
+  it('is read as it was written', () => {
+    expect(decodeLaneEnd(encodeLaneEnd(end))).toEqual(end);
+  });
+
+  it('is not seen in a welcome, nor in a reply that is cut short', () => {
+    expect(decodeLaneEnd(encodeWelcome({ serverId: 1, epoch: 2, protocolVersion: 3 }))).toBe(null);
+    expect(decodeLaneEnd(encodeLaneEnd(end).subarray(0, -1))).toBe(null);
   });
 });

@@ -2,6 +2,8 @@ import protobuf, { type Reader } from 'protobufjs/minimal.js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Lane } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
+import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
+import { shortLine } from '../text/plain-text.ts';
 import type { Place } from './emulation.ts';
 import type { LaneEnd } from './grpc-wire.ts';
 
@@ -194,10 +196,38 @@ export function decodeWelcome(frame: Uint8Array): Welcome {
   return welcome;
 }
 
-/** Reads the one message in field 1 of a frame. `read` takes one field, with its tag. */
-function readOnly(frame: Uint8Array, read: (tag: number, reader: Reader) => void): void {
+const END_TAG = 18;
+
+export function encodeLaneEnd({ code, details, isOtherDisk }: LaneEnd): Uint8Array {
+  const writer = protobuf.Writer.create();
+  writer.uint32(END_TAG).fork();
+  writer.uint32(8).uint32(code);
+  writer.uint32(18).string(shortLine(details, DETAILS_CHARS_MAX));
+  writer.uint32(24).bool(isOtherDisk === true);
+  return writer.ldelim().finish();
+}
+
+/** Gives null for a reply that is no status. */
+export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
+  const end = { code: 0, details: '', isOtherDisk: false };
+  const read = (field: number, reader: Reader) => {
+    if (field === 8) end.code = reader.uint32();
+    else if (field === 18) end.details = shortLine(reader.string(), DETAILS_CHARS_MAX);
+    else if (field === 24) end.isOtherDisk = reader.bool();
+    else reader.skipType(field & 7);
+  };
+  try {
+    readOnly(frame, read, END_TAG);
+  } catch {
+    return null;
+  }
+  return end;
+}
+
+/** Reads the one message of a frame, by default in field 1. `read` takes one field, with its tag. */
+function readOnly(frame: Uint8Array, read: (tag: number, reader: Reader) => void, tag = 10): void {
   const reader = protobuf.Reader.create(frame);
-  if (reader.pos >= reader.len || reader.uint32() !== 10) throw new Error('no handshake');
+  if (reader.pos >= reader.len || reader.uint32() !== tag) throw new Error('no handshake');
   const length = reader.uint32();
   if (reader.pos + length !== reader.len) throw new Error('a handshake stands alone in its frame');
   while (reader.pos < reader.len) read(reader.uint32(), reader);

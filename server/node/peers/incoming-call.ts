@@ -1,15 +1,8 @@
-import type { ServerHttp2Stream } from 'node:http2';
 import { status } from '@grpc/grpc-js';
-import {
-  COMPRESSION_KNOWN_SINCE,
-  CONTENT_TYPE,
-  type LaneEnd,
-  MessageReader,
-  prefixed,
-  trailersOf,
-} from './grpc-wire.ts';
+import type { AnsweringCarrier } from './carrier.ts';
+import { COMPRESSION_KNOWN_SINCE, type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
 import { decodeWelcome } from './handshake.ts';
-import { GRPC_MESSAGE_BYTES_MAX, WINDOW_BYTES } from './limits.ts';
+import { GRPC_MESSAGE_BYTES_MAX } from './limits.ts';
 
 /** A call knows this of its connection. */
 export interface Caller {
@@ -25,51 +18,39 @@ export class IncomingCall {
   readonly caller: Caller;
   /** Takes each message until the call ends, and must not keep it. */
   onMessage: (message: Uint8Array) => void = () => {};
-  readonly #stream: ServerHttp2Stream;
+  readonly #carrier: AnsweringCarrier;
   readonly #reader = new MessageReader();
   #release = () => {};
   #isOver = false;
 
-  constructor(stream: ServerHttp2Stream, caller: Caller) {
+  constructor(carrier: AnsweringCarrier, caller: Caller) {
     this.caller = caller;
-    this.#stream = stream;
+    this.#carrier = carrier;
     const take = (message: Uint8Array) => {
       if (!this.#isOver) this.onMessage(message);
     };
-    stream.on('data', (chunk: Buffer) => {
-      const details = this.#isOver ? null : this.#reader.push(chunk, take);
-      if (details !== null) this.end({ code: status.INVALID_ARGUMENT, details });
+    carrier.listen({
+      onData: (chunk) => {
+        const details = this.#isOver ? null : this.#reader.push(chunk, take);
+        if (details !== null) this.end({ code: status.INVALID_ARGUMENT, details });
+      },
+      onEnd: (end) => this.end(end),
     });
-    const over = () => this.end({ code: status.OK, details: 'OK' });
-    stream.on('end', over).on('close', over).on('error', over);
   }
 
   /** Answers the hello. Only now may the caller send much. */
   welcome(reply: Uint8Array): void {
-    if (!this.#canAnswer()) return;
+    if (this.#isOver) return;
     this.#release = this.caller.keep();
     this.#reader.bytesMax = GRPC_MESSAGE_BYTES_MAX;
     this.#reader.takesCompressed = decodeWelcome(reply).protocolVersion >= COMPRESSION_KNOWN_SINCE;
-    const stream = this.#stream;
-    stream.session?.setLocalWindowSize(WINDOW_BYTES);
-    stream.session?.settings({ initialWindowSize: WINDOW_BYTES });
-    stream.respond({ ':status': 200, ...CONTENT_TYPE }, { waitForTrailers: true });
-    stream.write(prefixed(reply));
+    this.#carrier.welcome(prefixed(reply));
   }
 
   end(end: LaneEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#release();
-    if (!this.#canAnswer()) return;
-    const stream = this.#stream;
-    const trailers = trailersOf(end);
-    if (stream.headersSent) stream.once('wantTrailers', () => stream.sendTrailers(trailers)).end();
-    else stream.respond({ ':status': 200, ...CONTENT_TYPE, ...trailers }, { endStream: true });
-  }
-
-  #canAnswer(): boolean {
-    const { closed, destroyed, session } = this.#stream;
-    return !closed && !destroyed && session?.destroyed === false;
+    this.#carrier.end(end);
   }
 }

@@ -34,7 +34,7 @@ export const CONTROL_QUEUE_BYTES_MAX = 1 << 20;
 export const BULK_QUEUE_BYTES_MAX = 32 << 20;
 
 /**
- * No frame is written while HTTP/2 holds this many bytes of a lane that the kernel has not taken. A
+ * No frame is written while this many bytes of a lane wait for the kernel to take them. A
  * slow peer therefore costs its queue, this much and one frame, and never more.
  */
 export const UNWRITTEN_BYTES_MAX = 4 << 20;
@@ -71,6 +71,9 @@ export const WELCOME_MS_MAX = 2_000;
  * silence, so a healed link would stay unused for long.
  */
 export const KEEPALIVE_MS = 5_000;
+/** On a bare lane each end sends something this often, and bears so many turns of silence. */
+export const BEAT_MS = 2_500;
+export const SILENT_BEATS_MAX = 2;
 /** A link that is emulated as silent is checked this often, to open a connection once it is not. */
 export const SILENT_POLL_MS = 50;
 

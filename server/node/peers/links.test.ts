@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket, type Server as TcpServer } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import {
   Client,
   credentials,
   Server,
+  ServerCredentials,
   type ServerDuplexStream,
   type ServiceError,
   status,
@@ -21,7 +22,15 @@ import { pemOf } from '../tls/pem.ts';
 import { FUTURE, PAST, TestPki } from '../tls/testing/test-pki.ts';
 import { cityLinks, type LinkRule } from './emulation.ts';
 import { encodeFrame } from './encode-frame.ts';
-import { encodeHello, encodeWelcome, type Hello, otherDisk } from './handshake.ts';
+import { MessageReader, prefixed } from './grpc-wire.ts';
+import {
+  decodeLaneEnd,
+  decodeWelcome,
+  encodeHello,
+  encodeWelcome,
+  type Hello,
+  otherDisk,
+} from './handshake.ts';
 import { STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
@@ -126,6 +135,18 @@ const request = (ref: number, bytes = 4): PeerMessage => ({
 const refsOf = (node: Node) =>
   node.received.map(({ message }) => (message.type === 'request' ? message.ref : -1));
 
+const hello: Hello = {
+  clusterId: CLUSTER,
+  serverId: 1,
+  zone: 'hz1',
+  protocol: { min: 1, max: 2 },
+  epoch: 5,
+  lane: 'control',
+  disk: diskOf(1),
+  logEnd: 7,
+  founders: [1, 2, 3],
+};
+
 describe('messages', () => {
   test('arrive whole and in order, on both lanes and both ways', async () => {
     const [one, two] = await pair();
@@ -218,18 +239,6 @@ describe('messages', () => {
 });
 
 describe('a hello is refused', () => {
-  const hello: Hello = {
-    clusterId: CLUSTER,
-    serverId: 1,
-    zone: 'hz1',
-    protocol: { min: 1, max: 2 },
-    epoch: 5,
-    lane: 'control',
-    disk: diskOf(1),
-    logEnd: 7,
-    founders: [1, 2, 3],
-  };
-
   async function greet(
     first: Uint8Array,
     second?: Uint8Array,
@@ -624,6 +633,88 @@ describe('with TLS', () => {
     for (let i = 1; i <= 20; i += 1) one.links.send(2, request(i, 1 << 20));
     one.links.flush();
     await until(() => two.received.length === 20);
+  });
+
+  /** Calls server 2 as server 1 on a bare lane, and gives all replies up to its end. */
+  async function sayBare(port: number, ...messages: Uint8Array[]): Promise<Buffer[]> {
+    const socket = connectTls({
+      ...pemOf(issueServer(pki.ca, ['server-1'])),
+      ca: pemOf(pki.ca).cert,
+      host: '127.0.0.1',
+      port,
+      servername: 'server-2',
+      ALPNProtocols: ['evenkeel-lane/1'],
+    });
+    closers.push(() => socket.destroy());
+    socket.end(Buffer.concat(messages.map(prefixed)));
+    const replies: Buffer[] = [];
+    const reader = new MessageReader();
+    for await (const chunk of socket)
+      reader.push(chunk, (reply) => replies.push(Buffer.from(reply)));
+    return replies.filter((reply) => reply.length > 0);
+  }
+
+  test('a bare lane takes frames between beats, and ends at garbage with a status', async () => {
+    const ports = await freePorts(2);
+    const two = await startNode(2, ports, { tls: await pki.open(2) });
+    const [beat, garbage] = [new Uint8Array(0), Uint8Array.of(0x12, 0)];
+    const [first, second, third] = [1, 2, 3].map((ref) => encodeFrame([request(ref)], 2));
+    const said = [encodeHello(hello), beat, first!, beat, second!, garbage, third!];
+    const [welcome, end] = await sayBare(ports[1]!, ...said);
+    expect(decodeWelcome(welcome!)).toMatchObject({ serverId: 2 });
+    expect(decodeLaneEnd(end!)).toMatchObject({ code: status.INVALID_ARGUMENT });
+    expect(refsOf(two)).toEqual([1, 2]);
+  });
+
+  test('a bare lane takes no frame from one who is not the server of the hello', async () => {
+    const ports = await freePorts(3);
+    const two = await startNode(2, ports, { tls: await pki.open(2) });
+    const third = encodeHello({ ...hello, serverId: 3, zone: 'sh1', disk: diskOf(3) });
+    const replies = await sayBare(ports[1]!, third, encodeFrame([request(1)], 2));
+    expect(replies.map((reply) => decodeLaneEnd(reply)?.details)).toEqual([
+      expect.stringMatching(/^not proved to be server 3/),
+    ]);
+    expect(two.received).toEqual([]);
+  });
+
+  test('whoever comes with another disk than before is told', async () => {
+    const ports = await freePorts(2);
+    const told: string[] = [];
+    const diskRefusal = () => ({ text: 'it is new', isOtherDisk: true as const });
+    await startNode(2, ports, { tls: await pki.open(2), diskRefusal });
+    await startNode(1, ports, { tls: await pki.open(1), onDisowned: (_, why) => told.push(why) });
+    await until(() => told.length > 0);
+    expect(told[0]).toBe('it is new');
+  });
+
+  test('a server prefers a bare lane to HTTP/2', async () => {
+    const ports = await freePorts(2);
+    const peer = createTlsServer({
+      ...pemOf(issueServer(pki.ca, ['server-2'])),
+      ALPNCallback: ({ protocols }) => protocols[0],
+    });
+    closers.push(() => peer.close());
+    await once(peer.listen(ports[1], '127.0.0.1'), 'listening');
+    const connected = once(peer, 'secureConnection');
+    await startNode(1, ports, { tls: await pki.open(1) });
+    const [socket] = await connected;
+    expect(socket.on('error', () => {}).alpnProtocol).toBe('evenkeel-lane/1');
+  });
+
+  test('a server that knows only gRPC is called that way', async () => {
+    const ports = await freePorts(2);
+    const { key, cert } = pemOf(issueServer(pki.ca, ['server-2']));
+    const pair = { private_key: Buffer.from(key), cert_chain: Buffer.from(cert) };
+    const peer = new Server();
+    closers.push(() => peer.forceShutdown());
+    const welcome = encodeWelcome({ serverId: 2, epoch: 1, protocolVersion: 2 });
+    const lane = (call: ServerDuplexStream<Uint8Array, Uint8Array>) =>
+      call.on('error', () => {}).once('data', () => call.write(welcome));
+    peer.addService({ lane: LANE_METHOD }, { lane });
+    const secure = ServerCredentials.createSsl(null, [pair]);
+    await new Promise((done) => peer.bindAsync(`127.0.0.1:${ports[1]}`, secure, done));
+    const one = await startNode(1, ports, { tls: await pki.open(1) });
+    await until(() => isConnected(one));
   });
 
   test('a server without it is refused even on loopback, and both say why', async () => {

@@ -1,24 +1,12 @@
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  connect,
-  type IncomingHttpHeaders,
-} from 'node:http2';
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { type Callee, secured, WrongCallee } from '../net/dial.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
-import {
-  CONTENT_TYPE,
-  keepAlive,
-  LANE_PATH,
-  type LaneEnd,
-  laneEndOf,
-  MessageReader,
-  prefixed,
-  SESSION_OPTIONS,
-} from './grpc-wire.ts';
+import { callBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
+import type { CallingCarrier, CarrierEvents } from './carrier.ts';
+import { callByGrpc } from './grpc-carrier.ts';
+import { type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
+import { decodeLaneEnd } from './handshake.ts';
 import { WELCOME_MS_MAX } from './limits.ts';
 
 export interface OutgoingCallOptions {
@@ -34,20 +22,18 @@ export interface OutgoingCallOptions {
 /** The calling end of a lane, for the life of one connection. */
 export class OutgoingCall {
   readonly #options: OutgoingCallOptions;
-  #socket: Socket;
-  #session: ClientHttp2Session | null = null;
-  #stream: ClientHttp2Stream | null = null;
+  readonly #tcp: Socket;
+  #carrier: CallingCarrier | null = null;
   #welcomeTimer: NodeJS.Timeout | undefined;
   #isOver = false;
 
   constructor(tcp: Socket, options: OutgoingCallOptions) {
     this.#options = options;
-    this.#socket = tcp;
-    secured(tcp, options.callee, options.tls)
+    this.#tcp = tcp;
+    secured(tcp, options.callee, options.tls, LANE_PROTOCOLS)
       .then((socket) => {
-        this.#socket = socket;
         if (this.#isOver) socket.destroy();
-        else this.#greet();
+        else this.#greet(socket);
       })
       .catch((error: Error) => {
         const code = error instanceof WrongCallee ? status.FAILED_PRECONDITION : status.UNAVAILABLE;
@@ -57,60 +43,42 @@ export class OutgoingCall {
 
   /** Sends a message that has its prefix. `onWritten` is called when the kernel has taken it. */
   write(bytes: Uint8Array, onWritten: () => void): void {
-    this.#stream!.write(bytes, (error) => {
-      if (!error) onWritten();
-    });
+    this.#carrier!.write(bytes, onWritten);
   }
 
   close(): void {
     this.#isOver = true;
     clearTimeout(this.#welcomeTimer);
-    this.#session?.destroy();
-    // A session alone waits for ever for a peer that does not read.
-    this.#socket.destroy();
+    if (this.#carrier === null) this.#tcp.destroy();
+    else this.#carrier.close();
   }
 
-  #greet(): void {
+  #greet(socket: Socket): void {
     const lost = (details: string) => this.#end({ code: status.UNAVAILABLE, details });
-    const scheme = this.#socket instanceof TLSSocket ? 'https' : 'http';
-    const session = connect(`${scheme}://${this.#options.callee.address}`, {
-      ...SESSION_OPTIONS,
-      createConnection: () => this.#socket,
-      settings: { enablePush: false },
-    });
-    this.#session = session;
-    session.on('error', (error: Error) => lost(error.message));
-    keepAlive(session, () => lost('no answer to a ping'));
-    this.#welcomeTimer = setTimeout(() => lost('no welcome'), WELCOME_MS_MAX);
-
-    const stream = session.request({
-      ':method': 'POST',
-      ':path': LANE_PATH,
-      te: 'trailers',
-      ...CONTENT_TYPE,
-    });
-    this.#stream = stream;
-    const readStatus = (headers: IncomingHttpHeaders) => {
-      const end = laneEndOf(headers);
-      if (end !== null) this.#end(end);
-    };
-    stream.on('response', readStatus).on('trailers', readStatus);
-    stream.on('error', (error: Error) => lost(error.message));
-    stream.on('close', () => lost('connection closed'));
-    this.#socket.once('close', () => lost('connection closed'));
     const reader = new MessageReader();
-    stream.on('data', (chunk: Buffer) => {
-      const problem = reader.push(chunk, (reply) => this.#replied(reply));
-      if (problem !== null) lost(problem);
-    });
-    stream.write(prefixed(this.#options.hello()));
+    const events: CarrierEvents = {
+      onData: (chunk) => {
+        const problem = reader.push(chunk, (reply) => this.#replied(reply));
+        if (problem !== null) lost(problem);
+      },
+      onEnd: (end) => this.#end(end),
+    };
+    this.#carrier = isBare(socket)
+      ? callBare(socket, events)
+      : callByGrpc(socket, this.#options.callee.address, events);
+    this.#welcomeTimer = setTimeout(() => lost('no welcome'), WELCOME_MS_MAX);
+    this.#carrier.write(prefixed(this.#options.hello()), () => {});
   }
 
   #replied(reply: Uint8Array): void {
-    if (this.#isOver || this.#welcomeTimer === undefined) return;
-    clearTimeout(this.#welcomeTimer);
-    this.#welcomeTimer = undefined;
-    this.#options.onWelcome(reply);
+    if (this.#isOver || reply.length === 0) return;
+    const end = decodeLaneEnd(reply);
+    if (end !== null) this.#end(end);
+    else if (this.#welcomeTimer !== undefined) {
+      clearTimeout(this.#welcomeTimer);
+      this.#welcomeTimer = undefined;
+      this.#options.onWelcome(reply);
+    }
   }
 
   #end(end: LaneEnd): void {

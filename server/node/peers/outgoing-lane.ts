@@ -87,7 +87,7 @@ export class OutgoingLane {
    * seen to close.
    */
   #silent = false;
-  /** HTTP/2 holds this many bytes that the kernel has not taken. */
+  /** The carrier holds this many bytes that the kernel has not taken. */
   #unwrittenBytes = 0;
   #frames = 0;
   #frameBytes = 0;

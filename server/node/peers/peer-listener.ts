@@ -1,16 +1,16 @@
-import { performServerHandshake } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { status } from '@grpc/grpc-js';
 import { Acceptor } from '../net/acceptor.ts';
 import { listenOnAll } from '../net/bind.ts';
 import { holdToName } from '../net/dial.ts';
 import { addressOf } from '../net/line.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
 import { ShownCertificate } from '../tls/shown-certificate.ts';
-import { keepAlive, LANE_PATH, SESSION_OPTIONS } from './grpc-wire.ts';
+import { answerBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
+import type { AnsweringCarrier } from './carrier.ts';
+import { answerByGrpc } from './grpc-carrier.ts';
 import { type Caller, IncomingCall } from './incoming-call.ts';
-import { CALLS_PER_CONNECTION_MAX, STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
+import { STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
 
 const NO_PLAINTEXT =
   "this server takes no plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
@@ -28,7 +28,7 @@ export class PeerListener {
   constructor(tls: ServerTls | null, onCall: (call: IncomingCall) => void) {
     this.#tls = tls;
     this.#onCall = onCall;
-    this.#acceptor = tls === null ? null : new Acceptor(tls, 'peers');
+    this.#acceptor = tls === null ? null : new Acceptor(tls, 'peers', LANE_PROTOCOLS);
   }
 
   /** Throws `port_in_use`. */
@@ -54,22 +54,9 @@ export class PeerListener {
       this.#removeStranger(socket);
     });
     const caller = this.#callerOf(socket);
-    const session = performServerHandshake(socket, {
-      ...SESSION_OPTIONS,
-      settings: { maxConcurrentStreams: CALLS_PER_CONNECTION_MAX },
-    });
-    const hangUp = () => void socket.destroy();
-    keepAlive(session, hangUp);
-    session.on('error', hangUp).on('close', hangUp);
-    session.on('stream', (stream, headers) => {
-      const call = new IncomingCall(stream, caller);
-      if (headers[':path'] === LANE_PATH) this.#onCall(call);
-      else
-        call.end({
-          code: status.UNIMPLEMENTED,
-          details: "this port is for servers: ask at the server's address for users",
-        });
-    });
+    const take = (carrier: AnsweringCarrier) => this.#onCall(new IncomingCall(carrier, caller));
+    if (isBare(socket)) take(answerBare(socket));
+    else answerByGrpc(socket, take);
   }
 
   #callerOf(socket: Socket): Caller {

@@ -1,5 +1,5 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { LANE_PATH } from '../grpc-wire.ts';
+import { LANE_PATH } from '../grpc-carrier.ts';
 
 /** Servers of 0.1.0 speak lanes through grpc-js, so tests play the other end with it. */
 export const LANE_METHOD: MethodDefinition<Uint8Array, Uint8Array> = {

@@ -1,0 +1,59 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { status } from '@grpc/grpc-js';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { answerBare, callBare } from './bare-carrier.ts';
+import type { CarrierEvents } from './carrier.ts';
+import { type LaneEnd, PREFIX_BYTES } from './grpc-wire.ts';
+import { BEAT_MS, SILENT_BEATS_MAX } from './limits.ts';
+
+let own: Socket;
+let other: Socket;
+beforeEach(async () => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  other = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
+  [own] = await once(server, 'connection');
+  server.close();
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+});
+afterEach(() => {
+  vi.useRealTimers();
+  own.destroy();
+  other.destroy();
+});
+
+const ENDS: [string, (socket: Socket, events: CarrierEvents) => void][] = [
+  ['calling', callBare],
+  ['answering', (socket, events) => answerBare(socket).listen(events)],
+];
+
+describe.each(ENDS)('the %s end of a bare lane', (_, open) => {
+  function opened(): LaneEnd[] {
+    const ends: LaneEnd[] = [];
+    open(own, { onData: () => {}, onEnd: (end) => ends.push(end) });
+    return ends;
+  }
+
+  test('beats, and stays with a peer that has nothing to say but its own beats', async () => {
+    const ends = opened();
+    for (let beat = 0; beat < 3 * SILENT_BEATS_MAX; beat += 1) {
+      vi.advanceTimersByTime(BEAT_MS);
+      const [heard] = await once(other, 'data');
+      expect(heard).toEqual(Buffer.alloc(PREFIX_BYTES));
+      other.write(heard);
+      await once(own, 'data');
+    }
+    expect(ends).toEqual([]);
+  });
+
+  test('hangs up on a peer that says nothing, and beats no more', async () => {
+    const ends = opened();
+    vi.advanceTimersByTime(SILENT_BEATS_MAX * BEAT_MS);
+    expect(own.destroyed).toBe(false);
+    vi.advanceTimersByTime(BEAT_MS);
+    await new Promise((done) => own.once('close', done));
+    expect(ends[0]).toEqual({ code: status.UNAVAILABLE, details: 'the peer has fallen silent' });
+    expect(vi.getTimerCount()).toBe(0);
+  });
+});

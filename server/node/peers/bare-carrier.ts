@@ -1,0 +1,61 @@
+// A bare lane has the messages of Peers.Lane directly on TLS. node:http2 would send each frame only
+// after the event loop has read all sockets once more, and it doubles the work of a small frame.
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import type { AnsweringCarrier, CallingCarrier, CarrierEvents } from './carrier.ts';
+import { prefixed } from './grpc-wire.ts';
+import { encodeLaneEnd } from './handshake.ts';
+import { BEAT_MS, SILENT_BEATS_MAX } from './limits.ts';
+
+const BARE_PROTOCOL = 'evenkeel-lane/1';
+/** Both ends name these in the handshake of TLS, and prefer the first. */
+export const LANE_PROTOCOLS = [BARE_PROTOCOL, 'h2'] as const;
+const BEAT = prefixed(new Uint8Array(0));
+
+export function isBare(socket: Socket): boolean {
+  return socket instanceof TLSSocket && socket.alpnProtocol === BARE_PROTOCOL;
+}
+
+export function callBare(socket: Socket, events: CarrierEvents): CallingCarrier {
+  watch(socket, events);
+  return {
+    write(bytes, onWritten) {
+      socket.write(bytes, (error) => {
+        if (!error) onWritten();
+      });
+    },
+    close: () => void socket.destroy(),
+  };
+}
+
+export function answerBare(socket: Socket): AnsweringCarrier {
+  return {
+    listen: (events) => watch(socket, events),
+    welcome: (reply) => void socket.write(reply),
+    end(end) {
+      if (socket.writable) socket.end(prefixed(encodeLaneEnd(end)));
+    },
+  };
+}
+
+/** Each end sends empty messages, and leaves the other if that sends nothing at all. */
+function watch(socket: Socket, { onData, onEnd }: CarrierEvents): void {
+  const lost = (details: string) => onEnd({ code: status.UNAVAILABLE, details });
+  // Beats are counted and not the time, because this process may itself have stood still.
+  let silentBeats = 0;
+  const timer = setInterval(() => {
+    silentBeats += 1;
+    if (silentBeats > SILENT_BEATS_MAX) socket.destroy(new Error('the peer has fallen silent'));
+    else if (socket.writable && socket.writableLength === 0) socket.write(BEAT);
+  }, BEAT_MS).unref();
+  socket.on('data', (chunk: Buffer) => {
+    silentBeats = 0;
+    onData(chunk);
+  });
+  socket.on('error', (error) => lost(error.message));
+  socket.once('close', () => {
+    clearInterval(timer);
+    lost('connection closed');
+  });
+}

@@ -1,0 +1,149 @@
+// A lane is the gRPC call Peers.Lane of proto/evenkeel/v1/peer.proto. Both ends speak it directly
+// over node:http2, because they need their sockets to check names, and each entry of the log passes
+// here.
+import {
+  connect,
+  type Http2Session,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  performServerHandshake,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { Socket } from 'node:net';
+import { unescape as percentDecoded } from 'node:querystring';
+import { TLSSocket } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import { Trailer } from '../../../proto/trailers.ts';
+import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
+import { shortLine } from '../text/plain-text.ts';
+import type { AnsweringCarrier, CallingCarrier, CarrierEvents } from './carrier.ts';
+import type { LaneEnd } from './grpc-wire.ts';
+import { CALLS_PER_CONNECTION_MAX, KEEPALIVE_MS, WINDOW_BYTES } from './limits.ts';
+
+export const LANE_PATH = '/evenkeel.v1.Peers/Lane';
+const CONTENT_TYPE = { 'content-type': 'application/grpc+proto' } as const;
+/** The limits of a lane bound its memory. Node's own 10 MB would end a lane that is busy. */
+const SESSION_OPTIONS = { maxSessionMemory: 64 } as const;
+
+export function callByGrpc(socket: Socket, address: string, events: CarrierEvents): CallingCarrier {
+  const lost = (details: string) => events.onEnd({ code: status.UNAVAILABLE, details });
+  const scheme = socket instanceof TLSSocket ? 'https' : 'http';
+  const session = connect(`${scheme}://${address}`, {
+    ...SESSION_OPTIONS,
+    createConnection: () => socket,
+    settings: { enablePush: false },
+  });
+  session.on('error', (error: Error) => lost(error.message));
+  keepAlive(session, () => lost('no answer to a ping'));
+
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': LANE_PATH,
+    te: 'trailers',
+    ...CONTENT_TYPE,
+  });
+  const readStatus = (headers: IncomingHttpHeaders) => {
+    const end = laneEndOf(headers);
+    if (end !== null) events.onEnd(end);
+  };
+  stream.on('response', readStatus).on('trailers', readStatus);
+  stream.on('error', (error: Error) => lost(error.message));
+  stream.on('close', () => lost('connection closed'));
+  socket.once('close', () => lost('connection closed'));
+  stream.on('data', events.onData);
+  return {
+    write(bytes, onWritten) {
+      stream.write(bytes, (error) => {
+        if (!error) onWritten();
+      });
+    },
+    close() {
+      session.destroy();
+      // A session alone waits for ever for a peer that does not read.
+      socket.destroy();
+    },
+  };
+}
+
+/** Gives `onCall` each call of a lane that comes on this connection. */
+export function answerByGrpc(socket: Socket, onCall: (carrier: AnsweringCarrier) => void): void {
+  const session = performServerHandshake(socket, {
+    ...SESSION_OPTIONS,
+    settings: { maxConcurrentStreams: CALLS_PER_CONNECTION_MAX },
+  });
+  const hangUp = () => void socket.destroy();
+  keepAlive(session, hangUp);
+  session.on('error', hangUp).on('close', hangUp);
+  session.on('stream', (stream, headers) => {
+    const carrier = carrierOf(stream);
+    if (headers[':path'] === LANE_PATH) {
+      onCall(carrier);
+      return;
+    }
+    carrier.listen({ onData: () => {}, onEnd: () => {} });
+    carrier.end({
+      code: status.UNIMPLEMENTED,
+      details: "this port is for servers: ask at the server's address for users",
+    });
+  });
+}
+
+function carrierOf(stream: ServerHttp2Stream): AnsweringCarrier {
+  const canAnswer = () =>
+    !stream.closed && !stream.destroyed && stream.session?.destroyed === false;
+  return {
+    listen({ onData, onEnd }) {
+      const over = () => onEnd({ code: status.OK, details: 'OK' });
+      stream.on('data', onData).on('end', over).on('close', over).on('error', over);
+    },
+    welcome(reply) {
+      if (!canAnswer()) return;
+      stream.session?.setLocalWindowSize(WINDOW_BYTES);
+      stream.session?.settings({ initialWindowSize: WINDOW_BYTES });
+      stream.respond({ ':status': 200, ...CONTENT_TYPE }, { waitForTrailers: true });
+      stream.write(reply);
+    },
+    end(end) {
+      if (!canAnswer()) return;
+      const trailers = trailersOf(end);
+      if (stream.headersSent)
+        stream.once('wantTrailers', () => stream.sendTrailers(trailers)).end();
+      else stream.respond({ ':status': 200, ...CONTENT_TYPE, ...trailers }, { endStream: true });
+    },
+  };
+}
+
+function trailersOf({ code, details, isOtherDisk }: LaneEnd): OutgoingHttpHeaders {
+  return {
+    'grpc-status': code,
+    'grpc-message': encodeURI(shortLine(details, DETAILS_CHARS_MAX)),
+    ...(isOtherDisk === true && { [Trailer.otherDisk]: '1' }),
+  };
+}
+
+/** Gives null for headers that don't end the call. */
+export function laneEndOf(headers: IncomingHttpHeaders): LaneEnd | null {
+  if (headers['grpc-status'] === undefined) return null;
+  return {
+    code: Number(headers['grpc-status']),
+    details: shortLine(percentDecoded(String(headers['grpc-message'] ?? '')), DETAILS_CHARS_MAX),
+    isOtherDisk: headers[Trailer.otherDisk] !== undefined,
+  };
+}
+
+/** Pings until the session ends, and calls `onSilent` if a ping has no answer by the next. */
+function keepAlive(session: Http2Session, onSilent: () => void): void {
+  let isAnswered = true;
+  const timer = setInterval(() => {
+    if (!isAnswered || session.destroyed) {
+      clearInterval(timer);
+      onSilent();
+      return;
+    }
+    isAnswered = false;
+    session.ping((error) => {
+      isAnswered = error === null;
+    });
+  }, KEEPALIVE_MS).unref();
+  session.once('close', () => clearInterval(timer));
+}
