@@ -203,6 +203,8 @@ export class ServerProcess {
       tick: () => this.#guarded(() => this.#core.tick()),
       turn: () =>
         this.#guarded(() => {
+          // Leaders wait for the acks of a flush that has just ended, so these leave first.
+          this.links.flush();
           this.#core.turn();
           this.#peers.followRegistry();
           this.links.flush();
