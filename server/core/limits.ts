@@ -97,8 +97,12 @@ export const LEDGERS_MAX = 4_096;
  */
 export const ID_FILTER_BYTES_MAX = 64 << 20;
 export const ID_FILTER_WINDOW_IDS = 65_536;
-/** Each turn adds this many ids of the books to the filter. */
+/**
+ * The filter gets this many ids of the books at a time, and at most this often. A slice in each turn
+ * would double the time of every request meanwhile.
+ */
 export const ID_FILTER_SLICE_IDS = 2_048;
+export const ID_FILTER_SLICE_MS = 20;
 /**
  * One look-up request carries at most this many ids, and an account-transfers page has at most this
  * many rows.

@@ -13,7 +13,7 @@ import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
 import { startLog } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
-import { ID_FILTER_SLICE_IDS, UNFOLDED_BYTES_MAX } from '../limits.ts';
+import { ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS, UNFOLDED_BYTES_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { StateMachine } from '../replication/group.ts';
 import type { UnitEnvironment } from './environment.ts';
@@ -51,6 +51,7 @@ export class AppliedState implements StateMachine {
   readonly #log: Log;
   #machine: Machine;
   #isFolding = false;
+  #idsDueMs = 0;
   readonly #foldTimer: FoldTimer;
   /**
    * Books that were copied from another replica, from the moment that consensus got their snapshot
@@ -163,7 +164,7 @@ export class AppliedState implements StateMachine {
 
   /** True if `keepUp` has something to do. */
   isDue(nowMs: number): boolean {
-    return this.#machine.wantsIds || this.#foldIsDue(nowMs);
+    return this.#idsAreDue(nowMs) || this.#foldIsDue(nowMs);
   }
 
   /**
@@ -172,10 +173,16 @@ export class AppliedState implements StateMachine {
    */
   keepUp(membership: Membership): void {
     const machine = this.#machine;
-    if (machine.wantsIds) {
+    const nowMs = this.#env.clock.monotonicMs();
+    if (this.#idsAreDue(nowMs)) {
       machine.takeIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
+      this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
     }
-    if (this.#foldIsDue(this.#env.clock.monotonicMs())) this.fold(membership);
+    if (this.#foldIsDue(nowMs)) this.fold(membership);
+  }
+
+  #idsAreDue(nowMs: number): boolean {
+    return this.#machine.wantsIds && nowMs >= this.#idsDueMs;
   }
 
   #foldIsDue(nowMs: number): boolean {
