@@ -58,18 +58,18 @@ export class IdRuns {
   timestampsOf(ids: Uint32Array, stride: number): Uint32Array {
     const timestamps = new Uint32Array((ids.length / stride) * 2);
     let run: Uint32Array | null = null;
-    // No other run lies between the id that was asked for last and the end of its run.
-    let asked = -1;
-    for (let at = 0, to = 0; at < ids.length; at += stride, to += 2) {
-      const isPast = run !== null && greater(ids, at, run, run.length - ENTRY_WORDS);
-      if (asked < 0 || isPast || greater(ids, asked, ids, at)) {
+    // In ascending order each run is read once, and after the last run nothing is.
+    const places = Array.from({ length: ids.length / stride }, (_, i) => i * stride);
+    places.sort((a, b) => Number(greater(ids, a, ids, b)) - Number(greater(ids, b, ids, a)));
+    for (const at of places) {
+      if (run === null || greater(ids, at, run, run.length - ENTRY_WORDS))
         run = this.reaching(ids, at);
-        asked = at;
-      }
-      const entry = run === null ? -1 : placeAfter(run, ids, at) - ENTRY_WORDS;
-      if (entry < 0 || !equal(run!, entry, ids, at)) continue;
-      timestamps[to] = run![entry + ENTRY_TIMESTAMP]!;
-      timestamps[to + 1] = run![entry + ENTRY_TIMESTAMP + 1]!;
+      if (run === null) break;
+      const entry = placeAfter(run, ids, at) - ENTRY_WORDS;
+      if (entry < 0 || !equal(run, entry, ids, at)) continue;
+      const to = (at / stride) * 2;
+      timestamps[to] = run[entry + ENTRY_TIMESTAMP]!;
+      timestamps[to + 1] = run[entry + ENTRY_TIMESTAMP + 1]!;
     }
     return timestamps;
   }
