@@ -201,21 +201,21 @@ export function endOf(reader: BinaryReader): number {
   return reader.pos + length;
 }
 
+/** Numbers are put together here, since each step of arithmetic on a bigint makes a new one. */
+const WIDE_BYTES = 16;
+const WIDE = new DataView(new ArrayBuffer(WIDE_BYTES));
+
 export function u64(reader: BinaryReader): bigint {
-  const low = reader.fixed32();
-  return (BigInt(reader.fixed32()) << 32n) | BigInt(low);
+  WIDE.setUint32(4, reader.fixed32());
+  WIDE.setUint32(0, reader.fixed32());
+  return WIDE.getBigUint64(0);
 }
 
 export function u128(reader: BinaryReader): bigint {
   const bytes = reader.bytes();
-  let value = 0n;
-  let at = 0;
-  while (at < bytes.length) {
-    const head = (bytes.length - at) % 6 || 6;
-    let part = 0;
-    for (let i = 0; i < head; i += 1) part = part * 256 + bytes[at + i]!;
-    value = at === 0 ? BigInt(part) : (value << 48n) | BigInt(part);
-    at += head;
-  }
-  return value;
+  const zeros = WIDE_BYTES - bytes.length;
+  if (zeros < 0) throw new Error(`a number of ${bytes.length} bytes`);
+  for (let at = 0; at < WIDE_BYTES; at += 1) WIDE.setUint8(at, at < zeros ? 0 : bytes[at - zeros]!);
+  const low = WIDE.getBigUint64(8);
+  return zeros >= 8 ? low : (WIDE.getBigUint64(0) << 64n) | low;
 }

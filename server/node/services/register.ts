@@ -46,6 +46,8 @@ import { type Feeds, WatchStreams } from './watch.ts';
 
 export const SERVER_OPTIONS: ServerOptions = {
   interceptors: [plainStatuses],
+  // Nobody can ask for its records, which cost each call and each message.
+  'grpc.enable_channelz': 0,
   'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
   'grpc.max_concurrent_streams': CALLS_PER_CONNECTION_MAX,
   'grpc-node.flow_control_window': WINDOW_BYTES,
