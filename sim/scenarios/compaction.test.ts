@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { Books } from '../../server/core/books/books.ts';
+import { COMPACT_MS } from '../../server/core/limits.ts';
 import { Compaction } from '../../server/core/replication/compaction.ts';
 import type { Group } from '../../server/core/replication/group.ts';
 import { LogRun, seededRandom } from '../testing/log-run.ts';
@@ -8,39 +9,46 @@ import { LogRun, seededRandom } from '../testing/log-run.ts';
 const ENTRIES = 20;
 const ENTRY_BYTES = 100;
 
-/**
- * The log still holds this index after a compaction with room for one entry, all of them applied.
- */
-function firstKept(given: {
+interface Given {
+  readonly stored?: number;
   readonly durable?: number;
   readonly pinned?: number;
   readonly match?: number;
-}): number {
+  readonly neededEntries?: number;
+}
+
+/** The log still holds this index after a tick in each of the states. It has room for one entry. */
+function firstKept(...states: Given[]): number {
+  let given: Given;
   const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 20, cacheBytes: 0 });
   for (let index = 1; index <= ENTRIES; index++) {
     const payload = new Uint8Array(ENTRY_BYTES);
     run.write({ unit: 1, entry: { index, term: 1, kind: 1, payload } });
   }
   const books = {
-    index: () => ENTRIES,
+    index: () => given.stored ?? ENTRIES,
     sync: (done: (error: null, durable: number) => void) => done(null, given.durable ?? ENTRIES),
   } as unknown as Books;
-  const peers = [{ recentlyActive: true, match: given.match ?? ENTRIES }];
+  const peer = () => ({ recentlyActive: true, match: given.match ?? ENTRIES });
   const group = {
-    raft: { role: 'leader', status: () => ({ peers }) },
+    raft: { role: 'leader', status: () => ({ peers: [peer()] }) },
     membershipAt: () => votersOnly([1, 2, 3]),
   } as unknown as Group;
   const options = {
     unit: 1,
     books,
     keepBytes: ENTRY_BYTES,
-    neededBytesMax: 4 * ENTRY_BYTES,
+    neededBytesMax: (states[0]!.neededEntries ?? 4) * ENTRY_BYTES,
     pinnedAt: () => given.pinned ?? null,
   };
   const fatal = (error: Error) => {
     throw error;
   };
-  new Compaction({ ...options, fatal }, run.log, group).tick(1e9);
+  const compaction = new Compaction({ ...options, fatal }, run.log, group);
+  for (const [i, state] of states.entries()) {
+    given = state;
+    compaction.tick(i * COMPACT_MS);
+  }
   return run.log.unit(1).firstIndex();
 }
 
@@ -62,5 +70,15 @@ describe('compaction', () => {
   it('C127 keeps what a peer in touch lacks, within bounds', () => {
     expect(firstKept({ match: 17 })).toBe(18);
     expect(firstKept({ match: 0 })).toBeGreaterThan(1);
+  });
+
+  it.each<[string, Given]>([
+    ['books that lag', { stored: 0 }],
+    ['books that are not durable', { durable: 0 }],
+    ['a peer that lags', { match: 0, neededEntries: ENTRIES }],
+    ['a copy of the books', { pinned: 0, neededEntries: ENTRIES }],
+  ])('lets go of what it has kept for %s, though the log grows no more', (_, before) => {
+    expect(firstKept(before)).toBe(1);
+    expect(firstKept(before, {})).toBe(ENTRIES);
   });
 });

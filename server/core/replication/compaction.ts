@@ -29,8 +29,8 @@ export class Compaction {
   readonly #group: Group;
   #dueMs = 0;
   #syncing = false;
-  /** The log ended at this index when its entries were last examined. */
-  #lookedAt = 0;
+  /** When the log ended at `last`, the entries up to these lay beyond each of the two sizes. */
+  #beyond = { last: 0, kept: 0, neededAtMost: 0 };
 
   constructor(options: CompactionOptions, log: Log, group: Group) {
     this.#options = options;
@@ -46,12 +46,8 @@ export class Compaction {
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs || this.#syncing) return;
     this.#dueMs = nowMs + COMPACT_MS;
-    const stored = this.#log.unit(this.#options.unit);
-    const last = stored.lastIndex();
-    // Finding what may go means reading the sizes of all entries, so that waits until the log has
-    // grown by a sixteenth.
-    if ((last - this.#lookedAt) * 16 < last - stored.firstIndex()) return;
-    this.#lookedAt = last;
+    this.#measure();
+    // Books, peers and copies move on while the log stands still, so they are looked at each time.
     if (!this.#isWorthIt(this.#wanted(this.#options.books.index()))) return;
     this.#syncing = true;
     this.#options.books.sync((error, durableIndex) => {
@@ -59,6 +55,18 @@ export class Compaction {
       if (error !== null) this.#options.fatal(error);
       else this.#compact(this.#wanted(durableIndex));
     });
+  }
+
+  /** This reads the sizes of all entries, so it waits until the log has grown by a sixteenth. */
+  #measure(): void {
+    const { unit, keepBytes, neededBytesMax } = this.#options;
+    const stored = this.#log.unit(unit);
+    const last = stored.lastIndex();
+    if ((last - this.#beyond.last) * 16 < last - stored.firstIndex()) return;
+    const kept = stored.firstIndexWithin(keepBytes) - 1;
+    const isLonger = kept >= stored.firstIndex();
+    const neededAtMost = isLonger ? stored.firstIndexWithin(neededBytesMax) - 1 : kept;
+    this.#beyond = { last, kept, neededAtMost };
   }
 
   #compact(index: number): void {
@@ -77,13 +85,9 @@ export class Compaction {
 
   /** The last index that may be dropped. */
   #wanted(durableIndex: number): number {
-    const { unit, keepBytes, neededBytesMax } = this.#options;
-    const stored = this.#log.unit(unit);
-    const kept = stored.firstIndexWithin(keepBytes) - 1;
-    if (kept < stored.firstIndex()) return kept;
+    const { kept, neededAtMost } = this.#beyond;
+    if (kept < this.#log.unit(this.#options.unit).firstIndex()) return kept;
     const needed = Math.min(this.#matchedByAll(), this.#options.pinnedAt() ?? kept);
-    if (needed >= kept) return Math.min(kept, durableIndex);
-    const neededAtMost = stored.firstIndexWithin(neededBytesMax) - 1;
     return Math.min(kept, Math.max(needed, neededAtMost), durableIndex);
   }
 
