@@ -156,6 +156,8 @@ export function handler(
     const finish = (error: unknown, encode?: () => Buffer) => {
       if (finished) return;
       finished = true;
+      // A call lives until V8's next full collection, and would keep all of its request alive.
+      handle = null;
       if (encode === undefined) refuse(error);
       else answer(encode);
       place?.leave(encode !== undefined);
