@@ -29,12 +29,15 @@ export class Call {
   /** The server's headers, once they have come. */
   headers: http2.IncomingHttpHeaders = {};
   readonly #stream: ClientHttp2Stream | null;
-  readonly #events: CallEvents;
+  /**
+   * This is null once the call has ended. The stream lives until V8's next full collection, and would
+   * else keep the caller's answer alive.
+   */
+  #events: CallEvents | null;
   readonly #connection: CallConnection;
   readonly #frames = new FrameReader();
   #status: CallEnd | null = null;
   #readEnded = false;
-  #ended = false;
   #isWaiting = false;
 
   /** `open` throws if the connection takes no more calls. */
@@ -70,7 +73,7 @@ export class Call {
 
   /** Tells whether an answer is due. The silence of the server is watched only then. */
   set isWaiting(isWaiting: boolean) {
-    if (this.#isWaiting === isWaiting || this.#ended) return;
+    if (this.#isWaiting === isWaiting || this.#events === null) return;
     this.#isWaiting = isWaiting;
     if (isWaiting) this.#connection.pulse.wait();
     else this.#connection.pulse.served();
@@ -78,7 +81,7 @@ export class Call {
 
   /** Writes one or more messages, each after its header. */
   write(framed: Buffer): void {
-    if (!this.#ended) this.#stream?.write(framed);
+    if (this.#events !== null) this.#stream?.write(framed);
   }
 
   /** Tells the server that no message follows. Answers still come. */
@@ -98,7 +101,7 @@ export class Call {
   /** Ends the call. None of its events is called any more. */
   cancel(): void {
     this.isWaiting = false;
-    this.#ended = true;
+    this.#events = null;
     this.#stream?.close(http2.constants.NGHTTP2_CANCEL);
   }
 
@@ -118,7 +121,7 @@ export class Call {
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#ended) return;
+    if (this.#events === null) return;
     this.#connection.pulse.answered();
     try {
       this.#frames.push(chunk, this.#onMessage);
@@ -128,7 +131,7 @@ export class Call {
   }
 
   readonly #onMessage = (message: Buffer): void => {
-    if (!this.#ended) this.#events.onMessage(message);
+    this.#events?.onMessage(message);
   };
 
   /** Trailers and the end of the data come in either order. */
@@ -144,8 +147,9 @@ export class Call {
   }
 
   #end(end: CallEnd): void {
-    if (this.#ended) return;
+    const events = this.#events;
+    if (events === null) return;
     this.cancel();
-    this.#events.onEnd(end);
+    events.onEnd(end);
   }
 }
