@@ -73,6 +73,21 @@ describe.each(Object.entries(CALLS))('%s, refused since all disks are full', (_,
   });
 });
 
+it('names the cause of an unknown outcome, though the last try ran out of time', async () => {
+  const server = await new FakeServer().start();
+  onTestFinished(() => server.kill());
+  server.unary.CreateTransfers = () => {
+    if (server.silent) return {};
+    server.silent = true;
+    throw OLDER;
+  };
+  const client = new EvenkeelClient({ addresses: [server.address], retryWindowMs: 800 });
+  onTestFinished(() => client.close());
+  const error = await client.createTransfers([TRANSFER]).catch((reason: unknown) => reason);
+  expect(error).toMatchObject({ code: 'outcome_unknown' });
+  expect(String(error)).toContain(FULL);
+});
+
 it.each([
   [{ tookMs: 5, pauseMs: 20 }, false],
   [{ tookMs: 5, pauseMs: 950 }, true],

@@ -22,6 +22,9 @@ import { TIMER_MS_MAX } from './options.ts';
 import type { Servers } from './servers.ts';
 import type { Turns } from './turns.ts';
 
+/** A timer may fire this long before its time. */
+const TIMER_EARLY_MS = 5;
+
 export interface UnaryOptions {
   readonly servers: Servers;
   readonly retryWindowMs: number;
@@ -91,9 +94,12 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     }
     const final = finalError(end, address, call.writes && mayBeDone);
     if (final !== null) throw final;
+    const reason = reasonOf(address, end);
+    // A try that the deadline has cut short says less than the one that left the outcome unknown.
+    const isCutShort = performance.now() >= deadlineMs - TIMER_EARLY_MS;
+    if (!(call.writes && mayBeDone && isCutShort)) lastReason = reason;
     mayBeDone ||= !isUnbegun(end);
-    lastReason = reasonOf(address, end);
-    if (!signal.aborted) servers.failed(address, lastReason.text);
+    if (!signal.aborted) servers.failed(address, reason.text);
     const distrust = servers.distrust(failures + 1);
     if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
     const delayMs = servers.delayMs(failures + 1, end.retryAfterMs);
