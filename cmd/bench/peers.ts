@@ -1,4 +1,4 @@
-import { accessSync, constants, writeFileSync } from 'node:fs';
+import { accessSync, constants, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import { pageOf } from '../../bench/peers/page.ts';
@@ -71,7 +71,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   if (sqlite && !plan.replicas.includes(1)) {
     throw new MisuseError('SQLite has one replica: add 1 to --replicas, or leave out --sqlite');
   }
-  if (flags.report !== undefined) checkReportFolder(dirname(flags.report));
+  if (flags.report !== undefined) checkReportFile(flags.report);
   const report = await runBench(
     flags,
     signal,
@@ -117,12 +117,16 @@ function parseChoices<T extends string | number>(
   return [...new Set(chosen)];
 }
 
-function checkReportFolder(folder: string): void {
+function checkReportFile(file: string): void {
+  const folder = dirname(file);
   try {
-    accessSync(folder, constants.W_OK);
+    // With the slash a file is refused in the place of a folder.
+    accessSync(`${folder}/`, constants.W_OK);
   } catch (cause) {
     throw new MisuseError(`--report: can't write into '${folder}', name another folder`, { cause });
   }
+  if (statSync(file, { throwIfNoEntry: false })?.isDirectory())
+    throw new MisuseError(`--report: '${file}' is a folder, name a file`);
 }
 
 /** Each field of a plan has a flag of its name. */

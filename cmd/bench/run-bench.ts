@@ -47,7 +47,7 @@ export async function runBench<Report>(
   bench: (common: Common) => Promise<Report>,
   describe: (report: Report) => string,
 ): Promise<Report> {
-  const dataDir = mkdtempSync(join(flags.data, 'evenkeel-bench-'));
+  const dataDir = folderIn(flags.data);
   const onCluster = (progress: Progress) =>
     bench({
       dataDir,
@@ -63,6 +63,14 @@ export async function runBench<Report>(
     throw error;
   } finally {
     rmSync(dataDir, { recursive: true, force: true });
+  }
+}
+
+function folderIn(parent: string): string {
+  try {
+    return mkdtempSync(join(parent, 'evenkeel-bench-'));
+  } catch (cause) {
+    throw new MisuseError(`--data: can't write into '${parent}', name another folder`, { cause });
   }
 }
 

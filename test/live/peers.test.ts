@@ -1,4 +1,4 @@
-import { chmodSync, readdirSync, readFileSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PeersReport } from '../../bench/peers/report.ts';
@@ -44,3 +44,19 @@ test(
   },
   BUDGET_MS,
 );
+
+test.for([
+  ['--report', '.', 'is a folder'],
+  ['--report', 'plain/peers.html', "can't write into"],
+  ['--data', 'plain', "can't write into"],
+] as const)('%s %s is refused before anything runs', async ([flag, path, why]) => {
+  const folder = tempFolder(onTestFinished);
+  writeFileSync(join(folder, 'plain'), '');
+  const { code, stdout, stderr } = await run(onTestFinished, [
+    ...`bench peers ${SHORT}`.split(' '),
+    `${flag}=${join(folder, path)}`,
+  ]);
+  expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
+  expect(stderr).toContain(`${flag}: `);
+  expect(stderr).toContain(why);
+});
