@@ -5,8 +5,8 @@ export interface IdFilterOptions {
   /** The filter takes no more memory than this; beyond it more ids are looked up in the books. */
   readonly bytesMax: number;
   /**
-   * The filter is made once, of so many ids in a row that are asked for, more than one in WORTH is
-   * in doubt.
+   * The ids that are asked for are counted in windows of this size. The filter is made as soon as
+   * more than one in WORTH of a window is in doubt.
    */
   readonly windowIds: number;
 }
@@ -75,10 +75,9 @@ export class LeftIds {
     if (this.#filter !== null) return;
     this.#asked += 1;
     if (isInDoubt) this.#doubted += 1;
-    if (this.#asked < this.#options.windowIds) return;
-    if (this.#doubted * WORTH > this.#asked) {
-      this.#filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);
-    }
+    const { windowIds, bytesMax } = this.#options;
+    if (this.#doubted * WORTH > windowIds) this.#filter = new IdFilter(this.#hashSeed, bytesMax);
+    if (this.#asked < windowIds) return;
     this.#asked = 0;
     this.#doubted = 0;
   }
