@@ -14,6 +14,8 @@ export interface BenchOptions extends OnClusterOptions {
   readonly crossings: number;
   readonly seconds: number;
   readonly audit: boolean;
+  /** The latency is measured at this rate, or else at 70 % of the highest. */
+  readonly latencyPerSecond?: number;
 }
 
 /** The `--json` line holds exactly this. */
@@ -25,7 +27,9 @@ export interface BenchReport {
   readonly crossings: number;
   readonly audit: 'on' | 'off';
   readonly transfers_per_second: number;
-  /** The latency at 70 % of that rate, from the time each request was due. */
+  /** This is 70 % of that rate, unless another was asked for. */
+  readonly latency_at_per_second: number;
+  /** The latency at that rate, from the time each request was due. */
   readonly latency_ms: Latency;
   /** The CPU time of all servers, without the client. */
   readonly cpu_seconds_per_million: number;
@@ -78,8 +82,9 @@ async function measure(
   const after = usage(cluster);
   const perSecond = answered / tookSeconds;
 
-  progress(`latency at ${LATENCY_LOAD * 100} % of that, for ${seconds} s`);
-  const latencies = await loadAtRate(load, perSecond * LATENCY_LOAD);
+  const { latencyPerSecond = Math.round(perSecond * LATENCY_LOAD) } = options;
+  progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);
+  const latencies = await loadAtRate(load, latencyPerSecond);
   await views.untilLevel(CAUGHT_UP_MS_MAX);
   return {
     zones,
@@ -89,6 +94,7 @@ async function measure(
     crossings,
     audit: options.audit ? 'on' : 'off',
     transfers_per_second: Math.round(perSecond),
+    latency_at_per_second: latencyPerSecond,
     latency_ms: latencyOf(latencies),
     cpu_seconds_per_million: round(((after.cpu - before.cpu) / answered) * 1e6),
     bytes_on_disk_per_transfer: Math.round((after.disk - before.disk) / zones / answered),

@@ -34,6 +34,7 @@ interface Flags extends LoadFlags, FolderFlags {
   readonly batch: string;
   readonly crossings: string;
   readonly seconds: string;
+  readonly rate?: string;
   readonly audit: string;
 }
 
@@ -56,6 +57,10 @@ export function register(program: Command): void {
     )
       .option('--crossings <share>', 'share of transfers between units, 0 to 1', '0.1')
       .option('--seconds <n>', 'how long each of the two measurements takes', '60')
+      .option(
+        '--rate <n>',
+        'transfers a second at which latency is measured (default: 70 % of the highest)',
+      )
       .option(
         '--audit <on|off>',
         'whether servers keep the audit log, as they do by default',
@@ -95,6 +100,9 @@ async function bench(flags: Flags, signal: AbortSignal): Promise<void> {
     batch: parseWhole('--batch', flags.batch, 8_190, 1),
     ...loadOf(flags, 256),
     seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
+    ...(flags.rate !== undefined && {
+      latencyPerSecond: parseWhole('--rate', flags.rate, 1_000_000, 1),
+    }),
   };
   await runBench(flags, signal, (common) => benchTransfers({ ...options, ...common }), describe);
 }
@@ -104,7 +112,7 @@ function describe(report: BenchReport): string {
   return [
     `${report.transfers_per_second.toLocaleString('en-US')} durable transfers/s`,
     `  ${report.zones} zones, ${report.units} units, ${report.batch} a request, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
-    `  latency at 70 % of that: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
+    `  latency at ${report.latency_at_per_second.toLocaleString('en-US')}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
     `  ${report.cpu_seconds_per_million} CPU seconds of the servers a million transfers`,
     `  ${report.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,
     ...(report.audit === 'on'
