@@ -12,6 +12,7 @@ export { footprintOf } from './cost/footprint.ts';
 export { measure } from './cost/measure.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay } from './days/close.ts';
+export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export type { ClosedDay } from './diary/diary.ts';
 export { type Charter, formatRate, parseCharter, parseRate } from './institution/charter.ts';

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { daysFrom, partsOf } from '../bank/basics/dates.ts';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import { totalsOf } from '../bank/days/totals.ts';
@@ -14,6 +14,8 @@ import {
   repay,
   standingOf,
   TransferCode,
+  WorkPace,
+  workDays,
 } from '../bank/index.ts';
 import { id } from '../client/index.ts';
 import { statementOn } from '../cmd/ledger/by-day.ts';
@@ -247,6 +249,20 @@ it('customers draw, repay and pay each other while days close, and each entry li
     const idsOf = (rows: typeof whole) => rows.map((row) => String(row.id)).sort();
     expect(idsOf(days.flat())).toEqual(idsOf(whole));
   }
+});
+
+describe('work at a pace', () => {
+  it('takes a turn for each loan that it reads, and for each that it charges', async () => {
+    const { institution, close, lend } = await newBank();
+    await Promise.all([lend(1_000_00n, 1, 2), lend(1_000_00n, 2, 2), lend(1_000_00n, 2, 9)]);
+    await close(0);
+    const pace = new WorkPace();
+    const spies = [pace.reads, pace.charges].map((turns) => vi.spyOn(turns, 'wait'));
+    const worked = await Array.fromAsync(workDays(institution, () => {}, pace));
+    expect(worked).toMatchObject([{ loans: 3, charges: 2 }]);
+    const taken = spies.map(({ mock }) => mock.calls.reduce((sum, [count]) => sum + count, 0));
+    expect(taken).toEqual([3, 2]);
+  });
 });
 
 describe('books that somebody has meddled with', () => {

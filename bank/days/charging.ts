@@ -4,13 +4,16 @@ import { inParallel } from '../basics/in-parallel.ts';
 import type { Present } from '../institution/institution.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
-import { BATCH_LOANS, type Uncharged, unchargedOf } from '../loans/uncharged.ts';
+import { type Uncharged, unchargedOf } from '../loans/uncharged.ts';
+import type { Turns } from './pace.ts';
 
 /**
  * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
  * would only stand in the same queues as the customers.
  */
 const BATCHES_AT_ONCE = 2;
+/** A server reads a batch's statements in one go, and its customers wait meanwhile. */
+const LOANS_A_BATCH = 128;
 
 /** Charges loans through a day, in batches of one unit each, while further ones are being found. */
 export class Charging {
@@ -20,13 +23,15 @@ export class Charging {
   readonly refusals = { count: 0, first: '' };
   readonly #day: Day;
   readonly #present: Present;
+  readonly #turns: Turns | undefined;
   readonly #gathered = new Map<number, Loan[]>();
   readonly #underWay = new Set<Promise<void>>();
   readonly #errors: unknown[] = [];
 
-  constructor(day: Day, present: Present) {
+  constructor(day: Day, present: Present, turns?: Turns) {
     this.#day = day;
     this.#present = present;
+    this.#turns = turns;
   }
 
   /** Waits while enough is under way, and rejects if an earlier batch has failed. */
@@ -35,7 +40,7 @@ export class Charging {
       const { unit } = loan;
       const batch = this.#gathered.get(unit) ?? [];
       this.#gathered.set(unit, batch);
-      if (batch.push(loan) < BATCH_LOANS) continue;
+      if (batch.push(loan) < LOANS_A_BATCH) continue;
       this.#gathered.delete(unit);
       await this.#begin(batch);
     }
@@ -49,6 +54,7 @@ export class Charging {
   }
 
   async #begin(batch: readonly Loan[]): Promise<void> {
+    await this.#turns?.wait(batch.length);
     while (this.#underWay.size >= BATCHES_AT_ONCE) await Promise.race(this.#underWay);
     if (this.#errors.length > 0) throw this.#errors[0];
     const charged: Promise<void> = unchargedOf(batch, this.#present.today)

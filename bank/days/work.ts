@@ -6,6 +6,7 @@ import type { Institution, Present } from '../institution/institution.ts';
 import { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { Charging } from './charging.ts';
+import type { WorkPace } from './pace.ts';
 import { DayInterest, type Total } from './totals.ts';
 
 export interface WorkedDay {
@@ -26,14 +27,16 @@ export async function firstUnworkedDay({ diary, firstDay }: Institution): Promis
 /**
  * Books the totals and the charges of all closed days that lack them, in order. Several runners may
  * do so at once, and one that has died is simply started again. `tell` hears how many loans are done.
+ * Without a pace the work goes as fast as the servers answer.
  */
 export async function* workDays(
   institution: Institution,
   tell: (day: Day, loans: number) => void = () => {},
+  pace?: WorkPace,
 ): AsyncGenerator<WorkedDay> {
   const present = await institution.present();
   for (let day = await firstUnworkedDay(institution); day < present.today; day += 1) {
-    const worked = await workDay(institution, present, day, (loans) => tell(day, loans));
+    const worked = await workDay(institution, present, day, (loans) => tell(day, loans), pace);
     await institution.diary.enter(day, 'the work', [workedEntry(day)]);
     yield worked;
   }
@@ -44,10 +47,11 @@ async function workDay(
   present: Present,
   day: Day,
   tell: (loans: number) => void,
+  pace: WorkPace | undefined,
 ): Promise<WorkedDay> {
   const interest = new DayInterest(present.terms, day);
   const dueDate = partsOf(day + 1).date;
-  const charging = new Charging(day, present);
+  const charging = new Charging(day, present, pace?.charges);
   const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
     const due: Loan[] = [];
@@ -61,6 +65,7 @@ async function workDay(
     }
     await charging.add(due);
     tell(seen.loans);
+    await pace?.reads.wait(accounts.length);
   });
   await charging.finish();
   if (seen.accounts === 0) await assertNoLoans(institution, day);

@@ -20,7 +20,7 @@ import { daysOf, type RunnerOptions, runRounds } from './runner.ts';
 
 export interface DayBenchOptions
   extends OnClusterOptions,
-    Pick<RunnerOptions, 'seconds'>,
+    Pick<RunnerOptions, 'seconds' | 'rates'>,
     Omit<CustomersTask, 'ledger'> {
   readonly checks: boolean;
 }

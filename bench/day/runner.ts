@@ -4,9 +4,12 @@ import {
   type Day,
   formatDay,
   type Institution,
+  type Rates,
   TransferCode,
+  WorkPace,
   workDays,
 } from '../../bank/index.ts';
+import { giveWayToServers } from '../../server/node/priority.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Rounds, type Span, spanOf } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -15,6 +18,7 @@ export interface RunnerOptions extends Pick<OnClusterOptions, 'progress' | 'onWa
   readonly plan: Plan;
   /** In each round the customers are alone for this long. */
   readonly seconds: number;
+  readonly rates: Rates;
 }
 
 export interface Timeline {
@@ -33,6 +37,8 @@ const CUTS_A_SECOND = 4;
 const BETWEEN_CUTS_MS = 200;
 /** The servers still write what a phase has left them, which must not count as customers alone. */
 const REST_SHARE = 0.4;
+/** Servers that still compile would slow the first phase alone, and so flatter all ratios. */
+const WARM_UP_TIMES = 6;
 
 /** Says how many business days `runRounds` closes. */
 export function daysOf({ plan, seconds }: RunnerOptions): number {
@@ -45,6 +51,9 @@ export function daysOf({ plan, seconds }: RunnerOptions): number {
  */
 export async function runRounds(runner: Institution, options: RunnerOptions): Promise<Timeline> {
   const { plan, seconds, progress, onWait, signal } = options;
+  // The customers' thread is running by now, and keeps its priority.
+  giveWayToServers();
+  const pace = new WorkPace(options.rates);
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
   const leaveAlone = async () => {
@@ -60,7 +69,7 @@ export async function runRounds(runner: Institution, options: RunnerOptions): Pr
     await cut();
     let loans = 0;
     const span = await spanOf(async () => {
-      for await (const worked of workDays(runner, tell)) loans = worked.loans;
+      for await (const worked of workDays(runner, tell, pace)) loans = worked.loans;
     });
     const charges = await chargesThrough(runner, done.lastDay);
     done.charges += charges;
@@ -72,7 +81,7 @@ export async function runRounds(runner: Institution, options: RunnerOptions): Pr
   };
 
   progress('warming up');
-  await pause(seconds * 1_000);
+  await pause(seconds * WARM_UP_TIMES * 1_000);
   const [alone, reading, charging]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`reading and charging, round ${round} of ${plan.rounds}`);

@@ -1,28 +1,42 @@
-import { BankError, formatDay, type Institution, workDays } from '../../bank/index.ts';
+import {
+  BankError,
+  type Day,
+  formatDay,
+  type Institution,
+  type Rates,
+  WorkPace,
+  workDays,
+} from '../../bank/index.ts';
+import { giveWayToServers } from '../../server/node/priority.ts';
 import { Progress } from '../terminal/progress.ts';
 import { toJson } from '../terminal/show.ts';
 import { counted, forEach, type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';
 
+/** A runner may share its machine with a server, whose customers come first. */
 export function runDays(
   institutions: readonly Institution[],
+  rates: Rates,
   flags: InstitutionsFlags,
 ): Promise<void> {
+  giveWayToServers();
+  const pace = new WorkPace(rates);
   const progress = new Progress({ plain: true });
   progress.step('working out interest');
-  return forEach(institutions, flags, (institution) => run(institution, flags, progress));
+  return forEach(institutions, flags, (institution) => run(institution, pace, flags, progress));
 }
 
 async function run(
   institution: Institution,
+  pace: WorkPace,
   { json }: InstitutionsFlags,
   progress: Progress,
 ): Promise<void> {
   const name = institution.ledger.currency;
   const refused = { count: 0, first: '' };
   let days = 0;
-  for await (const worked of workDays(institution, (day, loans) =>
-    progress.update(`${name} ${formatDay(day)}: ${loans} loans are done`),
-  )) {
+  const tell = (day: Day, loans: number) =>
+    progress.update(`${name} ${formatDay(day)}: ${loans} loans are done`);
+  for await (const worked of workDays(institution, tell, pace)) {
     const { loans, charges, totals, refusals } = worked;
     const day = formatDay(worked.day);
     const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);

@@ -10,6 +10,7 @@ import {
   parseDay,
 } from '../../bank/index.ts';
 import { withClient } from '../cluster/connect.ts';
+import { parseRates, type RateFlags, withRates } from '../terminal/day-rates.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
 import { asList } from '../terminal/list.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -25,7 +26,7 @@ import {
   withInstitutions,
 } from './institutions.ts';
 
-interface CloseFlags extends InstitutionsFlags {
+interface CloseFlags extends InstitutionsFlags, RateFlags {
   readonly withMissed?: true;
   readonly cutOnly?: true;
 }
@@ -35,20 +36,26 @@ export function register(program: Command): void {
     .command('day')
     .description("close business days, book their interest, check an institution's books");
   withInstitutions(
-    day
-      .command('close <date>')
+    withRates(day.command('close <date>'))
       .description('end a business day by a cut over all units, then book its interest and charges')
       .option('--with-missed', 'close earlier dates that are still open too, by the same cut')
       .option('--cut-only', "leave interest and charges to 'evenkeel day run'"),
   ).action((date: string, flags: CloseFlags) => {
     const asked = parseDay('date', date);
-    return forInstitutions(flags, (all) => close(all, asked, flags));
+    const rates = parseRates(flags);
+    return forInstitutions(flags, async (all) => {
+      await close(all, asked, flags);
+      if (!flags.cutOnly) await runDays(all, rates, flags);
+    });
   });
   withInstitutions(
-    day
-      .command('run')
-      .description('book the interest and charges of all closed days that lack them'),
-  ).action((flags: InstitutionsFlags) => forInstitutions(flags, (all) => runDays(all, flags)));
+    withRates(day.command('run')).description(
+      'book the interest and charges of all closed days that lack them',
+    ),
+  ).action((flags: InstitutionsFlags & RateFlags) => {
+    const rates = parseRates(flags);
+    return forInstitutions(flags, (all) => runDays(all, rates, flags));
+  });
   withInstitutions(
     asList(day.command('status')).description('show the open day, and how far the work has come'),
   ).action((flags: InstitutionsFlags) => forInstitutions(flags, (all) => status(all, flags)));
@@ -91,7 +98,6 @@ async function close(all: readonly Institution[], day: Day, flags: CloseFlags): 
         : `${institution.ledger.currency} ${formatDay(day)}: ${isNew ? 'closed' : 'was closed already'} at ${timeText(enteredTimestamp)}, by the cut of epoch ${epoch}`,
     );
   }
-  if (!flags.cutOnly) await runDays(all, flags);
 }
 
 async function status(all: readonly Institution[], flags: InstitutionsFlags): Promise<void> {

@@ -3,13 +3,14 @@ import type { ComparedPhase, Phase } from '../../bench/day/phases.ts';
 import { type Plan, ROUNDS_MAX } from '../../bench/day/plan.ts';
 import { benchDay, type DayBenchReport } from '../../bench/day/run.ts';
 import { coloured } from '../terminal/colour.ts';
+import { parseRates, type RateFlags, withRates } from '../terminal/day-rates.ts';
 import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { parseShare, parseWhole } from '../terminal/parse.ts';
 import { table } from '../terminal/show.ts';
 import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
 
-interface Flags extends FolderFlags {
+interface Flags extends FolderFlags, RateFlags {
   readonly borrowers: string;
   readonly due?: string;
   readonly rate: string;
@@ -24,8 +25,7 @@ const DUE_DEFAULT = 30_000;
 
 export function register(bench: Command): void {
   withFolder(
-    bench
-      .command('day')
+    withRates(bench.command('day'))
       .description("what a bank's cut, interest and charges cost customers, and how fast they are")
       .option('--borrowers <n>', 'each has a loan of five accounts', '200000')
       .option(
@@ -49,6 +49,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     seconds: parseWhole('--seconds', flags.seconds, 60, 1),
     units: parseWhole('--units', flags.units, 64, 1),
     checks: flags.check,
+    rates: parseRates(flags),
   };
   const { ok } = await runBench(
     flags,

@@ -10,12 +10,18 @@ import { setPriority } from 'node:os';
  */
 const WORK_NICENESS = 5;
 const COMPILER_NICENESS = 10;
+const LOWEST_NICENESS = 19;
 const CALLING_THREAD = 0;
 const THREADS = '/proc/self/task';
 
 /** Lowers the priority of the calling thread. */
 export function workInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, WORK_NICENESS));
+}
+
+/** Leaves the calling thread only the processor time that no server on its machine wants. */
+export function giveWayToServers(): void {
+  if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, LOWEST_NICENESS));
 }
 
 /** Lowers the priority of V8's threads, which compile for a server's first minutes under load. */
