@@ -104,6 +104,12 @@ async function bench(flags: Flags, signal: AbortSignal): Promise<void> {
       latencyPerSecond: parseWhole('--rate', flags.rate, 1_000_000, 1),
     }),
   };
+  const { latencyPerSecond, seconds, batch } = options;
+  if (latencyPerSecond !== undefined && latencyPerSecond * seconds < batch) {
+    throw new MisuseError(
+      `--rate ${latencyPerSecond} fills no request of ${batch} in ${seconds} s; raise it, or lower --batch`,
+    );
+  }
   await runBench(flags, signal, (common) => benchTransfers({ ...options, ...common }), describe);
 }
 
