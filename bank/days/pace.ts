@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface Rates {
-  /** At most so many loans are read in a second. */
+  /** On average at most so many loans are read in a second. */
   readonly readsPerSecondMax: number;
-  /** At most so many loans are charged in a second. */
+  /** On average at most so many loans are charged in a second. */
   readonly chargesPerSecondMax: number;
 }
 

@@ -19,7 +19,7 @@ export function workInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, WORK_NICENESS));
 }
 
-/** Leaves the calling thread only the processor time that no server on its machine wants. */
+/** Gives the calling thread the lowest priority, which counts within its control group alone. */
 export function giveWayToServers(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, LOWEST_NICENESS));
 }
