@@ -294,6 +294,19 @@ describe('damage below SQL', () => {
     expect(named).toBeGreaterThan((6 * bytes) / step);
   });
 
+  test.each([
+    ['type', 6],
+    ['name', 5],
+    ['tbl_name', 4],
+    ['sql', 1],
+  ])('that turns %s in the schema into a blob is named', (_, bytesBefore) => {
+    // The types of a row stand before its values, and those of texts are odd.
+    const content = readFileSync(sound);
+    content[content.lastIndexOf('tablepending_rowpending_row') - bytesBefore]! ^= 1;
+    writeFileSync(file, content);
+    expect(verify()).not.toBe(null);
+  });
+
   test('of a type, after which a value still counts as before, is named', () => {
     // These bytes are a row of pending_row. SQLite encodes the number 0 as type 8, and an empty
     // blob as type 12.

@@ -49,7 +49,10 @@ function modelObjects(format: number): Map<string, string> {
 
 /** Maps the kind and name of each table, index and view to the SQL that makes it. */
 function objectsOf(database: Sqlite.Database): Map<string, string> {
-  const sql = `SELECT type || ' ' || name || ' of ' || tbl_name, coalesce(sql, 'automatic')
+  // One flipped bit turns a text into a blob of the same bytes, which joining would hide.
+  const text = (column: string) => `iif(typeof(${column}) = 'text', ${column}, quote(${column}))`;
+  const sql = `SELECT ${text('type')} || ' ' || ${text('name')} || ' of ' || ${text('tbl_name')},
+      iif(sql IS NULL, 'automatic', ${text('sql')})
     FROM sqlite_schema WHERE name NOT LIKE 'sqlite_stat%' ORDER BY 1`;
   return new Map(database.prepare(sql).raw().all() as [string, string][]);
 }
