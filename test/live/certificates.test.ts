@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
 import { beforeAll, expect, test } from 'vitest';
 import { EvenkeelClient, id, type Topology } from '../../client/index.ts';
+import { sealEverywhere } from '../../live/audit/seal-everywhere.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
@@ -38,6 +39,8 @@ const addresses = founders.map(({ address }) => address);
 const running = new Map<number, Command>();
 const client = new EvenkeelClient({ addresses });
 defer(() => client.close());
+const calls = new AuditCalls();
+defer(() => calls.close());
 const [debitAccountId, creditAccountId] = [id(), id()];
 let secureContext = contextBy(pki.ca);
 
@@ -109,8 +112,6 @@ async function visit(address: string): Promise<void> {
 
 /** A seal needs the signature of another zone, and so the calls between servers. */
 async function seal(): Promise<void> {
-  const calls = new AuditCalls();
-  defer(() => calls.close());
   expect(await calls.seal(addresses[0]!, 0, WAIT_MS)).toBeGreaterThan(0);
 }
 
@@ -194,7 +195,8 @@ test(
 
     await renewAll(newCa);
     await book();
-    await seal();
+    // Two servers are enough to book. The third refuses its callers until it has found them again.
+    await sealEverywhere(calls, addresses, WAIT_MS);
     await Promise.all(addresses.map(visit));
   },
 );
