@@ -31,6 +31,7 @@ export const EXPORT_WORKER = code('server/node/audit/export/worker');
 export const OPENING_WORKER = code('server/node/process/opening-worker');
 export const SMALL_CLIENT_WORKER = code('bench/overload/small-client-worker');
 export const CUSTOMERS_WORKER = code('bench/day/customers-worker');
+export const WORK_WORKER = code('bench/day/work-worker');
 
 /** Each bundle for auditors gets a copy of these two. */
 export const VERIFIER = new URL('ledger/audit/bundle/verify.mjs', ROOT);

@@ -1,6 +1,6 @@
 import { loadavg } from 'node:os';
 import { dateIn } from '../../bank/basics/dates.ts';
-import { checkDay, type Day, Institution, openInstitution } from '../../bank/index.ts';
+import { checkDay, type Day, Institution, openInstitution, type Rates } from '../../bank/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
@@ -17,18 +17,22 @@ import {
 } from './phases.ts';
 import { charterOf } from './plan.ts';
 import { daysOf, type RunnerOptions, runRounds } from './runner.ts';
+import { startWork } from './work.ts';
 
 export interface DayBenchOptions
   extends OnClusterOptions,
-    Pick<RunnerOptions, 'seconds' | 'rates'>,
+    Pick<RunnerOptions, 'seconds'>,
     Omit<CustomersTask, 'ledger'> {
   readonly checks: boolean;
+  readonly rates: Rates;
 }
 
 /** The `--json` line holds exactly this. */
 export interface DayBenchReport {
   readonly ok: boolean;
   readonly borrowers: number;
+  readonly max_read_rate: number;
+  readonly max_charge_rate: number;
   readonly fill_seconds: number;
   readonly requests: number;
   readonly refused_or_failed: number;
@@ -58,13 +62,14 @@ const SETTLE_MS_MAX = 1_800_000;
 /** Measures what a business day's cut and work cost the customers, and how fast the work is. */
 export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
   return onCluster(options, { zones: 3 }, async (cluster, [client]) => {
-    const { plan, perSecond, crossings } = options;
+    const { plan, perSecond, crossings, rates } = options;
     const { ledger, fillSeconds } = await openBank(cluster, options);
     const runner = await Institution.load(client!, ledger);
+    const work = startWork(cluster, ledger, rates);
     const [timeline, requests] = await withCustomers(
       cluster,
       { ledger, plan, perSecond, crossings },
-      () => runRounds(runner, options),
+      () => runRounds(runner, work, options),
     );
     const loadAverage = hundredths(loadavg()[0]!);
     const checked = options.checks ? await check(runner, timeline.lastDay, options) : null;
@@ -79,6 +84,8 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
     return {
       ok: wrong.length === 0,
       borrowers: plan.borrowers,
+      max_read_rate: rates.readsPerSecondMax,
+      max_charge_rate: rates.chargesPerSecondMax,
       fill_seconds: hundredths(fillSeconds),
       requests: requests.tookMs.length,
       refused_or_failed: failures.reduce((sum, [, count]) => sum + count, 0),

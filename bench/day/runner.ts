@@ -1,24 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  closeDay,
-  type Day,
-  formatDay,
-  type Institution,
-  type Rates,
-  TransferCode,
-  WorkPace,
-  workDays,
-} from '../../bank/index.ts';
-import { giveWayToServers } from '../../server/node/priority.ts';
+import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Rounds, type Span, spanOf } from './phases.ts';
 import type { Plan } from './plan.ts';
+import type { Work } from './work.ts';
 
 export interface RunnerOptions extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
   readonly plan: Plan;
   /** In each round the customers are alone for this long. */
   readonly seconds: number;
-  readonly rates: Rates;
 }
 
 export interface Timeline {
@@ -49,11 +39,12 @@ export function daysOf({ plan, seconds }: RunnerOptions): number {
  * Closes days and does their work as a scheduler would, and notes when. The many cuts come after all
  * rounds of work, because days are worked in order and each would need a reading of all loans.
  */
-export async function runRounds(runner: Institution, options: RunnerOptions): Promise<Timeline> {
+export async function runRounds(
+  runner: Institution,
+  work: Work,
+  options: RunnerOptions,
+): Promise<Timeline> {
   const { plan, seconds, progress, onWait, signal } = options;
-  // The customers' thread is running by now, and keeps its priority.
-  giveWayToServers();
-  const pace = new WorkPace(options.rates);
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
   const leaveAlone = async () => {
@@ -64,12 +55,12 @@ export async function runRounds(runner: Institution, options: RunnerOptions): Pr
     done.lastDay += 1;
     return closeDay([runner], { day: done.lastDay, withMissed: false, nowMs: Date.now() });
   };
-  const tell = (day: Day, loans: number) => onWait?.(`${formatDay(day)}: ${loans} loans are done`);
+  const tell = (loans: number) => onWait?.(`${formatDay(done.lastDay)}: ${loans} loans are done`);
   const closeAndWork = async (due: number) => {
     await cut();
     let loans = 0;
     const span = await spanOf(async () => {
-      for await (const worked of workDays(runner, tell, pace)) loans = worked.loans;
+      loans = await work(tell, signal);
     });
     const charges = await chargesThrough(runner, done.lastDay);
     done.charges += charges;
