@@ -22,10 +22,14 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const newFile = (): string => join(mkdtempSync(join(folder, 'books-')), 'unit.sqlite');
 
-function booksOf(accounts: number, ruleVersion: number = RuleVersion.accountChanges) {
+function booksOf(
+  accounts: number,
+  ruleVersion: number = RuleVersion.accountChanges,
+  random?: () => number,
+) {
   const file = newFile();
   prepareFile(file, UNIT, 'c');
-  const writer = new BooksWriter(file, UNIT);
+  const writer = new BooksWriter(file, UNIT, random);
   onTestFinished(() => writer.close());
   const maker = new FoldMaker(UNIT, { seed: 5, mix: 'plain' });
   const book = (transfers: number, accounts = 0): void => {
@@ -71,6 +75,20 @@ test('accounts read as without the table, while changes wait and after they were
     expect(all(file, view).join()).toBe(all(older.file, view).join());
   }
   expect(waiting.map((count) => count > 0)).toEqual([true, true, true, false, true, false, true]);
+});
+
+test('a writer draws anew each time when it takes changes in, and always before they are overdue', () => {
+  const draws = [0, 0.999, 0.5];
+  const { file, maker, book } = booksOf(2_000, RuleVersion.accountChanges, () => draws.shift()!);
+  const peaks: number[] = [];
+  for (let before = 0; peaks.length < 3; ) {
+    book(45);
+    const waiting = waitingIn(file)[0] ?? 0;
+    if (waiting === 0) peaks.push(before);
+    before = waiting;
+  }
+  expect(peaks.map((count) => Math.ceil(count / 200) / 10)).toEqual([0.3, 0.7, 0.5]);
+  expectSound(file, maker);
 });
 
 test('changes of a few accounts never wait', () => {

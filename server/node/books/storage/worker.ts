@@ -83,7 +83,7 @@ function handle(message: ToStorage): void {
 
 function open(unit: number, file: string): void {
   try {
-    const writer = new BooksWriter(file, unit);
+    const writer = new BooksWriter(file, unit, Math.random);
     writers.set(unit, writer);
     writer.shareCache(2 * writers.size);
     // The shares change only when the number of writers has doubled, for telling every writer of
@@ -141,7 +141,7 @@ function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }
     writers.get(unit)?.close();
     writers.delete(unit);
     switchGeneration(file, generation);
-    writers.set(unit, new BooksWriter(file, unit));
+    writers.set(unit, new BooksWriter(file, unit, Math.random));
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
     post({ kind: 'done', id, error: describe(error) });

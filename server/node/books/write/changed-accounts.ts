@@ -20,14 +20,12 @@ export const WAITING_ACCOUNTS_MIN = 1_024;
 /** A commit that changes this share of a group's accounts meets each page a dozen times anyway. */
 const DENSE_SHARE = 1 / 4;
 /**
- * A group's changes go into account_row once there are as many as this share of its accounts. More
- * would save writes, and make each start read more.
+ * A group's changes go into account_row once there are as many as a share of its accounts. More would
+ * save writes, and make each start read more. The share is drawn from this range each time: with one
+ * for all, every group of every replica would be written at once, and no quorum be quick meanwhile.
  */
-const DUE_SHARE = 1 / 2;
-/**
- * Groups fall due together. A commit takes in one of them, which is up to 10 MiB, and others only once
- * they have this share.
- */
+const DUE_SHARE = { from: 0.3, to: 0.7 };
+/** A commit takes in one group, which is up to 10 MiB, and others only once they have this share. */
 const OVERDUE_SHARE = 3 / 4;
 
 const SEALED_BYTES = SEALED_CHANGE_WORDS * WORD_BYTES;
@@ -47,8 +45,12 @@ export class ChangedAccounts {
   readonly #append: Statement;
   readonly #dropChanges: Statement;
   readonly #dropGroup: Statement;
+  readonly #random: () => number;
+  /** Maps a group to the share at which it is next due. */
+  readonly #dueShares = new Map<number, number>();
 
-  constructor(database: Database, bulk: BulkTables) {
+  constructor(database: Database, bulk: BulkTables, random: () => number) {
+    this.#random = random;
     this.#database = database;
     this.#bulk = bulk;
     this.#waiting = database.prepare('SELECT changes FROM account_group WHERE number = ?').pluck();
@@ -63,7 +65,7 @@ export class ChangedAccounts {
   /** `rows` ascend by handle, and are used up. The books have `known` accounts before. */
   put(rows: Uint32Array, known: number): void {
     let at = 0;
-    let dueShare = DUE_SHARE;
+    let hasTakenIn = false;
     while (at < rows.length && rows[at + AccountRowWord.handle]! < known) {
       const group = groupOf(rows[at + AccountRowWord.handle]!);
       const accounts = Math.min(known - group * GROUP_ACCOUNTS, GROUP_ACCOUNTS);
@@ -74,16 +76,23 @@ export class ChangedAccounts {
       const mayWait =
         accounts >= WAITING_ACCOUNTS_MIN &&
         count < accounts * DENSE_SHARE &&
-        waiting + count < accounts * dueShare;
+        waiting + count < accounts * (hasTakenIn ? OVERDUE_SHARE : this.#dueShareOf(group));
       if (mayWait) this.#add(group, waiting, changed);
       else if (waiting === 0) this.#bulk.putAccounts(changed);
       else {
         this.#takeIn(group, changed);
-        dueShare = OVERDUE_SHARE;
+        hasTakenIn = true;
       }
       at = end;
     }
     this.#bulk.putAccounts(rows.subarray(at));
+  }
+
+  #dueShareOf(group: number): number {
+    const { from, to } = DUE_SHARE;
+    const share = this.#dueShares.get(group) ?? from + this.#random() * (to - from);
+    this.#dueShares.set(group, share);
+    return share;
   }
 
   #add(group: number, waiting: number, rows: Uint32Array): void {
@@ -110,6 +119,7 @@ export class ChangedAccounts {
     this.#bulk.putAccounts(lastOfEach(concat([readChanges(this.#database, group), newest])));
     this.#dropChanges.run(group * GROUP_PLACES, (group + 1) * GROUP_PLACES);
     this.#dropGroup.run(group);
+    this.#dueShares.delete(group);
   }
 }
 

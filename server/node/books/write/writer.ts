@@ -43,6 +43,7 @@ export class BooksLocked extends Error {
 /** Writes one unit's file, in the storage thread. */
 export class BooksWriter {
   readonly #unit: number;
+  readonly #random: () => number;
   readonly #database: Database;
   readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
@@ -59,9 +60,13 @@ export class BooksWriter {
   /** Books of a format before 12 lack the tables that this needs. */
   #changedAccounts: ChangedAccounts | null = null;
 
-  /** Throws `BooksLocked` while another program has locked the file. */
-  constructor(file: string, unit: number) {
+  /**
+   * Throws `BooksLocked` while another program has locked the file. Writers that work side by side
+   * need `random`, from 0 to 1, to do their large writes at different times.
+   */
+  constructor(file: string, unit: number, random: () => number = () => 1 / 2) {
     this.#unit = unit;
+    this.#random = random;
     const database = unlessLocked(() => openToWrite(file));
     // Waiting for a lock here would hold up all other units.
     database.pragma('busy_timeout = 0');
@@ -123,7 +128,7 @@ export class BooksWriter {
     assertDenseHandles(fold, known);
     const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
     if (hasAccountChanges(formatVersion)) {
-      this.#changedAccounts ??= new ChangedAccounts(this.#database, this.#bulk);
+      this.#changedAccounts ??= new ChangedAccounts(this.#database, this.#bulk, this.#random);
       this.#changedAccounts.put(fold.accounts, known);
     } else this.#bulk.putAccounts(fold.accounts);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
