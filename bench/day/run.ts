@@ -41,6 +41,7 @@ export interface DayBenchReport {
   readonly charging: ComparedPhase;
   readonly alone_before_cuts: Phase;
   readonly cut: ComparedPhase;
+  readonly after_cut: ComparedPhase;
   readonly cuts: number;
   readonly loans_read_per_second: number;
   readonly charges: number;
@@ -73,7 +74,7 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
     );
     const loadAverage = hundredths(loadavg()[0]!);
     const checked = options.checks ? await check(runner, timeline.lastDay, options) : null;
-    const { alone, reading, charging, aloneBeforeCuts, cuts, charges } = timeline;
+    const { alone, reading, charging, aloneBeforeCuts, cuts, afterCuts, charges } = timeline;
     const [readSeconds, chargeSeconds] = [secondsOf(reading.flat()), secondsOf(charging.flat())];
     const failures = Object.entries(requests.failures);
     const wrong = [
@@ -94,6 +95,7 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
       charging: comparedPhaseOf(requests, charging, alone),
       alone_before_cuts: phaseOf(requests, aloneBeforeCuts.flat()),
       cut: comparedPhaseOf(requests, cuts, aloneBeforeCuts),
+      after_cut: comparedPhaseOf(requests, afterCuts, aloneBeforeCuts),
       cuts: cuts.flat().length,
       loans_read_per_second: Math.round((plan.rounds * plan.borrowers) / readSeconds),
       charges,

@@ -17,14 +17,20 @@ export interface Timeline {
   readonly charging: Rounds;
   readonly aloneBeforeCuts: Rounds;
   readonly cuts: Rounds;
+  readonly afterCuts: Rounds;
   readonly lastDay: Day;
   readonly charges: number;
   /** Each line names a day whose work was not that of the plan. */
   readonly wrong: readonly string[];
 }
 
-const CUTS_A_SECOND = 4;
-const BETWEEN_CUTS_MS = 200;
+const CUTS_A_SECOND = 2;
+const BEFORE_CUT_MS = 1_000;
+/**
+ * The books take a cut in within this time, and the audit logs then hash the accounts that have changed.
+ * A bank cuts once a day, so no cut must meet the work that the one before has left.
+ */
+const AFTER_CUT_MS = 2_000;
 /** The servers still write what a phase has left them, which must not count as customers alone. */
 const REST_SHARE = 0.4;
 /** Servers that still compile would slow the first phase alone, and so flatter all ratios. */
@@ -47,10 +53,8 @@ export async function runRounds(
   const { plan, seconds, progress, onWait, signal } = options;
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
-  const leaveAlone = async () => {
-    await pause(seconds * REST_SHARE * 1_000);
-    return [await spanOf(() => pause(seconds * 1_000))];
-  };
+  const rest = () => pause(seconds * REST_SHARE * 1_000);
+  const leaveAlone = (ms: number) => spanOf(() => pause(ms));
   const cut = () => {
     done.lastDay += 1;
     return closeDay([runner], { day: done.lastDay, withMissed: false, nowMs: Date.now() });
@@ -76,22 +80,26 @@ export async function runRounds(
   const [alone, reading, charging]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`reading and charging, round ${round} of ${plan.rounds}`);
-    alone.push(await leaveAlone());
+    await rest();
+    alone.push([await leaveAlone(seconds * 1_000)]);
     reading.push(await closeAndWork(0));
     charging.push(await closeAndWork(plan.due));
   }
-  const [aloneBeforeCuts, cuts]: [Span[][], Span[][]] = [[], []];
+  await rest();
+  const [aloneBeforeCuts, cuts, afterCuts]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`cuts, round ${round} of ${plan.rounds}`);
-    aloneBeforeCuts.push(await leaveAlone());
-    const spans: Span[] = [];
-    while (spans.length < seconds * CUTS_A_SECOND) {
-      spans.push(await spanOf(cut));
-      await pause(BETWEEN_CUTS_MS);
+    const [before, during, after]: [Span[], Span[], Span[]] = [[], [], []];
+    while (during.length < seconds * CUTS_A_SECOND) {
+      before.push(await leaveAlone(BEFORE_CUT_MS));
+      during.push(await spanOf(cut));
+      after.push(await leaveAlone(AFTER_CUT_MS));
     }
-    cuts.push(spans);
+    aloneBeforeCuts.push(before);
+    cuts.push(during);
+    afterCuts.push(after);
   }
-  return { alone, reading, charging, aloneBeforeCuts, cuts, ...done };
+  return { alone, reading, charging, aloneBeforeCuts, cuts, afterCuts, ...done };
 }
 
 /** The books count, since a runner does not know a charge for its own if it had to send it again. */

@@ -95,6 +95,7 @@ function describe(report: DayBenchReport): string {
       rowOf('during charging', report.charging),
       rowOf('alone before cuts', report.alone_before_cuts),
       rowOf(`during ${report.cuts} cuts`, report.cut),
+      rowOf('just after them', report.after_cut),
     ]),
     '',
     table([

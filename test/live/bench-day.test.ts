@@ -14,11 +14,12 @@ test('bench day charges those who are due while customers book, and its books ad
     ok: true,
     refused_or_failed: 0,
     charges: 119,
-    cuts: 4,
+    cuts: 2,
+    max_read_rate: 60_000,
     wrong: [],
   });
   expect(report.check!.accounts).toBeGreaterThanOrEqual(5 * 1_700);
-  for (const { requests } of [report.alone, report.charging, report.cut]) {
+  for (const { requests } of [report.alone, report.charging, report.cut, report.after_cut]) {
     expect(requests).toBeGreaterThan(0);
     expect(requests).toBeLessThan(report.requests);
   }
