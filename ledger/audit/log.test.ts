@@ -30,13 +30,18 @@ function start(hashes = new MemoryHashes(), image: AuditImage | null = null): Au
   return new AuditLog({ saltKey, hashes, hasher }, image);
 }
 
-/** Appends what the log lacks, in batches of any size. The books' newest record must be a seal. */
+/**
+ * Appends what the log lacks, in batches of any size, and hashes the seal's accounts in steps of any
+ * size. The books' newest record must be a seal.
+ */
 function follow(log: AuditLog, books: MadeBooks, random: Random): SealFold {
   for (;;) {
     const batch = books.batch(log.size, 1 + random.below(300));
-    const fold = log.append(batch);
+    log.addUpToSeal(batch);
     expect(log.cursor).toEqual(batch.cursor);
-    if (fold !== null) return fold;
+    if (log.openSeal === null) continue;
+    while (random.below(8) > 0) log.hashAccounts(random.below(12));
+    return log.finishSeal();
   }
 }
 

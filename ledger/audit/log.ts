@@ -35,6 +35,15 @@ export interface AuditLogOptions {
   readonly hasher: Hasher;
 }
 
+interface OpenSeal {
+  readonly record: Uint32Array;
+  readonly content: Uint32Array;
+  /** These accounts have changed since the seal before, ascending. */
+  readonly changed: Uint32Array;
+  /** The trees know of so many of them. */
+  hashed: number;
+}
+
 const BODY = AuditRecordWord.body;
 const CHUNK_STATES = 4_096;
 
@@ -52,6 +61,7 @@ export class AuditLog {
   readonly #trees: StateTrees;
   /** This is the index of the last seal, plus 1. */
   #sealBefore = 0;
+  #open: OpenSeal | null = null;
   #cursor: AuditCursor = { row: 0n, event: 0 };
 
   /** Throws AuditError `audit_differs` if the image's states are not those that its seal is of. */
@@ -94,13 +104,47 @@ export class AuditLog {
    * AuditError `audit_differs` if the seal says anything else of the accounts than the records
    * before it: the log is of no use from then on.
    */
-  append({ records, contents, cursor }: AuditBatch): SealFold | null {
+  append(batch: AuditBatch): SealFold | null {
+    this.addUpToSeal(batch);
+    return this.#open === null ? null : this.finishSeal();
+  }
+
+  /**
+   * Adds the records that follow, but leaves a seal at their end open. `finishSeal` must then come
+   * before any other record.
+   */
+  addUpToSeal({ records, contents, cursor }: AuditBatch): void {
+    invariant(this.#open === null, 'records follow a seal that is not finished');
     const count = records.length / AUDIT_RECORD_WORDS;
     const last = records.length - AUDIT_RECORD_WORDS;
     const isSealed = count > 0 && kindAt(records, last) === RECORD_KIND.seal;
     this.#add(records, isSealed ? count - 1 : count);
     this.#cursor = cursor;
-    const seal = isSealed ? this.#seal(records.slice(last), contents.at(-1)!) : null;
+    checkHasher(this.#hasher);
+    if (!isSealed) return;
+    const [record, content] = [records.slice(last), contents.at(-1)!.slice()];
+    this.#open = { record, content, changed: this.#states.takeChanged(), hashed: 0 };
+  }
+
+  /** Tells how many accounts have changed for the open seal, and how many are hashed. Null if none is open. */
+  get openSeal(): { readonly accounts: number; readonly hashed: number } | null {
+    return this.#open && { accounts: this.#open.changed.length, hashed: this.#open.hashed };
+  }
+
+  /** Hashes at most so many more of the open seal's accounts, which leaves less to `finishSeal`. */
+  hashAccounts(count: number): void {
+    const open = this.#open;
+    invariant(open !== null, 'accounts are hashed without a seal');
+    const some = open.changed.subarray(open.hashed, open.hashed + count);
+    this.#trees.update(some);
+    open.hashed += some.length;
+  }
+
+  /** Works out the open seal. Throws as `append` does. */
+  finishSeal(): SealFold {
+    this.hashAccounts(this.#states.count);
+    const seal = this.#seal(this.#open!);
+    this.#open = null;
     checkHasher(this.#hasher);
     return seal;
   }
@@ -134,9 +178,7 @@ export class AuditLog {
     this.#postings.finish();
   }
 
-  #seal(record: Uint32Array, content: Uint32Array): SealFold {
-    const changed = this.#states.takeChanged();
-    this.#trees.update(changed);
+  #seal({ record, content, changed }: OpenSeal): SealFold {
     const groups = this.#trees.groups();
     this.#check(record, content, groups);
     writeSafeU64(record, BODY + SealBodyWord.sealBefore, this.#sealBefore);

@@ -1,4 +1,5 @@
 import { StateWord } from '../audit-layout.ts';
+import { invariant } from '../invariant.ts';
 import type { AccountStates } from './account-states.ts';
 import { ChangingTree } from './changing-tree.ts';
 import { emptyRoot, leafHash } from './hash.ts';
@@ -17,6 +18,8 @@ export class StateTrees {
   readonly #accounts: ChangingTree;
   /** Groups are found by ledger, then by code and unit. */
   readonly #groups = new Map<number, Map<number, GroupTree>>();
+  /** The trees have so many accounts. */
+  #size = 0;
 
   constructor(states: AccountStates, hasher: Hasher) {
     this.#states = states;
@@ -28,16 +31,26 @@ export class StateTrees {
     return this.#allGroups().reduce((bytes, group) => bytes + group.bytes, this.#accounts.bytes);
   }
 
-  /** `changed` are all accounts that are new or have changed since the last call, ascending. */
+  /**
+   * `changed` are accounts that are new or have changed, ascending. They may come in several calls, in
+   * that order, and the roots hold once all have come.
+   */
   update(changed: Uint32Array): void {
     if (changed.length === 0) return;
-    this.#accounts.update(this.#states.count, changed);
-    for (const account of changed) this.#groupOf(account).noteChange(account);
-    for (const group of this.#allGroups()) group.update();
+    this.#size = Math.max(this.#size, changed.at(-1)! + 1);
+    this.#accounts.update(this.#size, changed);
+    const touched = new Set<GroupTree>();
+    for (const account of changed) {
+      const group = this.#groupOf(account);
+      group.noteChange(account);
+      touched.add(group);
+    }
+    for (const group of touched) group.update();
   }
 
   accountsRoot(): Uint8Array {
-    return this.#states.count === 0 ? emptyRoot() : bytesOf(this.#accounts.root());
+    invariant(this.#size === this.#states.count, 'a new account is missing in the trees');
+    return this.#size === 0 ? emptyRoot() : bytesOf(this.#accounts.root());
   }
 
   /** Groups ascend by ledger, other unit and code. */
@@ -103,7 +116,7 @@ class GroupTree {
   }
 
   update(): void {
-    if (this.#changed.length > 0) this.#tree.update(this.#members.count, this.#changed);
+    this.#tree.update(this.#members.count, this.#changed);
     this.#changed = [];
   }
 

@@ -85,7 +85,7 @@ export class Audit {
     this.#lagMax = limits.auditLagMax;
     this.#ledgers = new LedgersFile(dataDir, log);
     this.#place = { clusterId, units, dataDir, secretFile };
-    const task = { ...this.#place, server, zone, feed };
+    const task = { ...this.#place, server, zone, feed, lagMax: this.#lagMax };
     this.thread = new AuditThread(task, log, () => this.#progressed());
     this.#calls = calls;
     this.#others = () =>

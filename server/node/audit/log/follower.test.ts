@@ -7,6 +7,7 @@ import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
+import { SPREAD_ACCOUNTS_MIN, SPREAD_MS_MAX } from './seal-pace.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-follower-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -21,6 +22,7 @@ class Bank {
   released = 0;
   areUpgraded = false;
   nowMs = 1_000_000;
+  isCrowded = false;
   /** Reading the books fails with this error. */
   failure: Error | null = null;
   #transfers = 0;
@@ -45,6 +47,8 @@ class Bank {
         this.released += 1;
       },
       nowMs: () => this.nowMs,
+      lagMax: 1_000_000,
+      isCrowded: () => this.isCrowded,
       log: (level, text) => this.told.push(`${level} ${text}`),
       openBooks: () => ({
         read: (after, limit) => {
@@ -147,5 +151,55 @@ describe('a follower', () => {
     expect(bank.follower.progress.behind).toBe(10_000 - 4_096);
     bank.follow();
     expect(bank.follower.progress.behind).toBe(0);
+  });
+});
+
+describe('a large seal on a crowded machine', () => {
+  function sealing(isCrowded: boolean): Bank {
+    const bank = new Bank();
+    bank.isCrowded = isCrowded;
+    bank.areUpgraded = true;
+    for (let i = 0; i < SPREAD_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
+    bank.unit.seal(2);
+    bank.book(200);
+    return bank;
+  }
+  const atOnce = sealing(false).follow();
+  const stopped = (): Bank => {
+    const bank = sealing(true);
+    const { size } = bank.follow();
+    bank.nowMs += 1_000;
+    expect(bank.follow().size).toBe(size);
+    expect(size).toBe(atOnce.size - 201);
+    expect(bank.follower.open!.log.openSeal).toEqual({ accounts: 4_098, hashed: 2_000 });
+    expect(bank.follower.open!.store.newestSeal()!.epoch).toBe(1);
+    return bank;
+  };
+
+  it.each<[string, (bank: Bank) => unknown]>([
+    ['its time is over', (bank) => (bank.nowMs += SPREAD_MS_MAX)],
+    ['the clock is set back', (bank) => (bank.nowMs -= 3_600_000)],
+    ['the machine has room', (bank) => (bank.isCrowded = false)],
+    [
+      'the server has started again',
+      (bank) => {
+        bank.follower.close();
+        bank.isCrowded = false;
+        bank.follower = bank.start();
+      },
+    ],
+  ])('goes step by step, and comes to the same log without news once %s', (_, change) => {
+    const bank = stopped();
+    change(bank);
+    expect(bank.follow()).toEqual(atOnce);
+    expect(bank.follower.open!.store.newestSeal()!.epoch).toBe(2);
+    expect(bank.told).toEqual([]);
+  });
+
+  it('counts the transfers that wait behind it', () => {
+    const bank = stopped();
+    bank.book(50);
+    bank.follow();
+    expect(bank.follower.progress.behind).toBe(250);
   });
 });

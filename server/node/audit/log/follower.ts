@@ -4,6 +4,7 @@ import type { AuditSource } from '../../../../ledger/audit/source.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
 import type { LogProgress } from './progress.ts';
 import { RecentCommits } from './recent-commits.ts';
+import { accountsDue } from './seal-pace.ts';
 import { AuditStore, removeStore } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
@@ -33,6 +34,10 @@ export interface FollowerOptions {
   /** The follower holds a commit that it was given no more. */
   readonly release: (commit: Commit) => void;
   readonly nowMs: () => number;
+  /** A leader takes no more transfers while its log is behind by more than this. */
+  readonly lagMax: number;
+  /** Tells whether more threads want a core than there are cores. */
+  readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
@@ -40,6 +45,8 @@ export interface FollowerOptions {
  * The thread takes this many records at a time. That takes about 10 ms, in which it answers nobody.
  */
 const RECORDS_AT_ONCE = 4_096;
+/** Each step of a seal hashes the tops of the trees again, which smaller ones would not be worth. */
+const ACCOUNTS_AT_ONCE = { min: 128, max: 4_096 };
 /** An error such as a full disk is waited out for this long. */
 const RETRY_MS = 2_000;
 
@@ -56,6 +63,7 @@ export class Follower {
   #transfers = 0;
   #behind = 0;
   #lagMs = 0;
+  #sealBeganMs = 0;
   #hasNews = true;
   #wasLevel = false;
   /** The time of the last failure, or null if none came since. */
@@ -103,10 +111,14 @@ export class Follower {
     this.news();
   }
 
-  /** Takes in some more records. Gives true if there may be more. */
+  /**
+   * Takes in some more records. Gives true if there may be more at once. A seal that is spread out
+   * continues only when this is called again, with or without news.
+   */
   work(): boolean {
     if (!this.#hasNews || this.#isPausing()) return false;
     try {
+      if (this.#open?.log.openSeal) return this.#continueSeal(this.#open.log);
       this.#hasNews = this.#follow();
       this.#error = '';
     } catch (error) {
@@ -136,15 +148,38 @@ export class Follower {
     const source = recent === null ? this.#books : { read: () => recent };
     const { transfers, isMore } = log.follow(source, RECORDS_AT_ONCE);
     this.#transfers += transfers;
-    this.#behind = Math.max(0, this.#books.transfers() - this.#transfers);
-    const lags = isMore || (recent !== null && this.#behind > 0);
-    this.#lagMs = lags ? Math.max(0, nowMs() - Number(log.newestRow / 1_000_000n)) : 0;
+    this.#countBehind();
+    this.#lagMs = isMore || (recent !== null && this.#behind > 0) ? this.#ageMsOf(log) : 0;
+    if (log.openSeal !== null) this.#sealBeganMs = nowMs();
     // Only the books know whether anything follows a commit.
     if (isMore || recent !== null) return true;
     // Empty books may be about to be replaced by a copy, which the log would take long to follow.
     this.#wasLevel = log.size > 0;
     this.#isRemade = false;
     return false;
+  }
+
+  /** Gives false while the seal is ahead of its pace. */
+  #continueSeal(log: UnitLog): boolean {
+    const { nowMs, lagMax, isCrowded } = this.#options;
+    const { accounts, hashed } = log.openSeal!;
+    this.#countBehind();
+    this.#lagMs = this.#ageMsOf(log);
+    // A clock that is set back must not hold the seal up.
+    const elapsedMs = Math.abs(nowMs() - this.#sealBeganMs);
+    const state = { accounts, elapsedMs, behind: this.#behind, lagMax, isCrowded: isCrowded() };
+    const count = accountsDue(state) - hashed;
+    if (count < Math.min(ACCOUNTS_AT_ONCE.min, accounts - hashed)) return false;
+    log.continueSeal(Math.min(count, ACCOUNTS_AT_ONCE.max));
+    return true;
+  }
+
+  #countBehind(): void {
+    this.#behind = Math.max(0, this.#books!.transfers() - this.#transfers);
+  }
+
+  #ageMsOf({ newestRow }: UnitLog): number {
+    return Math.max(0, this.#options.nowMs() - Number(newestRow / 1_000_000n));
   }
 
   #openStore(): { readonly store: AuditStore; readonly log: UnitLog } {

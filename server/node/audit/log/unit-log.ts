@@ -64,7 +64,8 @@ export class UnitLog {
 
   /**
    * Takes at most `limit` more records from the books. Gives the number of transfers among them,
-   * and whether there may be more. After an error the log must be opened again from its store.
+   * and whether there may be more. It stops at a seal, which `continueSeal` must finish first. After
+   * an error the log must be opened again from its store.
    */
   follow(
     source: AuditSource,
@@ -79,19 +80,27 @@ export class UnitLog {
         this.#store.addMark(size, before);
         this.#markedSize = size;
       }
-      const seal = this.#log.append(batch);
+      this.#log.addUpToSeal(batch);
       const generation = newestGeneration(batch.records);
       if (generation !== null) this.#generation = generation;
-      if (seal === null) return;
-      this.#store.addSeal(seal, this.#generation);
-      this.#sealedSize = this.#log.size;
     });
     this.#newestRow = batch.cursor.row;
     // A batch ends with a seal, so more records may follow it.
-    const isMore =
-      batch.records.length === limit * AUDIT_RECORD_WORDS ||
-      kindAt(batch.records, batch.records.length - AUDIT_RECORD_WORDS) === RECORD_KIND.seal;
+    const isMore = batch.records.length === limit * AUDIT_RECORD_WORDS || this.openSeal !== null;
     return { transfers: countOf(batch.records, RECORD_KIND.transfer), isMore };
+  }
+
+  get openSeal(): AuditLog['openSeal'] {
+    return this.#log.openSeal;
+  }
+
+  /** Hashes so many more accounts of the open seal, and stores the seal if they were the last. */
+  continueSeal(count: number): void {
+    this.#log.hashAccounts(count);
+    const { accounts, hashed } = this.openSeal!;
+    if (hashed < accounts) return;
+    this.#store.transaction(() => this.#store.addSeal(this.#log.finishSeal(), this.#generation));
+    this.#sealedSize = this.#log.size;
   }
 }
 

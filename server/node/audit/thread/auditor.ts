@@ -17,6 +17,7 @@ import type { AuditTask, NextKeys } from './messages.ts';
 export interface AuditorDeps {
   readonly openBooks: (file: string) => FollowedBooks;
   readonly nowMs: () => number;
+  readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
@@ -141,8 +142,8 @@ export class Auditor {
   }
 
   #follow(unit: number): Follower {
-    const { dataDir, feed } = this.#task;
-    const { openBooks, nowMs, log } = this.#deps;
+    const { dataDir, feed, lagMax } = this.#task;
+    const { openBooks, nowMs, isCrowded, log } = this.#deps;
     return new Follower({
       unit,
       storeFile: storeFile(dataDir, unit),
@@ -152,6 +153,8 @@ export class Auditor {
       openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
       release: (commit) => release(feed, commit),
       nowMs,
+      lagMax,
+      isCrowded,
       log,
     });
   }

@@ -7,6 +7,8 @@ import type { ServerKeys, Signer } from '../signing/signatures.ts';
 export interface AuditTask extends Signer {
   readonly dataDir: string;
   readonly feed: FeedEnd;
+  /** A leader takes no more transfers while its log is behind by more than this. */
+  readonly lagMax: number;
 }
 
 export interface NextKeys {

@@ -1,3 +1,4 @@
+import { availableParallelism, loadavg } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
@@ -11,10 +12,12 @@ const PROGRESS_MS = 100;
 
 workInBackground();
 
+const cores = availableParallelism();
 const task = workerData as AuditTask;
 const auditor = new Auditor(task, {
   openBooks: (file) => new AuditReader(file),
   nowMs: () => Date.now(),
+  isCrowded: () => loadavg()[0]! > cores,
   log: (level, text) => post({ kind: 'log', level, text }),
 });
 const { notary } = auditor;
@@ -52,7 +55,7 @@ task.feed.port.on('message', (commit: Commit) => {
   workOn();
 });
 setInterval(() => {
-  // A step that has failed is tried again.
+  // A step that has failed is tried again, and a seal that is spread out goes on.
   workOn();
   tellProgress();
 }, PROGRESS_MS);

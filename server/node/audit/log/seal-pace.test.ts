@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { accountsDue, type SealState } from './seal-pace.ts';
+
+const state: SealState = {
+  accounts: 100_000,
+  elapsedMs: 2_000,
+  behind: 1_000,
+  lagMax: 1_000_000,
+  isCrowded: true,
+};
+
+it.each<[string, Partial<SealState>, number]>([
+  ['evenly over ten seconds', {}, 20_000],
+  ['no later', { elapsedMs: 10_000 }, 100_000],
+  ['sooner if it is small', { accounts: 5_000 }, 4_000],
+  ['sooner as transfers wait', { behind: 8_192 }, 50_000],
+  ['before the leader would pause', { lagMax: 2_000 }, 100_000],
+  ['at once if it is tiny', { accounts: 4_095, elapsedMs: 0 }, 4_095],
+  ['at once if nobody books', { behind: 0, elapsedMs: 0 }, 100_000],
+  ['at once if hardly anybody does', { behind: 20 }, 100_000],
+  ['at once where cores are free', { isCrowded: false }, 100_000],
+])('has a seal hashed %s', (_, change, due) => {
+  expect(accountsDue({ ...state, ...change })).toBe(due);
+});
