@@ -1,5 +1,6 @@
 import type { EvenkeelClient } from '../client/index.ts';
 import { Views } from '../live/checks/views.ts';
+import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { BenchAccounts } from './accounts.ts';
 import { type Latency, latencyOf } from './latency.ts';
@@ -14,6 +15,7 @@ export interface BenchOptions extends OnClusterOptions {
   readonly crossings: number;
   readonly seconds: number;
   readonly audit: boolean;
+  readonly bundles: boolean;
   /** The latency is measured at this rate, or else at 70 % of the highest. */
   readonly latencyPerSecond?: number;
 }
@@ -26,6 +28,8 @@ export interface BenchReport {
   readonly accounts: number;
   readonly crossings: number;
   readonly audit: 'on' | 'off';
+  /** Single transfers may share a message. */
+  readonly bundles: boolean;
   readonly transfers_per_second: number;
   /** This is 70 % of that rate, unless another was asked for. */
   readonly latency_at_per_second: number;
@@ -48,10 +52,10 @@ const CAUGHT_UP_MS_MAX = 120_000;
 
 /** Measures durable transfers through gRPC on servers that it starts. */
 export function benchTransfers(options: BenchOptions): Promise<BenchReport> {
-  const { zones, audit } = options;
+  const { zones, audit, bundles } = options;
   const overrides = { audit: { enabled: audit } };
-  return onCluster(options, { zones, overrides }, (cluster, clients) =>
-    measure(options, cluster, clients),
+  return onCluster(options, { zones, overrides }, (cluster) =>
+    measure(options, cluster, clientsOf(cluster, { bundles })),
   );
 }
 
@@ -93,6 +97,7 @@ async function measure(
     accounts: accountCount,
     crossings,
     audit: options.audit ? 'on' : 'off',
+    bundles: options.bundles,
     transfers_per_second: Math.round(perSecond),
     latency_at_per_second: latencyPerSecond,
     latency_ms: latencyOf(latencies),

@@ -399,3 +399,17 @@ async function deadServer(): Promise<{ address: string }> {
   const { port } = server.address() as { port: number };
   return { address: `127.0.0.1:${port}` };
 }
+
+it.each([
+  [true, 1],
+  [false, 10],
+])('sends ten transfers of one turn with bundles %s in %i messages', async (bundles, messages) => {
+  const server = await serve();
+  server.offersBundles = true;
+  const client = connect([server], { bundles });
+  await client.transfer(transfer(1));
+  const answers = Array.from({ length: 10 }, (_, i) => client.transfer(transfer(2 + i)));
+  for (const answer of answers) answer.catch(() => {});
+  await answers[messages - 1];
+  expect(server.received).toBe(1 + messages);
+});

@@ -53,6 +53,7 @@ describe('the constructor', () => {
     ['stallTimeoutMs', [0, -1, Number.NaN, Infinity, 2 ** 31, '1000'], [1, 2 ** 31 - 1]],
     ['retryWindowMs', [-1, Number.NaN, '1000'], [0, 2 ** 31, Infinity, undefined]],
     ['maxInFlight', [0, -1, Number.NaN, '10'], [1, Infinity]],
+    ['bundles', ['no', 0], [true, false, undefined]],
     ['onEvent', ['log', 1], [() => {}, undefined]],
   ])('checks %s', (name, wrong, right) => {
     for (const value of wrong) {

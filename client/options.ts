@@ -36,6 +36,11 @@ export interface ClientOptions {
    */
   readonly maxInFlight?: number;
   /**
+   * Single transfers of one turn of the event loop share a message, where the server offers that.
+   * Without bundles each has its own, as with generated clients, which is slower. @default true
+   */
+  readonly bundles?: boolean;
+  /**
    * Called when a server fails, and when another one has taken over. An error that it throws is
    * only a warning. @default nobody is told
    */
@@ -122,6 +127,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     silenceTimeoutMs: inRange('silenceTimeoutMs', options.silenceTimeoutMs ?? 1_000, 1),
     stallTimeoutMs: inRange('stallTimeoutMs', options.stallTimeoutMs ?? 10_000, 1),
     maxInFlight: inRange('maxInFlight', options.maxInFlight ?? 8_192, 1, Infinity),
+    bundles: checkedSwitch('bundles', options.bundles ?? true),
     onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
     tls: options.tls === undefined ? undefined : checkedObject('tls', options.tls),
     token: options.token,
@@ -192,6 +198,11 @@ function checkedAddresses(addresses: unknown): string[] {
     }
     return address;
   });
+}
+
+function checkedSwitch(name: string, value: boolean): boolean {
+  if (typeof value === 'boolean') return value;
+  throw new ClientError('invalid_argument', `${name}: ${String(value)}, must be true or false`);
 }
 
 function checkedListener<Listener>(name: string, listener: Listener): Listener {

@@ -44,6 +44,7 @@ export interface SubmitterOptions {
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
   readonly maxInFlight: number;
+  readonly bundles: boolean;
 }
 
 interface Entry extends StreamTransfer {
@@ -263,7 +264,8 @@ export class Submitter {
         piece.push(entry);
       }
       if (piece.length === 0) break;
-      stream.call.write(streamMessages(piece, stream.call.headers[BUNDLES_HEADER] !== undefined));
+      const bundles = this.#options.bundles && stream.call.headers[BUNDLES_HEADER] !== undefined;
+      stream.call.write(streamMessages(piece, bundles));
     }
     stream.call.isWaiting = stream.unanswered.size > 0;
     if (this.#head >= COMPACT_AT || this.#head === this.#queue.length) {

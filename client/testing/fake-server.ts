@@ -8,7 +8,7 @@ import {
   type ServerWritableStream,
   type sendUnaryData,
 } from '@grpc/grpc-js';
-import { Trailer } from '../../proto/trailers.ts';
+import { BUNDLES_HEADER, Trailer } from '../../proto/trailers.ts';
 import { decode, encode, type Plain, toBytes } from './schema.ts';
 
 type Unary = (request: Plain) => Plain;
@@ -56,6 +56,8 @@ export class FakeServer {
   refuse: (transfer: Plain) => StreamError | null = () => null;
   /** Serves a WatchEvents stream. */
   watch: (request: Plain, call: ServerWritableStream<Buffer, Buffer>) => void = () => {};
+  /** The server says that it takes bundles, though it answers only their first transfers. */
+  offersBundles = false;
   streams = 0;
   received = 0;
   address = '';
@@ -149,6 +151,7 @@ export class FakeServer {
 
   #submit(call: ServerDuplexStream<Buffer, Buffer>): void {
     this.streams += 1;
+    if (this.offersBundles) call.sendMetadata(Metadata.fromHttp2Headers({ [BUNDLES_HEADER]: '1' }));
     let number = 0;
     let refused = false;
     call.on('data', (bytes: Buffer) => {

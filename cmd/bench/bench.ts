@@ -36,6 +36,7 @@ interface Flags extends LoadFlags, FolderFlags {
   readonly seconds: string;
   readonly rate?: string;
   readonly audit: string;
+  readonly bundles: boolean;
 }
 
 export function register(program: Command): void {
@@ -61,11 +62,8 @@ export function register(program: Command): void {
         '--rate <n>',
         'transfers a second at which latency is measured (default: 70 % of the highest)',
       )
-      .option(
-        '--audit <on|off>',
-        'whether servers keep the audit log, as they do by default',
-        'on',
-      ),
+      .option('--audit <on|off>', 'whether servers keep the audit log, as they do by default', 'on')
+      .option('--no-bundles', 'one message for each single transfer, as generated clients send'),
   ).action((flags: Flags) => interruptible((signal) => bench(flags, signal)));
   registerAccess(command);
   registerAudit(command);
@@ -95,6 +93,7 @@ async function bench(flags: Flags, signal: AbortSignal): Promise<void> {
   }
   const options = {
     audit: flags.audit === 'on',
+    bundles: flags.bundles,
     zones: zones as 1 | 3,
     crossings,
     batch: parseWhole('--batch', flags.batch, 8_190, 1),
@@ -117,7 +116,7 @@ function describe(report: BenchReport): string {
   const { p50, p99, p999 } = report.latency_ms;
   return [
     `${report.transfers_per_second.toLocaleString('en-US')} durable transfers/s`,
-    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
+    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles ? '' : ' without bundles'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
     `  latency at ${report.latency_at_per_second.toLocaleString('en-US')}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
     `  ${report.cpu_seconds_per_million} CPU seconds of the servers a million transfers`,
     `  ${report.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,

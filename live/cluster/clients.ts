@@ -1,7 +1,7 @@
 import { type ClientOptions, EvenkeelClient } from '../../client/index.ts';
 import type { LocalCluster } from './local-cluster.ts';
 
-type Patience = Omit<ClientOptions, 'addresses'>;
+type Settings = Omit<ClientOptions, 'addresses'>;
 
 /**
  * Lists the addresses of all servers for a client that turns to the others only while server `id`
@@ -17,26 +17,26 @@ export function addressesFrom({ servers }: Pick<LocalCluster, 'servers'>, id: nu
  * Connects a client beside each server, which turns to the others only while that one is away. The
  * clients close when the cluster stops.
  */
-export function clientsOf(cluster: LocalCluster, patience: Patience = {}): EvenkeelClient[] {
+export function clientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
   const lists = cluster.servers.map(({ id }) => addressesFrom(cluster, id));
-  return connect(cluster, lists, patience);
+  return connect(cluster, lists, settings);
 }
 
 /**
  * Connects a client to each server that asks no other one. The clients close when the cluster
  * stops.
  */
-export function loneClientsOf(cluster: LocalCluster, patience: Patience = {}): EvenkeelClient[] {
+export function loneClientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
   const lists = cluster.servers.map(({ address }) => [address]);
-  return connect(cluster, lists, patience);
+  return connect(cluster, lists, settings);
 }
 
 function connect(
   cluster: LocalCluster,
   lists: readonly (readonly string[])[],
-  patience: Patience,
+  settings: Settings,
 ): EvenkeelClient[] {
-  const clients = lists.map((addresses) => new EvenkeelClient({ ...patience, addresses }));
+  const clients = lists.map((addresses) => new EvenkeelClient({ ...settings, addresses }));
   cluster.once('stopping', () => {
     for (const client of clients) client.close();
   });
@@ -46,13 +46,13 @@ function connect(
 /** A client that can start anew, without a connection, as after the start of its process. */
 export class RestartableClient {
   readonly addresses: readonly string[];
-  readonly #patience: Patience;
+  readonly #settings: Settings;
   readonly #all: EvenkeelClient[];
 
-  constructor(addresses: readonly string[], patience: Patience = {}) {
+  constructor(addresses: readonly string[], settings: Settings = {}) {
     this.addresses = addresses;
-    this.#patience = patience;
-    this.#all = [new EvenkeelClient({ ...patience, addresses })];
+    this.#settings = settings;
+    this.#all = [new EvenkeelClient({ ...settings, addresses })];
   }
 
   get current(): EvenkeelClient {
@@ -61,7 +61,7 @@ export class RestartableClient {
 
   /** The client from before still waits for its last answers. */
   restart(): void {
-    this.#all.push(new EvenkeelClient({ ...this.#patience, addresses: this.addresses }));
+    this.#all.push(new EvenkeelClient({ ...this.#settings, addresses: this.addresses }));
   }
 
   close(): void {
