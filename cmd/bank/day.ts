@@ -9,6 +9,7 @@ import {
   type Institution,
   parseDay,
 } from '../../bank/index.ts';
+import { giveWayToServers } from '../../server/node/priority.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseRates, type RateFlags, withRates } from '../terminal/day-rates.ts';
 import { EXIT_FAILED } from '../terminal/exit.ts';
@@ -66,6 +67,7 @@ export function register(program: Command): void {
   ).action((date: string | undefined, flags: InstitutionsFlags) => {
     const asked = date === undefined ? undefined : parseDay('date', date);
     return forInstitutions(flags, (all) => {
+      giveWayToServers();
       const progress = new Progress({ plain: true });
       progress.step('checking the books');
       return forEach(all, flags, (institution) => check(institution, asked, flags, progress));
