@@ -10,6 +10,8 @@ import { BATCH, drawMany, type Shape } from '../workload.ts';
 import { clientPackage, logFileOf, outputOf, serve } from './programs.ts';
 import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
 
+const VERSION_MIN = '0.17.5';
+
 /** A client has one request in flight, so it takes several to fill the primary's pipeline. */
 const BATCH_CLIENTS = 4;
 /** Callers share a client, which gathers their transfers while it waits for an answer. */
@@ -58,6 +60,9 @@ export async function findTigerBeetle(path: string, areRunsAlike: boolean): Prom
   const version = /^TigerBeetle version ([\d.]+)/.exec(said)?.[1];
   if (version === undefined) {
     throw new RangeError(`'${path}' doesn't run as TigerBeetle: name the file of its server`);
+  }
+  if (version.localeCompare(VERSION_MIN, 'en', { numeric: true }) < 0) {
+    throw new RangeError(`'${path}' is TigerBeetle ${version}: take ${VERSION_MIN} or a later one`);
   }
   const api = await clientPackage(import('tigerbeetle-node'), `"tigerbeetle-node@<=${version}"`);
   return async (site) => {
