@@ -168,6 +168,11 @@ export class Audit {
     return epoch;
   }
 
+  /** Tells whether the units have sealed this epoch, which the logs may not have reached yet. */
+  hasTaken(epoch: number): boolean {
+    return epoch > 0 && this.#core.units.some(({ machine }) => machine.epoch >= epoch);
+  }
+
   /** Gives the generation of the new keys once they have signed all logs. */
   async rotateKeys(): Promise<number> {
     this.#assertKeeper();

@@ -22,7 +22,14 @@ class FakeAudit implements Exporting {
   /** The next export is refused by this code. */
   refusal: string | null = null;
 
-  seal(): Promise<number> {
+  readonly awaited: number[] = [];
+
+  hasTaken(epoch: number): boolean {
+    return epoch <= 40;
+  }
+
+  seal(epoch: number): Promise<number> {
+    this.awaited.push(epoch);
     this.sealed += 1;
     return Promise.resolve(40 + this.sealed);
   }
@@ -130,6 +137,18 @@ describe('an export by gRPC', () => {
     const future = { ...ALL, to: { timeNs: 2n ** 62n } };
     const refused = calls.export(address, future, leave).next();
     await expect(refused).rejects.toMatchObject({ code: status.NOT_FOUND, details: 'no_seal' });
+  });
+
+  it('waits for an epoch that was just taken, and for no later one', async () => {
+    audit.pieces = 0;
+    for (const refusal of ['no_seal', 'no_checkpoint']) {
+      audit.refusal = refusal;
+      await calls.export(address, { ...ALL, to: { epoch: 40 } }, leave).next();
+    }
+    audit.refusal = 'no_seal';
+    const refused = calls.export(address, { ...ALL, to: { epoch: 41 } }, leave).next();
+    await expect(refused).rejects.toMatchObject({ details: 'no_seal' });
+    expect(audit.awaited).toEqual([40, 40]);
   });
 
   it('takes every scope as it was asked', async () => {

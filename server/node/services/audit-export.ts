@@ -18,7 +18,7 @@ import { type Report, toReportedStatus } from './unary.ts';
 type Call = ServerWritableStream<Buffer, Buffer>;
 type Pieces = Pick<ExportThread, 'next' | 'close'>;
 /** Exports need only this much of Audit. */
-export interface Exporting extends Pick<Audit, 'seal'> {
+export interface Exporting extends Pick<Audit, 'seal' | 'hasTaken'> {
   export(request: BundleRequest): Pieces;
   backup(request: BackupRequest): Promise<Pieces>;
 }
@@ -114,7 +114,10 @@ async function withFirst(thread: Pieces): Promise<Begun> {
   }
 }
 
-/** Gives the export with its first piece. Books that no seal covers yet are sealed before. */
+/**
+ * Gives the export with its first piece. Books that no seal covers yet are sealed before, and an epoch
+ * that was just taken is waited for.
+ */
 async function begin(audit: Exporting, request: BundleRequest): Promise<Begun> {
   const { to } = request;
   if (to === null) return begin(audit, { ...request, to: { epoch: await audit.seal(0) } });
@@ -122,9 +125,13 @@ async function begin(audit: Exporting, request: BundleRequest): Promise<Begun> {
   try {
     return await first();
   } catch (error) {
+    const { code } = error as EvenkeelError;
     const isPast = 'timeNs' in to && to.timeNs < BigInt(Date.now()) * 1_000_000n;
-    if (!isPast || (error as EvenkeelError).code !== 'no_seal') throw error;
-    await audit.seal(0);
+    const isTaken = 'epoch' in to && audit.hasTaken(to.epoch);
+    if (isPast && code === 'no_seal') await audit.seal(0);
+    else if (isTaken && (code === 'no_seal' || code === 'no_checkpoint'))
+      await audit.seal(to.epoch);
+    else throw error;
     return first();
   }
 }
