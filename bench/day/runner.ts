@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
+import { SPREAD_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Rounds, type Span, spanOf } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -27,10 +28,10 @@ export interface Timeline {
 const CUTS_A_SECOND = 2;
 const BEFORE_CUT_MS = 1_000;
 /**
- * The books take a cut in within this time, and the audit logs then hash the accounts that have changed.
+ * Within this time the books take a cut in, and the audit logs hash the accounts that have changed.
  * A bank cuts once a day, so no cut must meet the work that the one before has left.
  */
-const AFTER_CUT_MS = 2_000;
+const AFTER_CUT_MS = 2_500;
 /** The servers still write what a phase has left them, which must not count as customers alone. */
 const REST_SHARE = 0.4;
 /** Servers that still compile would slow the first phase alone, and so flatter all ratios. */
@@ -38,7 +39,7 @@ const WARM_UP_TIMES = 6;
 
 /** Says how many business days `runRounds` closes. */
 export function daysOf({ plan, seconds }: RunnerOptions): number {
-  return plan.rounds * (2 + seconds * CUTS_A_SECOND);
+  return 1 + plan.rounds * (2 + seconds * CUTS_A_SECOND);
 }
 
 /**
@@ -85,7 +86,9 @@ export async function runRounds(
     reading.push(await closeAndWork(0));
     charging.push(await closeAndWork(plan.due));
   }
-  await rest();
+  // This cut seals the last charges, which would slow the customers alone before the next ones.
+  await cut();
+  await pause(Math.min(SPREAD_MS_MAX, seconds * 2_000));
   const [aloneBeforeCuts, cuts, afterCuts]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`cuts, round ${round} of ${plan.rounds}`);
