@@ -35,6 +35,13 @@ export interface AuditLogOptions {
   readonly hasher: Hasher;
 }
 
+/** Of the accounts that have changed for the seal of this time, so many are hashed. */
+export interface SealProgress {
+  readonly timestamp: bigint;
+  readonly accounts: number;
+  readonly hashed: number;
+}
+
 interface OpenSeal {
   readonly record: Uint32Array;
   readonly content: Uint32Array;
@@ -126,9 +133,12 @@ export class AuditLog {
     this.#open = { record, content, changed: this.#states.takeChanged(), hashed: 0 };
   }
 
-  /** Tells how many accounts have changed for the open seal, and how many are hashed. Null if none is open. */
-  get openSeal(): { readonly accounts: number; readonly hashed: number } | null {
-    return this.#open && { accounts: this.#open.changed.length, hashed: this.#open.hashed };
+  /** This is null if no seal is open. */
+  get openSeal(): SealProgress | null {
+    if (this.#open === null) return null;
+    const { record, changed, hashed } = this.#open;
+    const timestamp = readU64(record, BODY + SealBodyWord.timestamp);
+    return { timestamp, accounts: changed.length, hashed };
   }
 
   /** Hashes at most so many more of the open seal's accounts, which leaves less to `finishSeal`. */

@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
 import { SPREAD_ACCOUNTS_MIN, SPREAD_MS_MAX } from './seal-pace.ts';
+import { AuditStore } from './store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-follower-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -157,6 +158,8 @@ describe('a follower', () => {
 describe('a large seal on a crowded machine', () => {
   function sealing(isCrowded: boolean): Bank {
     const bank = new Bank();
+    // The made-up records have their times in the first millisecond.
+    bank.nowMs = 0;
     bank.isCrowded = isCrowded;
     bank.areUpgraded = true;
     for (let i = 0; i < SPREAD_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
@@ -171,7 +174,7 @@ describe('a large seal on a crowded machine', () => {
     bank.nowMs += 1_000;
     expect(bank.follow().size).toBe(size);
     expect(size).toBe(atOnce.size - 201);
-    expect(bank.follower.open!.log.openSeal).toEqual({ accounts: 4_098, hashed: 2_000 });
+    expect(bank.follower.open!.log.openSeal).toMatchObject({ accounts: 4_098, hashed: 2_000 });
     expect(bank.follower.open!.store.newestSeal()!.epoch).toBe(1);
     return bank;
   };
@@ -194,6 +197,47 @@ describe('a large seal on a crowded machine', () => {
     expect(bank.follow()).toEqual(atOnce);
     expect(bank.follower.open!.store.newestSeal()!.epoch).toBe(2);
     expect(bank.told).toEqual([]);
+  });
+
+  it('is hashed at once if it has waited too long, as behind others', () => {
+    const bank = sealing(true);
+    bank.nowMs = SPREAD_MS_MAX;
+    expect(bank.follow()).toEqual(atOnce);
+  });
+
+  it('is finished once the customers have gone, and not while they book', () => {
+    const epochAfter = (transfers: number) => {
+      const bank = sealing(true);
+      for (let i = 0; i < 20_000; i += 1) bank.unit.account(BigInt(10_000 + i));
+      bank.unit.seal(3);
+      bank.book(10);
+      for (const nowMs of [0, 2_100]) {
+        bank.nowMs = nowMs;
+        bank.follow();
+      }
+      bank.nowMs += 1_000;
+      bank.book(transfers);
+      bank.follow();
+      return bank.follower.open!.store.newestSeal()!.epoch;
+    };
+    expect([epochAfter(0), epochAfter(1)]).toEqual([3, 2]);
+  });
+
+  it("says once that it can't be stored, however often it is tried", () => {
+    const bank = stopped();
+    const addSeal = vi.spyOn(AuditStore.prototype, 'addSeal').mockImplementation(() => {
+      throw new Error('disk full');
+    });
+    onTestFinished(() => addSeal.mockRestore());
+    for (let i = 0; i < 4; i += 1) {
+      bank.nowMs += SPREAD_MS_MAX;
+      bank.follow();
+    }
+    expect(bank.told).toEqual(['error unit 1: its audit log stands still: disk full']);
+    addSeal.mockRestore();
+    bank.nowMs += SPREAD_MS_MAX;
+    expect(bank.follow()).toEqual(atOnce);
+    expect(bank.follower.progress.error).toBe('');
   });
 
   it('counts the transfers that wait behind it', () => {

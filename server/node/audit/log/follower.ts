@@ -63,11 +63,15 @@ export class Follower {
   #transfers = 0;
   #behind = 0;
   #lagMs = 0;
+  /** The books have had so many transfers since this time. */
+  #booked = { transfers: 0, sinceMs: 0 };
   #sealBeganMs = 0;
   #hasNews = true;
   #wasLevel = false;
   /** The time of the last failure, or null if none came since. */
   #failedMs: number | null = null;
+  /** A retry begins at the last seal, and the error is over only once it has come further than this. */
+  #failedSize = 0;
   #error = '';
   /** The store was damaged and removed, and the new one has not been level with the books yet. */
   #isRemade = false;
@@ -117,11 +121,13 @@ export class Follower {
    */
   work(): boolean {
     if (!this.#hasNews || this.#isPausing()) return false;
+    const size = this.#open?.log.size ?? 0;
     try {
-      if (this.#open?.log.openSeal) return this.#continueSeal(this.#open.log);
-      this.#hasNews = this.#follow();
-      this.#error = '';
+      if (!this.#open?.log.openSeal) this.#hasNews = this.#follow();
+      else if (!this.#continueSeal(this.#open.log)) return false;
+      if (!this.#hasNews || this.#open!.log.size > this.#failedSize) this.#error = '';
     } catch (error) {
+      this.#failedSize = Math.max(this.#failedSize, size);
       this.#failed(error as Error);
     }
     return this.#hasNews && this.#failedMs === null;
@@ -162,20 +168,30 @@ export class Follower {
   /** Gives false while the seal is ahead of its pace. */
   #continueSeal(log: UnitLog): boolean {
     const { nowMs, lagMax, isCrowded } = this.#options;
-    const { accounts, hashed } = log.openSeal!;
+    const { timestamp, accounts, hashed } = log.openSeal!;
     this.#countBehind();
     this.#lagMs = this.#ageMsOf(log);
-    // A clock that is set back must not hold the seal up.
-    const elapsedMs = Math.abs(nowMs() - this.#sealBeganMs);
-    const state = { accounts, elapsedMs, behind: this.#behind, lagMax, isCrowded: isCrowded() };
-    const count = accountsDue(state) - hashed;
+    const due = accountsDue({
+      accounts,
+      waitedMs: Math.max(0, this.#sealBeganMs - Number(timestamp / 1_000_000n)),
+      // A clock that is set back must not hold the seal up.
+      elapsedMs: Math.abs(nowMs() - this.#sealBeganMs),
+      behind: this.#behind,
+      quietMs: nowMs() - this.#booked.sinceMs,
+      lagMax,
+      isCrowded: isCrowded(),
+    });
+    const count = due - hashed;
     if (count < Math.min(ACCOUNTS_AT_ONCE.min, accounts - hashed)) return false;
     log.continueSeal(Math.min(count, ACCOUNTS_AT_ONCE.max));
     return true;
   }
 
   #countBehind(): void {
-    this.#behind = Math.max(0, this.#books!.transfers() - this.#transfers);
+    const transfers = this.#books!.transfers();
+    if (transfers !== this.#booked.transfers)
+      this.#booked = { transfers, sinceMs: this.#options.nowMs() };
+    this.#behind = Math.max(0, transfers - this.#transfers);
   }
 
   #ageMsOf({ newestRow }: UnitLog): number {

@@ -3,21 +3,25 @@
 
 /** A seal with fewer accounts is over before it matters. */
 export const SPREAD_ACCOUNTS_MIN = 4_096;
-/** Checkpoints, exports and backups wait for a seal, so it is never spread over more than this. */
+/** Checkpoints, exports and backups wait for a seal, so its last step comes when it is this old. */
 export const SPREAD_MS_MAX = 10_000;
 /** The seal is done at the latest when so many transfers wait behind it. */
 const SPREAD_BEHIND_MAX = 16_384;
 
 const ACCOUNTS_A_MS_MIN = 2;
-/** With fewer transfers than one in this time there is hardly a customer to give way to. */
-const QUIET_MS = 100;
+/** The books of a busy unit get a commit at least every 2 s, so after this time nobody books. */
+const QUIET_MS = 2_500;
 
 export interface SealState {
   /** So many accounts had changed when the seal began. */
   readonly accounts: number;
+  /** The seal was this old when the log reached it, as behind an earlier one. */
+  readonly waitedMs: number;
   readonly elapsedMs: number;
   /** The books have so many transfers after the seal. */
   readonly behind: number;
+  /** The books have got no transfer for this long. */
+  readonly quietMs: number;
   /** A leader takes no more transfers while its log is behind by more than this. */
   readonly lagMax: number;
   /** More threads want a core than there are cores. */
@@ -25,12 +29,13 @@ export interface SealState {
 }
 
 /** Says how many of a seal's accounts should be hashed by now. */
-export function accountsDue({ accounts, elapsedMs, behind, lagMax, isCrowded }: SealState): number {
-  if (!isCrowded || accounts < SPREAD_ACCOUNTS_MIN || behind <= elapsedMs / QUIET_MS)
+export function accountsDue(state: SealState): number {
+  const { accounts, elapsedMs, behind } = state;
+  const spreadMs = SPREAD_MS_MAX - state.waitedMs;
+  const hasCustomers = behind > 0 && state.quietMs < QUIET_MS;
+  if (!state.isCrowded || !hasCustomers || accounts < SPREAD_ACCOUNTS_MIN || spreadMs <= 0)
     return accounts;
-  const share = Math.max(
-    elapsedMs / SPREAD_MS_MAX,
-    behind / Math.min(SPREAD_BEHIND_MAX, lagMax / 2),
-  );
+  const behindMax = Math.min(SPREAD_BEHIND_MAX, state.lagMax / 2);
+  const share = Math.max(elapsedMs / spreadMs, behind / behindMax);
   return Math.min(accounts, Math.ceil(Math.max(share * accounts, elapsedMs * ACCOUNTS_A_MS_MIN)));
 }

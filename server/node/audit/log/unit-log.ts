@@ -1,5 +1,5 @@
 import type { Hasher } from '../../../../ledger/audit/hasher.ts';
-import { AuditLog, kindAt } from '../../../../ledger/audit/log.ts';
+import { AuditLog, kindAt, type SealProgress } from '../../../../ledger/audit/log.ts';
 import type { AuditCursor, AuditSource } from '../../../../ledger/audit/source.ts';
 import {
   AUDIT_RECORD_WORDS,
@@ -90,7 +90,7 @@ export class UnitLog {
     return { transfers: countOf(batch.records, RECORD_KIND.transfer), isMore };
   }
 
-  get openSeal(): AuditLog['openSeal'] {
+  get openSeal(): SealProgress | null {
     return this.#log.openSeal;
   }
 
