@@ -35,7 +35,7 @@ export interface AuditLogOptions {
   readonly hasher: Hasher;
 }
 
-/** Of the accounts that have changed for the seal of this time, so many are hashed. */
+/** An open seal has its changed accounts hashed step by step. */
 export interface SealProgress {
   readonly timestamp: bigint;
   readonly accounts: number;

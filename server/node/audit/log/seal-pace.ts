@@ -13,7 +13,7 @@ const ACCOUNTS_A_MS_MIN = 2;
 const QUIET_MS = 2_500;
 
 export interface SealState {
-  /** So many accounts had changed when the seal began. */
+  /** The seal has this many accounts to hash. */
   readonly accounts: number;
   /** The seal was this old when the log reached it, as behind an earlier one. */
   readonly waitedMs: number;
