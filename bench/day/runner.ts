@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
-import { SPREAD_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
+import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Rounds, type Span, spanOf } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -54,7 +54,6 @@ export async function runRounds(
   const { plan, seconds, progress, onWait, signal } = options;
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
-  const rest = () => pause(seconds * REST_SHARE * 1_000);
   const leaveAlone = (ms: number) => spanOf(() => pause(ms));
   const cut = () => {
     done.lastDay += 1;
@@ -81,14 +80,14 @@ export async function runRounds(
   const [alone, reading, charging]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`reading and charging, round ${round} of ${plan.rounds}`);
-    await rest();
+    await pause(seconds * REST_SHARE * 1_000);
     alone.push([await leaveAlone(seconds * 1_000)]);
     reading.push(await closeAndWork(0));
     charging.push(await closeAndWork(plan.due));
   }
   // This cut seals the last charges, which would slow the customers alone before the next ones.
   await cut();
-  await pause(Math.min(SPREAD_MS_MAX, seconds * 2_000));
+  await pause(Math.min(PACED_MS_MAX, seconds * 2_000));
   const [aloneBeforeCuts, cuts, afterCuts]: [Span[][], Span[][], Span[][]] = [[], [], []];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`cuts, round ${round} of ${plan.rounds}`);

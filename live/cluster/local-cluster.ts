@@ -4,7 +4,7 @@ import { EvenkeelClient, type NewZone } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
-import { SPREAD_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
+import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
 import { assertNotRestoring } from '../../server/node/files/restoring.ts';
 import type { LinkRule } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
@@ -63,7 +63,7 @@ const STOP_UNIT_MS_MAX = 50;
  * The last checkpoints of the audit log may take this long. A healthy cluster of few units needs
  * some 200 ms, unless a large seal is spread out for customers who still book.
  */
-const SEAL_MS_MAX = 5_000 + SPREAD_MS_MAX;
+const SEAL_MS_MAX = 5_000 + PACED_MS_MAX;
 const SEAL_UNIT_MS_MAX = 200;
 
 /**

@@ -7,7 +7,7 @@ import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
-import { SPREAD_ACCOUNTS_MIN, SPREAD_MS_MAX } from './seal-pace.ts';
+import { PACED_ACCOUNTS_MIN, PACED_MS_MAX } from './seal-pace.ts';
 import { AuditStore } from './store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-follower-'));
@@ -162,7 +162,7 @@ describe('a large seal on a crowded machine', () => {
     bank.nowMs = 0;
     bank.isCrowded = isCrowded;
     bank.areUpgraded = true;
-    for (let i = 0; i < SPREAD_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
+    for (let i = 0; i < PACED_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
     bank.unit.seal(2);
     bank.book(200);
     return bank;
@@ -180,7 +180,7 @@ describe('a large seal on a crowded machine', () => {
   };
 
   it.each<[string, (bank: Bank) => unknown]>([
-    ['its time is over', (bank) => (bank.nowMs += SPREAD_MS_MAX)],
+    ['its time is over', (bank) => (bank.nowMs += PACED_MS_MAX)],
     ['the clock is set back', (bank) => (bank.nowMs -= 3_600_000)],
     ['the machine has room', (bank) => (bank.isCrowded = false)],
     [
@@ -201,7 +201,7 @@ describe('a large seal on a crowded machine', () => {
 
   it('is hashed at once if it has waited too long, as behind others', () => {
     const bank = sealing(true);
-    bank.nowMs = SPREAD_MS_MAX;
+    bank.nowMs = PACED_MS_MAX;
     expect(bank.follow()).toEqual(atOnce);
   });
 
@@ -230,12 +230,12 @@ describe('a large seal on a crowded machine', () => {
     });
     onTestFinished(() => addSeal.mockRestore());
     for (let i = 0; i < 4; i += 1) {
-      bank.nowMs += SPREAD_MS_MAX;
+      bank.nowMs += PACED_MS_MAX;
       bank.follow();
     }
     expect(bank.told).toEqual(['error unit 1: its audit log stands still: disk full']);
     addSeal.mockRestore();
-    bank.nowMs += SPREAD_MS_MAX;
+    bank.nowMs += PACED_MS_MAX;
     expect(bank.follow()).toEqual(atOnce);
     expect(bank.follower.progress.error).toBe('');
   });

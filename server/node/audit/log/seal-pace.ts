@@ -2,11 +2,11 @@
 // would keep customers waiting, whatever the thread's priority, so it is spread over some seconds.
 
 /** A seal with fewer accounts is over before it matters. */
-export const SPREAD_ACCOUNTS_MIN = 4_096;
+export const PACED_ACCOUNTS_MIN = 4_096;
 /** Checkpoints, exports and backups wait for a seal, so its last step comes when it is this old. */
-export const SPREAD_MS_MAX = 10_000;
+export const PACED_MS_MAX = 10_000;
 /** The seal is done at the latest when so many transfers wait behind it. */
-const SPREAD_BEHIND_MAX = 16_384;
+const PACED_BEHIND_MAX = 16_384;
 
 const ACCOUNTS_A_MS_MIN = 2;
 /** The books of a busy unit get a commit at least every 2 s, so after this time nobody books. */
@@ -31,11 +31,11 @@ export interface SealState {
 /** Says how many of a seal's accounts should be hashed by now. */
 export function accountsDue(state: SealState): number {
   const { accounts, elapsedMs, behind } = state;
-  const spreadMs = SPREAD_MS_MAX - state.waitedMs;
+  const pacedMs = PACED_MS_MAX - state.waitedMs;
   const hasCustomers = behind > 0 && state.quietMs < QUIET_MS;
-  if (!state.isCrowded || !hasCustomers || accounts < SPREAD_ACCOUNTS_MIN || spreadMs <= 0)
+  if (!state.isCrowded || !hasCustomers || accounts < PACED_ACCOUNTS_MIN || pacedMs <= 0)
     return accounts;
-  const behindMax = Math.min(SPREAD_BEHIND_MAX, state.lagMax / 2);
-  const share = Math.max(elapsedMs / spreadMs, behind / behindMax);
+  const behindMax = Math.min(PACED_BEHIND_MAX, state.lagMax / 2);
+  const share = Math.max(elapsedMs / pacedMs, behind / behindMax);
   return Math.min(accounts, Math.ceil(Math.max(share * accounts, elapsedMs * ACCOUNTS_A_MS_MIN)));
 }
