@@ -30,7 +30,8 @@ export function loadTiles(picture: Picture, samples: readonly Sample[], format: 
   const audit: Tile = {
     name: 'Audit log lags by',
     value: measure(format.count(most((unit) => unit.auditBehind)), 'transfers'),
-    about: unsignedMs === 0 ? 'all is signed' : `unsigned for ${format.duration(unsignedMs)}`,
+    about:
+      unsignedMs === 0 ? 'all in the log is signed' : `unsigned for ${format.duration(unsignedMs)}`,
     tone: unsignedMs > SLOW_MS ? 'warn' : undefined,
   };
   return tiles([
