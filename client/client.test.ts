@@ -411,5 +411,6 @@ it.each([
   const answers = Array.from({ length: 10 }, (_, i) => client.transfer(transfer(2 + i)));
   for (const answer of answers) answer.catch(() => {});
   await answers[messages - 1];
-  expect(server.received).toBe(1 + messages);
+  // What a bundle leaves unanswered would be sent again singly, on another stream.
+  expect(server).toMatchObject({ received: 1 + messages, streams: 1 });
 });
