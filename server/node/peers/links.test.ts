@@ -435,7 +435,8 @@ describe('a peer', () => {
     await bind(server, `127.0.0.1:${ports[1]}`);
     const one = await startNode(1, ports, { bulkQueueBytesMax: 8 << 20 });
     await until(() => isConnected(one));
-    for (let i = 1; i <= 60; i += 1) {
+    // A paused stream holds 16 frames, which on a slow machine have up to 4 MiB each.
+    for (let i = 1; i <= 120; i += 1) {
       one.links.send(2, request(i, 1 << 20));
       one.links.flush();
       await sleep(5);
