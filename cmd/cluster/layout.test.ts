@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Placement, Topology } from '../../client/index.ts';
 import { unitPlaces } from '../../live/checks/unit-places.ts';
+import { isHealthy } from './health.ts';
 import { layoutReport } from './layout-text.ts';
-import { isHealthy } from './status.ts';
 import { movesLeft } from './unit-moves.ts';
 
 const CITIES = { hz1: 'hangzhou', hz2: 'hangzhou', sh1: 'shanghai', sh2: 'shanghai' };

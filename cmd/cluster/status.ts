@@ -11,6 +11,7 @@ import { ageText, table, toJson } from '../terminal/show.ts';
 import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
+import { isAdrift, isHealthy, lastingCopies, lookPastHandovers } from './health.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
 import { NoServerError } from './reach.ts';
 import { standstillTexts } from './standstill.ts';
@@ -34,7 +35,7 @@ export function register(program: Command): void {
       .description('zones, units, leaders, and how far each replica is')
       .addHelpText('after', EXIT_CODES),
   ).action(async (flags: ServersFlags) => {
-    const answers = await askAll(flags).catch((error: unknown) => {
+    const answers = await lookPastHandovers(() => askAll(flags)).catch((error: unknown) => {
       // Scripts read the same JSON whether servers refuse or are silent.
       if (flags.json && error instanceof NoServerError) return error.refusals;
       throw error;
@@ -46,34 +47,6 @@ export function register(program: Command): void {
     else console.log(describe(answers));
     if (!healthy) process.exitCode = EXIT_FAILED;
   });
-}
-
-export function isHealthy(answers: readonly Answer[]): boolean {
-  if (standstillTexts(topologiesOf(answers)).length > 0) return false;
-  if (expiredTexts(topologiesOf(answers)).length > 0) return false;
-  return answers.every(
-    (answer) =>
-      'topology' in answer &&
-      answer.topology.refusedPeers.length === 0 &&
-      answer.topology.auditTroubles.every(({ error }) => error === '') &&
-      answer.topology.units.length > 0 &&
-      !isAdrift(answer.topology) &&
-      answer.topology.units.every(({ differsIndex }) => differsIndex === 0) &&
-      lastingCopies(answer.topology).every(({ leaderServerId }) => leaderServerId !== 0),
-  );
-}
-
-/** A copy that is just being opened, or is about to be deleted, need not hear a leader. */
-function lastingCopies({ serverId, units, keepers }: Topology): TopologyUnit[] {
-  return units.filter(({ hasCopy, placement, role }) => {
-    if (placement === undefined) return hasCopy;
-    return role !== 'none' && [...placement.servers, ...keepers].includes(serverId);
-  });
-}
-
-/** A server without units shows that it is cut off by the registry alone. */
-function isAdrift(topology: Topology): boolean {
-  return topology.registryLeaderServerId === 0 && lastingCopies(topology).length === 0;
 }
 
 export function describe(answers: readonly Answer[]): string {
