@@ -138,13 +138,17 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     if (restarts === 'after any end' && this.#child === null) this.#restartSoon();
   }
 
+  get #logFile(): string {
+    return join(this.plan.folder, 'server.log');
+  }
+
   /** Starts a process. Throws if there can be none, as without the server's folder. */
   start(): void {
     const { folder, config } = this.plan;
     const { command, drill, log } = this.#options;
     if (this.#links !== null) writeConfig(folder, { ...config, links: [...this.#links] });
     const flags = ['--config', configFileOf(folder), '--supervised', ...(drill ? ['--drill'] : [])];
-    const child = new SupervisedChild([...command, ...flags], join(folder, 'server.log'));
+    const child = new SupervisedChild([...command, ...flags], this.#logFile);
     this.#child = child;
     this.#state = 'starting';
     this.#isPaused = false;
@@ -178,7 +182,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
         return;
       } catch (cause) {
         if (this.#wasKilled(await child.exited)) continue;
-        const message = `server ${this.id} (${this.zone}) ${(cause as Error).message}`;
+        const message = `server ${this.id} (${this.zone}) ${(cause as Error).message}\nIts log is ${this.#logFile}`;
         throw new Error(message, { cause });
       }
     }

@@ -74,7 +74,7 @@ export class SupervisedChild {
       closeSync(logFd);
       ready.reject(
         new Error(
-          `${describeExit({ code, signal })} before it was ready:\n${tail(logFile, logStart)}\nIts log is ${logFile}`,
+          `${describeExit({ code, signal })} before it was ready:\n${tail(logFile, logStart)}`,
         ),
       );
       exit.resolve({ code, signal });

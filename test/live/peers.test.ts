@@ -45,6 +45,31 @@ test(
   BUDGET_MS,
 );
 
+test(
+  'a peer that ends at its start is quoted, since its log goes with the folder',
+  async () => {
+    const folder = tempFolder(onTestFinished);
+    const program = join(folder, 'tigerbeetle');
+    const script = `#!/bin/sh
+case $1 in
+  version) echo 'TigerBeetle version 0.17.8' ;;
+  start) echo 'io_uring is not available' >&2; exit 1 ;;
+esac
+`;
+    writeFileSync(program, script, { mode: 0o755 });
+    const { code, stderr } = await run(onTestFinished, [
+      ...`bench peers ${SHORT} --rates none`.split(' '),
+      `--data=${folder}`,
+      `--tigerbeetle=${program}`,
+    ]);
+    expect(code).not.toBe(0);
+    expect(stderr).toContain('io_uring is not available');
+    expect(stderr).not.toContain('.log');
+    expect(readdirSync(folder)).toEqual(['tigerbeetle']);
+  },
+  BUDGET_MS,
+);
+
 test.for([
   ['--report', '.', 'is a folder'],
   ['--report', 'plain/peers.html', "can't write into"],
