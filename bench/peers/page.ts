@@ -5,7 +5,7 @@ import { barChart, CHART_STYLE } from './bar-chart.ts';
 import type { Contest, PeersReport } from './report.ts';
 import {
   conditionsOf,
-  LEGEND,
+  legendOf,
   openLoopTable,
   promisesOf,
   spaceTable,
@@ -19,7 +19,7 @@ export function pageOf(report: PeersReport, again: string): string {
   const body = [
     `<header><p class="brand">Evenkeel · peers, in turns on one machine</p>
 <h1>Durable transfers, side by side</h1>
-<blockquote>${escaped(conditionsOf(report).join(' '))}</blockquote>${notes(LEGEND)}</header>`,
+<blockquote>${escaped(conditionsOf(report).join(' '))}</blockquote>${notes(legendOf(report))}</header>`,
     ...report.contests.flatMap((contest) => [
       ...report.plan.workloads.map((workload) => speedSection(contest, workload)),
       ...report.plan.rates.map((rate) => openLoopSection(contest, rate)),

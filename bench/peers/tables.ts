@@ -13,14 +13,20 @@ export interface Table {
 export const TURNS_MIN = 5;
 const NONE = '-';
 
-export const LEGEND = [
-  'Rates, ratios and closed-loop latencies are medians of the turns (lowest-highest).',
-  "A ratio is Evenkeel's rate divided by the peer's in the same turn: above 1 Evenkeel is ahead.",
-  'Transfers/s end with the last answer. Settled/s end when the work that was put off is done too.',
-  'The CPU time of all servers and of the client, in us a transfer, includes that work.',
-  'Open-loop latency counts from when a transfer was due, in the turns that reached its rate.',
-  'After each run the sums of all accounts and the counts of transfers were found right.',
-];
+export function legendOf({ plan }: PeersReport): string[] {
+  return [
+    'Rates, ratios and closed-loop latencies are medians of the turns (lowest-highest).',
+    "A ratio is Evenkeel's rate divided by the peer's in the same turn: above 1 Evenkeel is ahead.",
+    'Transfers/s end with the last answer. Settled/s end when the work that was put off is done too.',
+    'The CPU time of all servers and of the client, in us a transfer, includes that work.',
+    ...(plan.rates.length === 0
+      ? []
+      : [
+          'Open-loop latency counts from when a transfer was due, in the turns that reached its rate.',
+        ]),
+    'After each run the sums of all accounts and the counts of transfers were found right.',
+  ];
+}
 
 export function conditionsOf({ machine, plan }: PeersReport): string[] {
   return [

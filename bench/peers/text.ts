@@ -1,7 +1,7 @@
 import type { PeersReport } from './report.ts';
 import {
   conditionsOf,
-  LEGEND,
+  legendOf,
   openLoopTable,
   promisesOf,
   spaceTable,
@@ -38,5 +38,7 @@ function written(report: PeersReport, linesOf: (table: Table) => string[]): stri
     linesOf(spaceTable(contest)),
     list(promisesOf(contest)),
   ]);
-  return [conditionsOf(report), ...contests, LEGEND].map((lines) => lines.join('\n')).join('\n\n');
+  return [conditionsOf(report), ...contests, legendOf(report)]
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
 }
