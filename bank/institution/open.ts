@@ -1,6 +1,6 @@
 import { AccountFlag, chain, type EvenkeelClient, isChainDone } from '../../client/index.ts';
 import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
-import { formatDay } from '../basics/dates.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
 import { openingEntries, SET_UP_PAGE, termsEntry, termsOf } from '../diary/entries.ts';
@@ -13,11 +13,13 @@ export interface Opened {
   /** False if the institution was there before. */
   readonly isNew: boolean;
   readonly addedTerms: number;
+  /** These terms of the institution are yet to begin, and the charter leaves them out. */
+  readonly unlistedTerms: readonly Terms[];
 }
 
 /**
- * Makes the ledger, its accounts and its products, or adds the terms that it lacks. The same charter
- * again changes nothing, and completes a call that broke off.
+ * Makes the ledger, its accounts and its products, or adds the terms that it lacks, and replaces those
+ * that are yet to begin. The same charter again changes nothing, and completes a call that broke off.
  */
 export async function openInstitution(client: EvenkeelClient, charter: Charter): Promise<Opened> {
   const { ledger, firstDay, timeZone } = charter;
@@ -37,7 +39,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
   }
   assertSame('firstDay', formatDay(institution.firstDay), formatDay(firstDay));
   assertSame('timeZone', institution.timeZone, timeZone);
-  return { institution, isNew, addedTerms: await addTerms(institution, charter.terms) };
+  return { institution, isNew, ...(await addTerms(institution, charter.terms)) };
 }
 
 async function createOwnAccounts(client: EvenkeelClient, ledger: number): Promise<void> {
@@ -60,31 +62,42 @@ function assertSame(field: string, holds: string, asked: string): void {
 }
 
 /** New terms go in as one chain that is named by the count of those before, so two files can't mix. */
-async function addTerms(institution: Institution, asked: readonly Terms[]): Promise<number> {
+async function addTerms(
+  institution: Institution,
+  asked: readonly Terms[],
+): Promise<Pick<Opened, 'addedTerms' | 'unlistedTerms'>> {
   const { diary } = institution;
+  const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
   for (;;) {
     const today = await institution.today();
-    const known = (await diary.page(SET_UP_PAGE))
+    const entries = (await diary.page(SET_UP_PAGE))
       .filter(({ code }) => code === TransferCode.terms)
       .map(termsOf);
-    const added = asked.filter((terms, i) => {
-      const same = known.find(
-        ({ product, from }) => product === terms.product && from === terms.from,
-      );
-      if (same !== undefined && termsEntry(same).userData128 !== termsEntry(terms).userData128)
-        throw new BankError(
-          'terms_differ',
-          `terms.${i}: product ${terms.product} has other terms from ${formatDay(terms.from)}, which never change; add new ones from a later day`,
-        );
-      if (same === undefined && terms.from < today)
-        throw new BankError(
-          'day_closed',
-          `terms.${i}.from: ${formatDay(terms.from)} is closed; take ${formatDay(today)} or a later day`,
-        );
-      return same === undefined;
-    });
-    if (added.length === 0) return 0;
-    if ((await diary.enter(0, `terms after ${known.length}`, added.map(termsEntry))) === 'created')
-      return added.length;
+    // Of two entries for one product and day the later one holds.
+    const known = new Map(entries.map((terms) => [keyOf(terms), terms]));
+    const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
+    for (const terms of asked) known.delete(keyOf(terms));
+    const unlistedTerms = [...known.values()].filter(({ from }) => from > today);
+    const name = `terms after ${entries.length}`;
+    if (added.length === 0 || (await diary.enter(0, name, added.map(termsEntry))) === 'created')
+      return { addedTerms: added.length, unlistedTerms };
   }
+}
+
+/** `known` are the institution's terms for the same product and day. */
+function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day): boolean {
+  const { product, from } = terms;
+  if (known === undefined) {
+    if (from >= today) return true;
+    throw new BankError(
+      'day_closed',
+      `terms.${i}.from: ${formatDay(from)} is closed; take ${formatDay(today)} or a later day`,
+    );
+  }
+  if (termsEntry(known).userData128 === termsEntry(terms).userData128) return false;
+  if (from > today) return true;
+  throw new BankError(
+    'terms_differ',
+    `terms.${i}: product ${product} has had other terms since ${formatDay(from)}, which never change; add new ones from a later day`,
+  );
 }

@@ -1,5 +1,11 @@
 import type { Command } from 'commander';
-import { type Charter, formatDay, openInstitution, parseCharter } from '../../bank/index.ts';
+import {
+  type Charter,
+  formatDay,
+  formatRate,
+  openInstitution,
+  parseCharter,
+} from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readTextFile } from '../../server/node/text/text-file.ts';
@@ -44,12 +50,25 @@ async function open(
   charter: Charter,
   flags: ConnectionFlags,
 ): Promise<void> {
-  const { institution, isNew, addedTerms } = await openInstitution(client, charter);
+  const { institution, isNew, addedTerms, ...opened } = await openInstitution(client, charter);
   const status = isNew ? 'created' : 'exists';
   const today = formatDay(await institution.today());
+  const unlistedTerms = opened.unlistedTerms.map((terms) => ({
+    ...terms,
+    from: formatDay(terms.from),
+    rate: formatRate(terms.rate),
+  }));
+  if (flags.json) {
+    console.log(
+      toJson({ ...namesOf(institution), status, addedTerms, unlistedTerms, today, ok: true }),
+    );
+    return;
+  }
   console.log(
-    flags.json
-      ? toJson({ ...namesOf(institution), status, addedTerms, today, ok: true })
-      : `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
+    `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  for (const { product, from, rate } of unlistedTerms)
+    console.log(
+      `  not in the file: product ${product} will have ${rate} from ${from}; to replace that, list other terms from that day`,
+    );
 }
