@@ -102,6 +102,6 @@ async function createAccounts(loan: Loan): Promise<Loan> {
 function differs(party: bigint, field: string): BankError {
   return new BankError(
     'loan_differs',
-    `${field}: borrower ${formatId(party)} has a loan with another one; 'evenkeel loan show' has it`,
+    `${field}: borrower ${formatId(party)} has a loan with another one; 'evenkeel loan show' tells ${field === 'limit' ? 'what is drawn of it and what is left' : 'it'}`,
   );
 }

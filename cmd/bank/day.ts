@@ -142,7 +142,15 @@ async function check(
   flags: InstitutionsFlags,
   progress: Progress,
 ): Promise<void> {
-  const day = asked ?? Math.max((await institution.today()) - 1, institution.firstDay);
+  const day = asked ?? (await institution.today()) - 1;
+  if (asked === undefined && day < institution.firstDay) {
+    console.log(
+      flags.json
+        ? toJson({ ...namesOf(institution), day: null, ok: true })
+        : `${institution.ledger.currency}: no day is closed yet`,
+    );
+    return;
+  }
   const name = `${institution.ledger.currency} ${formatDay(day)}`;
   const found = await checkDay(institution, day, (accounts) =>
     progress.update(`checking ${name}: ${accounts} accounts`),

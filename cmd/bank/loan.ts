@@ -132,7 +132,7 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   };
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
-    const limit = parseAmount(flags.limit, institution.ledger);
+    const limit = parseAmount(flags.limit, institution.ledger, '--limit');
     const { loan, isNew } = await openLoan(institution, { party, limit, ...pricing }).catch(
       (error: unknown) => {
         if (!(error instanceof ClientError)) throw error;

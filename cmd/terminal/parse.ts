@@ -72,15 +72,19 @@ export function parseLedger(ledgers: readonly Ledger[], text: string): Ledger {
 }
 
 /** Reads an amount in the ledger's form, which may not be below 0. */
-export function parseAmount(text: string, { currency, number, scale }: Ledger): bigint {
+export function parseAmount(
+  text: string,
+  { currency, number, scale }: Ledger,
+  what = 'amount',
+): bigint {
   let minor: bigint;
   try {
     minor = parseMoney(text, { code: currency, numeric: number, scale });
   } catch (error) {
-    throw new MisuseError(`amount: ${(error as Error).message}`, { cause: error });
+    throw new MisuseError(`${what}: ${(error as Error).message}`, { cause: error });
   }
   if (minor < 0n || minor > U128_MAX) {
-    throw new MisuseError(`amount: ${text} must be 0 .. 2^128-1 minor units`);
+    throw new MisuseError(`${what}: ${text} must be 0 .. 2^128-1 minor units`);
   }
   return minor;
 }
