@@ -1,18 +1,22 @@
 import { describe, expect, it, vi } from 'vitest';
+import { derivedId } from '../bank/basics/derived-id.ts';
 import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
 import {
   correct,
   draw,
   firstUnworkedDay,
   type Loan,
+  openInstitution,
   openLoan,
+  parseCharter,
   repay,
   standingOf,
   TransferCode,
 } from '../bank/index.ts';
 import { chargeThrough } from '../bank/loans/charge.ts';
+import { nextTurn } from '../bank/loans/turn.ts';
 import { unchargedOf } from '../bank/loans/uncharged.ts';
-import { id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
+import { ClientError, id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
 import { chargesOf, FIRST, refusal, startBanks } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
@@ -63,6 +67,39 @@ describe('what happens at the same time', () => {
     await Promise.all([1, 2, 3, 4].map(() => repay(loan, { id: id(), amount: 100_00n })));
     expect(await loan.balances()).toMatchObject({ interest: 0n, principal: 601_00n });
   });
+
+  it.each([
+    ['repayment', 'correction'],
+    ['correction', 'repayment'],
+    ['correction', 'correction'],
+  ] as const)(
+    'makes a %s anew if a %s comes between its reads and its chain',
+    async (slow, fast) => {
+      const { close, lend } = await newBank();
+      const [inTurn, raced] = [await lend(4_000_00n), await lend(4_000_00n)];
+      await close(19);
+      for (const loan of [inTurn, raced]) await repay(loan, { id: id(), amount: 90_00n });
+      await close(28);
+      const send = (loan: Loan, what: string) =>
+        what === 'repayment'
+          ? repay(loan, { id: id(), amount: 400_00n })
+          : correct(loan, {
+              id: id(),
+              kind: 'repayment',
+              amount: 1_900_00n,
+              day: FIRST + 1,
+              paysIn: true,
+            });
+      for (const what of [fast, slow]) await send(inTurn, what);
+      const holding = vi.spyOn(client, 'createTransfers').mockImplementationOnce(async (chain) => {
+        await send(raced, fast);
+        return client.createTransfers(chain);
+      });
+      await send(raced, slow);
+      holding.mockRestore();
+      expect(await raced.balances()).toEqual(await inTurn.balances());
+    },
+  );
 
   it('gives terms that came after the close of their day to the next one', async () => {
     const { institution, close, lend } = await newBank();
@@ -148,6 +185,37 @@ describe('transfers of other programs', () => {
     const paid = await repay(loan, { id: id(), amount: 1_000_00n, paysIn: true });
     expect(paid).toEqual({ fees: 0n, interest: 1_00n, principal: 800_00n });
   });
+});
+
+it('an order takes its turn under the next id where one was burnt', async () => {
+  const { institution, lend } = await newBank();
+  const loan = await lend(1_000_00n);
+  const [cash, undrawn] = [institution.own('cash'), loan.account('undrawn')];
+  const burnt = derivedId(FIRST, `turn 0 of account ${undrawn}`, 0);
+  const overdraft = { ...loan.transfer(77, undrawn, cash, 9_999_00n), id: burnt };
+  expect((await client.transfer(overdraft)).status).toBe('exceeds_credits');
+  await book({ ...loan.transfer(TransferCode.turn, cash, undrawn, 0n), userData32: 7 });
+  await repay(loan, { id: id(), amount: 1_00n });
+  expect(await nextTurn(loan)).toBe(1);
+});
+
+it.each([
+  ['invalid_argument', 'release_too_old'],
+  ['unavailable', 'unavailable'],
+] as const)('a unit that answers %s gets no ledger and no closed day', async (code, outcome) => {
+  const { institution, file, close } = await newBank();
+  const accountPage = client.accountPage.bind(client);
+  const failing = vi
+    .spyOn(client, 'accountPage')
+    .mockImplementation((query) =>
+      query?.unit === 2 ? Promise.reject(new ClientError(code, 'no')) : accountPage(query),
+    );
+  const other = parseCharter({ ...file, name: 'other', ledger: 9_999 });
+  const outcomes = [await refusal(close(0)), await refusal(openInstitution(client, other))];
+  failing.mockRestore();
+  expect(outcomes).toEqual([outcome, outcome]);
+  expect(await institution.today()).toBe(FIRST);
+  expect((await client.ledgers()).map(({ number }) => number)).not.toContain(9_999);
 });
 
 describe('a charge', () => {

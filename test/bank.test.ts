@@ -43,6 +43,26 @@ describe('an institution', () => {
     });
   });
 
+  it('replaces terms that are yet to begin, and names those that a file leaves out', async () => {
+    const { institution, file, close, lend } = await newBank();
+    const open = (...rates: string[]) => {
+      const terms = [TERMS, ...rates.map((rate) => ({ ...TERMS, from: '2024-01-02', rate }))];
+      return openInstitution(client, parseCharter({ ...file, terms }));
+    };
+    const loan = await lend(1_000_00n);
+    await open('720%');
+    expect((await open()).unlistedTerms).toMatchObject([{ from: FIRST + 1, rate: 7_200_000 }]);
+    for (const addedTerms of [1, 0])
+      expect(await open('72%')).toMatchObject({ addedTerms, unlistedTerms: [] });
+    await close(0);
+    expect(await refusal(open('720%'))).toBe('terms_differ');
+    await close(1);
+    expect([await institution.today(), (await standingOf(loan)).uncharged]).toEqual([
+      FIRST + 2,
+      3_00n,
+    ]);
+  });
+
   it('closes each day once, in order, and none of the future', async () => {
     const { institution, close } = await newBank();
     expect(await refusal(close(1, false))).toBe('day_not_next');
@@ -151,6 +171,27 @@ describe('a loan', () => {
     await close(0);
     expect(await refusal(repay(loan, { id: id(), amount: 1_000_01n }))).toBe('insufficient_funds');
     expect(await loan.balances()).toMatchObject({ principal: 1_000_00n, current: 1_000_00n });
+    expect(await chargesOf(loan)).toEqual([]);
+  });
+
+  it.each([0n, 2n ** 128n - 1n])('takes no order with the id %i', async (orderId) => {
+    const loan = await (await newBank()).lend(1_00n);
+    for (const send of [draw, repay, chargeFee])
+      expect(await refusal(send(loan, { id: orderId, amount: 1n }))).toBe('bad_input');
+  });
+
+  it('takes no backdated draw that would have been above the limit on some day', async () => {
+    const { close, lend } = await newBank();
+    const loan = await lend(4_000_00n);
+    await close(1);
+    await repay(loan, { id: id(), amount: 4_000_00n });
+    await close(2);
+    const drawn = (order: { id: bigint; amount: bigint }) =>
+      refusal(correct(loan, { ...order, kind: 'draw', day: FIRST + 1 }));
+    expect(await drawn({ id: id(), amount: 1_000_01n })).toBe('over_limit');
+    expect(await chargesOf(loan)).toEqual([8_00n]);
+    const fitting = { id: id(), amount: 1_000_00n };
+    expect([await drawn(fitting), await drawn(fitting)]).toEqual(['done', 'done']);
   });
 
   it('is charged under the next id where one was burnt', async () => {

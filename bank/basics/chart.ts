@@ -46,6 +46,10 @@ export const TransferCode = {
   backdatedRepayment: 10,
   /** The transfer counts from the day in `userData32`. */
   correction: 11,
+  /** A correction charges the interest that it adds. A transfer of 0 on the principal repeats the amount in `userData128`. */
+  backdatedCharge: 12,
+  /** A repayment or a correction has had the loan's turn with the number in `userData32`. */
+  turn: 13,
   opening: 9001,
   timeZone: 9002,
   terms: 9003,

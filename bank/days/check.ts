@@ -2,7 +2,7 @@ import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
 import { debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Institution, Present } from '../institution/institution.ts';
-import { interestOf, UNIT_PARTS } from '../interest/accrual.ts';
+import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 import { chargedSoFar } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
@@ -115,6 +115,7 @@ async function unchargedParts(
   return charges.reduce((sum, { through, carried, dropped }, i) => {
     const last = Math.max(through, totalled[i]!);
     const parts = interestOf(terms, loans[i]!.contract, principals[i]!, firsts[i]!, last);
-    return sum + carried + dropped + (totalled[i]! > through ? parts : -parts);
+    const atOnce = chargedAtOnce(principals[i]!, through + 1, day);
+    return sum + carried + dropped - atOnce + (totalled[i]! > through ? parts : -parts);
   }, 0n);
 }

@@ -19,6 +19,8 @@ export interface Movement {
   readonly day: Day;
   readonly countsFrom: Day;
   readonly amount: bigint;
+  /** A correction has charged so many minor units at once, which the charge of its day leaves out. */
+  readonly charged?: bigint;
 }
 
 /** A loan's principal was `opening` before all of these movements. */
@@ -62,6 +64,40 @@ export function interestOf(
     .reduce(
       (sum, { countsFrom, amount }) => sum + amount * costOfDays(terms, pricing, countsFrom, last),
       before * costOfDays(terms, pricing, first, last),
+    );
+}
+
+/** The corrections of these days have charged so many parts at once. */
+export function chargedAtOnce({ movements }: Principal, first: Day, last: Day): bigint {
+  return movements
+    .filter(({ day }) => day >= first && day <= last)
+    .reduce((sum, { charged = 0n }) => sum + charged * UNIT_PARTS, 0n);
+}
+
+/** A charge of these days has so many parts, beside the remainder of the one before. */
+export function chargeableOf(
+  terms: readonly Terms[],
+  pricing: Pricing,
+  principal: Principal,
+  first: Day,
+  last: Day,
+): bigint {
+  return interestOf(terms, pricing, principal, first, last) - chargedAtOnce(principal, first, last);
+}
+
+/** A day's corrections have changed the interest of the days before by so many parts that they have not charged. */
+export function correctedOn(
+  terms: readonly Terms[],
+  pricing: Pricing,
+  principal: Principal,
+  day: Day,
+): bigint {
+  return principal.movements
+    .filter((movement) => movement.day === day)
+    .reduce(
+      (sum, { amount, countsFrom }) =>
+        sum + amount * costOfDays(terms, pricing, countsFrom, day - 1),
+      -chargedAtOnce(principal, day, day),
     );
 }
 

@@ -4,11 +4,18 @@ import type { Day } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
-import { endOfCharge, interestOf, rounded } from '../interest/accrual.ts';
-import { termsOn } from '../interest/terms.ts';
-import { chargedSoFar, userDataOf } from './charged.ts';
-import type { Loan } from './loan.ts';
+import { chargeableOf, endOfCharge, rounded } from '../interest/accrual.ts';
+import { type Terms, termsOn } from '../interest/terms.ts';
+import { type Charged, chargedSoFar, userDataOf } from './charged.ts';
+import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
+
+/** A charge has this amount, which may be below 0, for the days from `first` on. */
+export interface Charge {
+  readonly first: Day;
+  readonly amount: bigint;
+  readonly next: Charged;
+}
 
 /**
  * Charges the interest of all days up to `last`, which must be closed, and gives the number of
@@ -24,14 +31,7 @@ export async function chargeThrough(
   let charged = atFirst;
   let count = 0;
   while (charged.through < last) {
-    const first = charged.through + 1;
-    const through = endOfCharge(contract, first, last);
-    const parts = charged.carried + interestOf(terms, contract, principal, first, through);
-    const { amount, carried, dropped } = rounded(
-      parts,
-      termsOn(terms, contract.product, through)?.rounding ?? 'carry',
-    );
-    const next = { through, carried, dropped: charged.dropped + dropped };
+    const { first, amount, next } = chargeAfter({ loan, principal, charged }, last, terms);
     const accrued = institution.own('accrued');
     const charge = loan.transfer(
       TransferCode.charge,
@@ -49,7 +49,7 @@ export async function chargeThrough(
     ).catch((error: unknown) => {
       // A loan that was repaid may have had its accounts closed, and nothing is lost then.
       const isRefused = error instanceof BankError && error.code === 'refused';
-      const later = interestOf(terms, contract, principal, through + 1, last);
+      const later = chargeableOf(terms, contract, principal, next.through + 1, last);
       if (isRefused && amount === 0n && later === 0n) return null;
       throw error;
     });
@@ -60,6 +60,37 @@ export async function chargeThrough(
       throw new BankError('refused', `something else has the id of ${once.name}`);
   }
   return count;
+}
+
+/** Works out what `chargeThrough` would book. */
+export function chargesThrough(uncharged: Uncharged, last: Day, terms: readonly Terms[]): Charge[] {
+  const charges: Charge[] = [];
+  for (let { charged } = uncharged; charged.through < last; charged = charges.at(-1)!.next)
+    charges.push(chargeAfter({ ...uncharged, charged }, last, terms));
+  return charges;
+}
+
+export function afterCharges(balances: LoanBalances, charges: readonly Charge[]): LoanBalances {
+  let { interest, current } = balances;
+  for (const { amount } of charges) {
+    interest += amount;
+    if (interest < 0n) [interest, current] = [0n, current - interest];
+  }
+  return { ...balances, interest, current };
+}
+
+function chargeAfter(
+  { loan: { contract }, principal, charged }: Uncharged,
+  last: Day,
+  terms: readonly Terms[],
+): Charge {
+  const first = charged.through + 1;
+  const through = endOfCharge(contract, first, last);
+  const { amount, carried, dropped } = rounded(
+    charged.carried + chargeableOf(terms, contract, principal, first, through),
+    termsOn(terms, contract.product, through)?.rounding ?? 'carry',
+  );
+  return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }
 
 /** What was charged too much goes back to the current account, and pays the interest that is due. */

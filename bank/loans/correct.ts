@@ -1,10 +1,12 @@
-import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
+import { type AccountTransfer, formatAmount, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { costOfDays, rounded } from '../interest/accrual.ts';
 import { type Course, courseOf, type LoanEvent } from '../interest/as-if.ts';
-import { isCorrection, type Loan, type LoanBalances, movementOf } from './loan.ts';
-import { bookAfterCharging, offerOf, type Repayment } from './repay.ts';
+import { termsOn } from '../interest/terms.ts';
+import { isCorrection, type Loan, movementOf } from './loan.ts';
+import { type Basis, bookOffer, offerOf, type Repayment } from './offer.ts';
 
 export interface Correction extends Repayment {
   readonly kind: 'draw' | 'repayment';
@@ -15,8 +17,9 @@ export interface Correction extends Repayment {
 /**
  * Books a draw or repayment of an earlier day by transfers of today. The loan is worked out twice,
  * with it and without it, and the difference is booked: a repayment that came earlier leaves less
- * interest for each later one, which then pays more principal. The interest itself is put right by
- * the total and the charge of today.
+ * interest for each later one, which then pays more principal. Today's total puts the interest right,
+ * and today's charge gives back what was charged too much. What was charged too little is charged at
+ * once, since the later repayments would have paid it.
  */
 export async function correct(loan: Loan, correction: Correction): Promise<void> {
   const { institution, contract } = loan;
@@ -31,19 +34,25 @@ export async function correct(loan: Loan, correction: Correction): Promise<void>
   }
   const code = kind === 'draw' ? TransferCode.backdatedDraw : TransferCode.backdatedRepayment;
   const offer = { ...offerOf(loan, code, correction), userData32: day };
-  await bookAfterCharging(loan, 'the correction', amount, async (owed, present) => {
-    const events = await eventsOf(loan, present.today);
+  await bookOffer(loan, 'the correction', offer, async (basis) => {
+    const events = await eventsOf(loan, basis.today);
     const course = (all: readonly LoanEvent[]) =>
-      courseOf(present.terms, contract, all, contract.firstDay, present.today);
-    const transfers = differenceOf(
-      loan,
-      owed,
-      day,
-      course(events),
-      course([...events, { day, kind, amount }]),
-    );
-    return [offer, ...transfers.map((one) => ({ ...one, userData128: correction.id }))];
+      courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
+    const [was, is] = [course(events), course([...events, { day, kind, amount }])];
+    return overLimitBefore(loan, basis, was, is) ?? differenceOf(loan, basis, correction, was, is);
   });
+}
+
+/** A draw that has been repaid since must have fitted the limit on each of its days too. */
+function overLimitBefore(loan: Loan, { owed }: Basis, was: Course, is: Course): BankError | null {
+  const limit = owed.undrawn + was.principals.at(-1)!;
+  const at = is.principals.findIndex((one, i) => one > limit && one > was.principals[i]!);
+  if (at < 0) return null;
+  const over = formatAmount(is.principals[at]! - limit, loan.institution.ledger.scale);
+  return new BankError(
+    'over_limit',
+    `amount: the loan would have been ${over} above its limit on ${formatDay(loan.contract.firstDay + at)}; draw less, or take a later day`,
+  );
 }
 
 /** Reads what the borrower has done. Earlier corrections count at the end of their days. */
@@ -89,8 +98,8 @@ function eventOf(loan: Loan, row: AccountTransfer, day: Day): LoanEvent | null {
 /** The current account settles the rest, so nothing stays on the account for corrections. */
 function differenceOf(
   loan: Loan,
-  owed: LoanBalances,
-  from: Day,
+  { terms, today, owed, unchargedParts }: Basis,
+  { id, day: from }: Correction,
   was: Course,
   is: Course,
 ): NewTransfer[] {
@@ -107,8 +116,21 @@ function differenceOf(
     .with(-1, principal)
     .map((gap, i) => ({ amount: gap - (gaps[i - 1] ?? 0n), day: contract.firstDay + i }));
   const fees = atLeast(was.paid.fees - is.paid.fees, -owed.fees);
-  const interest = atLeast(was.paid.interest - is.paid.interest, -owed.interest);
-  return [
+  const parts = steps.reduce(
+    (sum, { amount, day }) => sum + amount * costOfDays(terms, contract, day, today - 1),
+    unchargedParts,
+  );
+  const rounding = termsOn(terms, contract.product, today)?.rounding ?? 'carry';
+  const charged = atLeast(rounded(parts, rounding).amount, 0n);
+  const interest = atLeast(was.paid.interest - is.paid.interest, -owed.interest - charged);
+  const { backdatedCharge } = TransferCode;
+  const transfers = [
+    loan.transfer(
+      backdatedCharge,
+      loan.account('interestDue'),
+      institution.own('accrued'),
+      charged,
+    ),
     // The principal must never go below 0 on the way.
     ...steps
       .sort((a, b) => Number(b.amount > 0n) - Number(a.amount > 0n))
@@ -122,5 +144,15 @@ function differenceOf(
       institution.own('granted'),
       principal,
     ),
-  ].filter(({ amount }) => amount > 0n);
+  ]
+    .filter(({ amount }) => amount > 0n)
+    .map((one) => ({ ...one, userData128: id }));
+  // A charge reads the rows of the principal alone.
+  const note = loan.transfer(
+    backdatedCharge,
+    loan.account('principal'),
+    institution.own('corrections'),
+    0n,
+  );
+  return charged === 0n ? transfers : [...transfers, { ...note, userData128: charged }];
 }

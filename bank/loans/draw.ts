@@ -9,9 +9,11 @@ export interface Order {
   readonly amount: bigint;
 }
 
+const ID_MAX = 2n ** 128n - 2n;
+
 /** Pays the amount into the current account. The ledger itself keeps the limit. */
 export async function draw(loan: Loan, order: Order): Promise<void> {
-  assertAmount('amount', order.amount);
+  assertOrder(order);
   const stopped = await loan.book('the draw', transfersOfDraw(loan, order));
   if (stopped !== null) throw await overLimit(loan);
 }
@@ -32,8 +34,9 @@ export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[
   ];
 }
 
-export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void> {
-  assertAmount('amount', amount);
+export async function chargeFee(loan: Loan, order: Order): Promise<void> {
+  assertOrder(order);
+  const { id, amount } = order;
   const fee = loan.transfer(
     TransferCode.fee,
     loan.account('feesDue'),
@@ -43,7 +46,12 @@ export async function chargeFee(loan: Loan, { id, amount }: Order): Promise<void
   await loan.book('the fee', [{ ...fee, id }]);
 }
 
-export async function overLimit(loan: Loan): Promise<BankError> {
+export function assertOrder({ id, amount }: Order): void {
+  assertAmount('amount', amount);
+  if (id < 1n || id > ID_MAX) throw new BankError('bad_input', 'id: must be 1 to 2^128-2');
+}
+
+async function overLimit(loan: Loan): Promise<BankError> {
   const left = formatAmount((await loan.unreserved()).undrawn, loan.institution.ledger.scale);
   return new BankError(
     'over_limit',

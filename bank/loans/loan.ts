@@ -108,16 +108,7 @@ export class Loan {
    */
   async book(what: string, transfers: readonly NewTransfer[]): Promise<NewTransfer | null> {
     const results = await this.institution.client.createTransfers(chain(transfers));
-    if (isChainDone(results)) return null;
-    const reason = reasonOf(results);
-    if (reason === 'exceeds_credits' || reason === 'exceeds_debits')
-      return transfers[results.findIndex(({ status }) => status === reason)]!;
-    if (reason === 'id_already_failed' || reason.startsWith('exists'))
-      throw new BankError(
-        'id_used',
-        `id: ${formatId(transfers[0]!.id)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
-      );
-    throw refused(what, results);
+    return stoppedBy(what, transfers, results);
   }
 
   /** All balances are of one moment, since the accounts live in one unit. */
@@ -150,20 +141,41 @@ export class Loan {
   }
 }
 
+/** Reads a chain's results as `Loan.book` gives them, and throws if no limit is the reason of a refusal. */
+export function stoppedBy(
+  what: string,
+  transfers: readonly NewTransfer[],
+  results: readonly { readonly status: string }[],
+): NewTransfer | null {
+  if (isChainDone(results)) return null;
+  const reason = reasonOf(results);
+  if (reason === 'exceeds_credits' || reason === 'exceeds_debits')
+    return transfers[results.findIndex(({ status }) => status === reason)]!;
+  if (reason === 'id_already_failed' || reason.startsWith('exists'))
+    throw new BankError(
+      'id_used',
+      `id: ${formatId(transfers[0]!.id)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
+    );
+  throw refused(what, results);
+}
+
 /** `row` is a transfer of the account for the principal, which was booked on `day`. */
 export function movementOf(loan: Loan, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
-  const countsFrom = isCorrection(loan, row)
-    ? Math.min(Math.max(row.userData32, loan.contract.firstDay), day)
-    : day;
-  return { day, countsFrom, amount: isPosted ? amount : 0n };
+  const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
+  if (!isCorrection(loan, row)) return movement;
+  if (row.code === TransferCode.backdatedCharge) return { ...movement, charged: row.userData128 };
+  return {
+    ...movement,
+    countsFrom: Math.min(Math.max(row.userData32, loan.contract.firstDay), day),
+  };
 }
 
 /** Another program may use the same code, so a correction is known by the account that it passes. */
 export function isCorrection({ institution }: Loan, row: AccountTransfer): boolean {
   return (
-    row.code === TransferCode.correction &&
+    (row.code === TransferCode.correction || row.code === TransferCode.backdatedCharge) &&
     [row.debitAccountId, row.creditAccountId].includes(institution.own('corrections'))
   );
 }

@@ -1,5 +1,5 @@
 import type { Day } from '../basics/dates.ts';
-import { interestOf, rounded } from '../interest/accrual.ts';
+import { chargeableOf, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
@@ -19,7 +19,7 @@ export async function standingOf(loan: Loan): Promise<Standing> {
   const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
   const { through, carried } = read!.charged;
   const first = Math.min(through + 1, today);
-  const parts = interestOf(present.terms, contract, read!.principal, first, today - 1);
+  const parts = chargeableOf(present.terms, contract, read!.principal, first, today - 1);
   const terms = termsOn(present.terms, contract.product, today);
   const uncharged =
     first === today ? 0n : rounded(parts + carried, terms?.rounding ?? 'carry').amount;

@@ -1,0 +1,43 @@
+import { chain, type NewTransfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
+import { type Loan, stoppedBy } from './loan.ts';
+
+// Repayments and corrections are worked out from what they have read, and each changes what the
+// other must book. So they take turns: a chain has a transfer of 0 whose id follows from the number
+// of its turn, and of two that have read the same state the ledger books only the first.
+
+/** Gives the number of the loan's next turn. It must be read before all that the order rests on. */
+export async function nextTurn(loan: Loan): Promise<number> {
+  const query = { code: TransferCode.turn, reversed: true, limit: 1 };
+  const { client } = loan.institution;
+  const account = loan.account('undrawn');
+  for (let page = await client.accountTransfers(account, query); ; ) {
+    // Another program may use the same code.
+    const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.contract.firstDay));
+    if (last !== undefined) return last.userData32 + 1;
+    if (page.nextPageToken === null) return 0;
+    page = await client.accountTransfers(account, { ...query, pageToken: page.nextPageToken });
+  }
+}
+
+/** Works as `Loan.book`, but books nothing and gives 'taken' if another order has had this turn. */
+export async function bookInTurn(
+  loan: Loan,
+  what: string,
+  turn: number,
+  [first, ...others]: readonly NewTransfer[],
+): Promise<NewTransfer | null | 'taken'> {
+  const { institution, contract } = loan;
+  const account = loan.account('undrawn');
+  const mark = loan.transfer(TransferCode.turn, institution.own('granted'), account, 0n);
+  // A refusal for a passing reason burns an id for everybody, so all go on to the same next one.
+  for (let attempt = 0; ; attempt += 1) {
+    const id = derivedId(contract.firstDay, `turn ${turn} of account ${account}`, attempt);
+    const transfers = [first!, { ...mark, id, userData32: turn }, ...others];
+    const results = await institution.client.createTransfers(chain(transfers));
+    const { status } = results[1]!;
+    if (status.startsWith('exists')) return 'taken';
+    if (status !== 'id_already_failed') return stoppedBy(what, transfers, results);
+  }
+}
