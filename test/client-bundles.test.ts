@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { Call } from '../client/connection/call.ts';
+import { FrameReader } from '../client/connection/frames.ts';
 import {
   type ClientError,
   EvenkeelClient,
@@ -27,8 +29,8 @@ const payment = (from: number, to: number, rest: Partial<NewTransfer> = {}): New
 let cluster: GuardedCluster;
 
 /** The stream's first answer tells the client that it may send bundles. */
-async function bundling(): Promise<EvenkeelClient> {
-  const client = new EvenkeelClient({ addresses: cluster.addresses });
+async function bundling(bundles = true): Promise<EvenkeelClient> {
+  const client = new EvenkeelClient({ addresses: cluster.addresses, bundles });
   onTestFinished(() => client.close());
   await client.transfer(payment(a, b));
   return client;
@@ -68,6 +70,20 @@ it('answers the transfers of a bundle together only where they need the same uni
   await stream.ended;
   const answered = stream.answers.map(({ message, messages }) => messages.join() || `${message}`);
   expect(answered.toSorted()).toEqual(['0,3', '1,4', '2', '5']);
+});
+
+it.each([
+  [true, 1],
+  [false, 50],
+])('with bundles %s sends 50 transfers of one turn in %i messages', async (bundles, expected) => {
+  const client = await bundling(bundles);
+  const writing = vi.spyOn(Call.prototype, 'write');
+  onTestFinished(() => writing.mockRestore());
+  await Promise.all(Array.from({ length: 50 }, () => client.transfer(payment(a, b))));
+  let messages = 0;
+  const reader = new FrameReader();
+  for (const [framed] of writing.mock.calls) reader.push(framed, () => (messages += 1));
+  expect(messages).toBe(expected);
 });
 
 it('gives each caller the result of its own transfer', async () => {
