@@ -16,7 +16,7 @@ export interface CatchUpOptions extends OnClusterOptions {
   /** The others keep so much of their logs. A server that has missed more has to copy the books. */
   readonly logKeepMib: number;
   readonly accounts: number;
-  /** This many transfers a second are booked in single messages while the server catches up. */
+  /** This many transfers a second are booked one by one while the server catches up. */
   readonly perSecond: number;
 }
 

@@ -87,6 +87,12 @@ async function measure(
   const perSecond = answered / tookSeconds;
 
   const { latencyPerSecond = Math.round(perSecond * LATENCY_LOAD) } = options;
+  // Requests that are not answered as fast as they fall due would fill the memory.
+  if (latencyPerSecond > perSecond) {
+    throw new RangeError(
+      `the servers took ${Math.floor(perSecond)} transfers a second at most, so ${latencyPerSecond} have no latency; ask for a lower rate`,
+    );
+  }
   progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);
   const latencies = await loadAtRate(load, latencyPerSecond);
   await views.untilLevel(CAUGHT_UP_MS_MAX);

@@ -27,7 +27,9 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   mustBeOnDisk(dataDir);
   const areRunsAlike = plan.workloads.length === 1 && plan.rates.length === 0;
   const servers = [
-    ...(tigerbeetle === undefined ? [] : [await findTigerBeetle(tigerbeetle, areRunsAlike)]),
+    ...(tigerbeetle === undefined
+      ? []
+      : [await findTigerBeetle(tigerbeetle, areRunsAlike, options.signal)]),
     ...(options.postgres ? await findPostgres() : []),
   ];
   // PostgreSQL may run as another user, who must get through to a folder in this one.

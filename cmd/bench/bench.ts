@@ -52,7 +52,7 @@ export function register(program: Command): void {
         .option('--zones <n>', '1 or 3', '3')
         .option(
           '--batch <n>',
-          'transfers a request, up to 8190; 1 = single messages on streams',
+          'transfers a request, up to 8190; 1 = single transfers on streams',
           '1',
         ),
     )
@@ -65,6 +65,7 @@ export function register(program: Command): void {
       .option('--audit <on|off>', 'whether servers keep the audit log, as they do by default', 'on')
       .option('--no-bundles', 'one message for each single transfer, as generated clients send'),
   ).action((flags: Flags) => interruptible((signal) => bench(flags, signal)));
+  command.hook('preSubcommand', warnOfEarlyOptions);
   registerAccess(command);
   registerAudit(command);
   registerBackup(command);
@@ -82,6 +83,16 @@ export function register(program: Command): void {
   registerPeers(command);
   registerRooms(command);
   registerShares(command);
+}
+
+/** Release 0.1.0 let these pass, so they are not refused. */
+function warnOfEarlyOptions(bench: Command, subcommand: Command): void {
+  const early = bench.options.filter(
+    (option) => bench.getOptionValueSource(option.attributeName()) === 'cli',
+  );
+  if (early.length === 0) return;
+  const names = early.map(({ long }) => long).join(', ');
+  console.error(`evenkeel: options before '${subcommand.name()}' have no effect: ${names}`);
 }
 
 async function bench(flags: Flags, signal: AbortSignal): Promise<void> {
@@ -116,7 +127,7 @@ function describe(report: BenchReport): string {
   const { p50, p99, p999 } = report.latency_ms;
   return [
     `${report.transfers_per_second.toLocaleString('en-US')} durable transfers/s`,
-    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles ? '' : ' without bundles'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
+    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles || report.batch > 1 ? '' : ' without bundles'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
     `  latency at ${report.latency_at_per_second.toLocaleString('en-US')}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
     `  ${report.cpu_seconds_per_million} CPU seconds of the servers a million transfers`,
     `  ${report.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,

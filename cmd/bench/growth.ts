@@ -29,7 +29,11 @@ export function register(bench: Command): void {
       bench
         .command('growth')
         .description('rate, duplicates, statements and starts with large books, against empty ones')
-        .option('--transfers <n>', 'in the large books; a million take some 200 MB', '5000000')
+        .option(
+          '--transfers <n>',
+          'in the large books; a million take some 80 MB, beside the log',
+          '5000000',
+        )
         .option('--turns <n>', 'how often each of the two is measured', '5')
         .option('--seconds <n>', 'how long the rate is measured in a turn', '10'),
     ),

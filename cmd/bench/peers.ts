@@ -125,7 +125,7 @@ function checkReportFile(file: string): void {
   } catch (cause) {
     throw new MisuseError(`--report: can't write into '${folder}', name another folder`, { cause });
   }
-  if (statSync(file, { throwIfNoEntry: false })?.isDirectory())
+  if (file === '' || file.endsWith('/') || statSync(file, { throwIfNoEntry: false })?.isDirectory())
     throw new MisuseError(`--report: '${file}' is a folder, name a file`);
 }
 

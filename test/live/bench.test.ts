@@ -17,6 +17,24 @@ test('bench measures latency at the rate that is asked for, also without bundles
   expect(report.latency_ms.p50).toBeGreaterThan(0);
 }, 60_000);
 
+test('bench refuses a rate that the servers have not reached', async () => {
+  const end = await bench('--zones 1 --seconds 1 --rate 1000000 --no-bundles');
+  expect([end.code, end.stdout]).toEqual([2, '']);
+  expect(end.stderr).toContain('so 1000000 have no latency');
+}, 60_000);
+
+test('bench says that options before a subcommand have no effect', async () => {
+  const end = await bench('--no-bundles peers --turns 0');
+  expect(end.stderr).toContain("options before 'peers' have no effect: --no-bundles");
+});
+
+test('bench peers ends on a signal while a TigerBeetle hangs', async () => {
+  const program = join(tempFolder(onTestFinished), 'tigerbeetle');
+  writeFileSync(program, '#!/bin/sh\nkill $PPID\nexec sleep 600\n', { mode: 0o755 });
+  const end = await bench(`peers --tigerbeetle ${program}`);
+  expect([end.code, end.stdout]).toEqual([143, '']);
+});
+
 test('bench peers refuses a TigerBeetle that is too old', async () => {
   const program = join(tempFolder(onTestFinished), 'tigerbeetle');
   writeFileSync(program, '#!/bin/sh\necho TigerBeetle version 0.9.12+abc\n', { mode: 0o755 });

@@ -72,6 +72,7 @@ esac
 
 test.for([
   ['--report', '.', 'is a folder'],
+  ['--report', 'new/', 'is a folder'],
   ['--report', 'plain/peers.html', "can't write into"],
   ['--data', 'plain', "can't write into"],
 ] as const)('%s %s is refused before anything runs', async ([flag, path, why]) => {

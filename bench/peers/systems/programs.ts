@@ -4,9 +4,12 @@ import { promisify } from 'node:util';
 import { SupervisedChild } from '../../../live/cluster/supervised-child.ts';
 import type { Site } from './system.ts';
 
-/** Runs a program to its end, and gives its output. */
-export async function outputOf([file, ...args]: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(file!, args, { cwd: '/' })).stdout.trim();
+/** Runs a program to its end, or until `signal` is aborted, and gives its output. */
+export async function outputOf(
+  [file, ...args]: readonly string[],
+  signal?: AbortSignal,
+): Promise<string> {
+  return (await promisify(execFile)(file!, args, { cwd: '/', signal })).stdout.trim();
 }
 
 /** Starts a peer's server, which `stopSignal` ends with the bench, and gives its process id. */

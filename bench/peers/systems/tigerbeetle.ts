@@ -54,9 +54,14 @@ const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount) => ({
  * are alike, each inherits as much compaction as it leaves, as under lasting load. If they differ,
  * each must finish its own, or callers would pay for batches.
  */
-export async function findTigerBeetle(path: string, areRunsAlike: boolean): Promise<Start> {
+export async function findTigerBeetle(
+  path: string,
+  areRunsAlike: boolean,
+  signal: AbortSignal,
+): Promise<Start> {
   const program = resolve(path);
-  const said = await outputOf([program, 'version']).catch(() => '');
+  const said = await outputOf([program, 'version'], signal).catch(() => '');
+  signal.throwIfAborted();
   const version = /^TigerBeetle version ([\d.]+)/.exec(said)?.[1];
   if (version === undefined) {
     throw new RangeError(`'${path}' doesn't run as TigerBeetle: name the file of its server`);
@@ -70,7 +75,9 @@ export async function findTigerBeetle(path: string, areRunsAlike: boolean): Prom
     const cluster = newId();
     const files = Array.from({ length: replicas }, (_, i) => join(folder, `${i}.tigerbeetle`));
     const format = [program, 'format', `--cluster=${cluster}`, `--replica-count=${replicas}`];
-    await Promise.all(files.map((file, i) => outputOf([...format, `--replica=${i}`, file])));
+    await Promise.all(
+      files.map((file, i) => outputOf([...format, `--replica=${i}`, file], site.signal)),
+    );
     const addresses = (await freePorts(replicas)).map((port) => `127.0.0.1:${port}`);
     const start = [program, 'start', `--addresses=${addresses.join()}`];
     const names = files.map((_, i) => `tigerbeetle-${i}`);
