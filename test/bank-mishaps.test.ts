@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
 import {
+  chargeFee,
   correct,
   draw,
   firstUnworkedDay,
@@ -47,6 +48,17 @@ describe('an order that is sent again', () => {
       expect(await loan.balances()).toMatchObject({ principal: 1_00n, current: 2_001_00n });
     },
   );
+
+  it('is known though a borrower in another unit has used its id', async () => {
+    const { lend } = await newBank();
+    const loans = [await lend(1_000_00n, 1), await lend(1_000_00n, 2)];
+    const order = { id: id(), amount: 1_000_00n };
+    for (const loan of loans) await repay(loan, order);
+    for (const loan of loans) {
+      await chargeFee(loan, { id: id(), amount: 5_00n });
+      expect(await repay(loan, order)).toEqual({ fees: 0n, interest: 0n, principal: 1_000_00n });
+    }
+  });
 });
 
 describe('what happens at the same time', () => {
@@ -169,6 +181,31 @@ describe('transfers of other programs', () => {
     await close(10);
     // The first day has cost 1.00 and the second one 0.50, and 2.00 were charged.
     expect((await standingOf(loan)).uncharged).toBe(-50n);
+  });
+
+  it.each([1_000_00n, -1_000_00n])(
+    'that have changed the principal by %i leave the limit of earlier days as it was',
+    async (amount) => {
+      const { institution, close, lend } = await newBank();
+      const loan = await lend(4_000_00n);
+      await close(1);
+      await book(loan.transfer(77, loan.account('principal'), institution.own('cash'), amount));
+      await repay(loan, { id: id(), amount: 9_000_00n, paysIn: true });
+      const drawn = (more: bigint) =>
+        refusal(correct(loan, { id: id(), kind: 'draw', amount: more, day: FIRST + 1 }));
+      expect([await drawn(1_000_01n), await drawn(1_000_00n)]).toEqual(['over_limit', 'done']);
+    },
+  );
+
+  it('that have emptied the current account keep a backdated draw from paying its interest', async () => {
+    const { institution, close, lend } = await newBank();
+    const loan = await lend(4_000_00n);
+    await close(9);
+    await repay(loan, { id: id(), amount: 6_040_00n, paysIn: true });
+    await book(loan.transfer(77, loan.account('current'), institution.own('cash'), 6_000_00n));
+    await expect(
+      correct(loan, { id: id(), kind: 'draw', amount: 1_000_00n, day: FIRST }),
+    ).rejects.toThrow('the current account lacks 10.00');
   });
 
   it('that reserve money are left out of what can be paid', async () => {

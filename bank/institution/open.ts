@@ -73,7 +73,7 @@ async function addTerms(
     const entries = (await diary.page(SET_UP_PAGE))
       .filter(({ code }) => code === TransferCode.terms)
       .map(termsOf);
-    // Of two entries for one product and day the later one holds.
+    // A later entry for the same product and day replaces the earlier one.
     const known = new Map(entries.map((terms) => [keyOf(terms), terms]));
     const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
     for (const terms of asked) known.delete(keyOf(terms));

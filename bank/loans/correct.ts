@@ -14,6 +14,11 @@ export interface Correction extends Repayment {
   readonly day: Day;
 }
 
+interface Deed extends LoanEvent {
+  /** Another program has changed the principal, and not the credit that is left. */
+  readonly isForeign?: boolean;
+}
+
 /**
  * Books a draw or repayment of an earlier day by transfers of today. The loan is worked out twice,
  * with it and without it, and the difference is booked: a repayment that came earlier leaves less
@@ -39,16 +44,30 @@ export async function correct(loan: Loan, correction: Correction): Promise<void>
     const course = (all: readonly LoanEvent[]) =>
       courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
     const [was, is] = [course(events), course([...events, { day, kind, amount }])];
-    return overLimitBefore(loan, basis, was, is) ?? differenceOf(loan, basis, correction, was, is);
+    return (
+      overLimitBefore(loan, basis, events, was, is) ??
+      differenceOf(loan, basis, correction, was, is)
+    );
   });
 }
 
 /** A draw that has been repaid since must have fitted the limit on each of its days too. */
-function overLimitBefore(loan: Loan, { owed }: Basis, was: Course, is: Course): BankError | null {
-  const limit = owed.undrawn + was.principals.at(-1)!;
-  const at = is.principals.findIndex((one, i) => one > limit && one > was.principals[i]!);
+function overLimitBefore(
+  loan: Loan,
+  { owed }: Basis,
+  events: readonly Deed[],
+  was: Course,
+  is: Course,
+): BankError | null {
+  const foreign = events.filter(({ isForeign }) => isForeign);
+  const excesses = is.principals.map((principal, i) => {
+    const since = foreign.filter(({ day }) => day > loan.contract.firstDay + i);
+    const limit = since.reduce((sum, { amount }) => sum - amount, owed.undrawn + owed.principal);
+    return principal > was.principals[i]! ? principal - limit : 0n;
+  });
+  const at = excesses.findIndex((excess) => excess > 0n);
   if (at < 0) return null;
-  const over = formatAmount(is.principals[at]! - limit, loan.institution.ledger.scale);
+  const over = formatAmount(excesses[at]!, loan.institution.ledger.scale);
   return new BankError(
     'over_limit',
     `amount: the loan would have been ${over} above its limit on ${formatDay(loan.contract.firstDay + at)}; draw less, or take a later day`,
@@ -56,7 +75,7 @@ function overLimitBefore(loan: Loan, { owed }: Basis, was: Course, is: Course): 
 }
 
 /** Reads what the borrower has done. Earlier corrections count at the end of their days. */
-async function eventsOf(loan: Loan, today: Day): Promise<LoanEvent[]> {
+async function eventsOf(loan: Loan, today: Day): Promise<Deed[]> {
   const { client, diary } = loan.institution;
   const read = (account: 'principal' | 'feesDue' | 'current', code?: number) =>
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
@@ -65,7 +84,7 @@ async function eventsOf(loan: Loan, today: Day): Promise<LoanEvent[]> {
     read('current', code),
   );
   const rows = (await Promise.all([read('principal'), read('feesDue', fee), ...offers])).flat();
-  const events: LoanEvent[] = [];
+  const events: Deed[] = [];
   for (const row of rows.sort((a, b) => Number(a.bookedTimestamp - b.bookedTimestamp))) {
     const day = await diary.dayOf(loan.unit, row.bookedTimestamp, loan.contract.firstDay, today);
     const event = eventOf(loan, row, day);
@@ -75,13 +94,14 @@ async function eventsOf(loan: Loan, today: Day): Promise<LoanEvent[]> {
 }
 
 /** Other programs may use the bank's codes, so the accounts of a transfer must fit too. */
-function eventOf(loan: Loan, row: AccountTransfer, day: Day): LoanEvent | null {
+function eventOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null {
   const { code, debitAccountId, creditAccountId, amount, userData32, userData128 } = row;
   if ([debitAccountId, creditAccountId].includes(loan.account('principal'))) {
     // Payments and corrections follow from the offers below.
     const isPayment = code === TransferCode.payment && debitAccountId === loan.account('current');
     if (isPayment || isCorrection(loan, row)) return null;
-    return { day, kind: 'draw', amount: movementOf(loan, row, day).amount };
+    const isForeign = code !== TransferCode.draw || creditAccountId !== loan.account('current');
+    return { day, kind: 'draw', amount: movementOf(loan, row, day).amount, isForeign };
   }
   if (code === TransferCode.fee)
     return debitAccountId === loan.account('feesDue') ? { day, kind: 'fee', amount } : null;

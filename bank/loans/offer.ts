@@ -1,4 +1,5 @@
-import { formatAmount, type NewTransfer } from '../../client/index.ts';
+import { formatAmount, type NewTransfer, type Transfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
@@ -97,11 +98,18 @@ async function tryOffer(
   return (await bookInTurn(loan, what, turn, transfers)) === null;
 }
 
-async function isBooked({ institution }: Loan, offer: NewTransfer): Promise<boolean> {
-  const [found] = await institution.client.lookupTransfers([offer.id]);
+async function isBooked({ institution: { client } }: Loan, offer: NewTransfer): Promise<boolean> {
+  const { id, debitAccountId, creditAccountId, code } = offer;
+  const isOffer = (row: Transfer) =>
+    row.id === id &&
+    row.debitAccountId === debitAccountId &&
+    row.creditAccountId === creditAccountId;
+  const [found] = await client.lookupTransfers([id]);
+  if (found === undefined) return false;
+  // A borrower in another unit may have used the same id, and a look-up gives only one of them.
   return (
-    found?.debitAccountId === offer.debitAccountId &&
-    found?.creditAccountId === offer.creditAccountId
+    isOffer(found) ||
+    (await Array.fromAsync(client.statement(creditAccountId, { code }))).some(isOffer)
   );
 }
 
@@ -117,9 +125,11 @@ function shortageOf(
     return debitAccountId === current ? sum - amount : sum;
   }, owed.current);
   if (left >= 0n) return null;
-  const there = formatAmount(owed.current, loan.institution.ledger.scale);
+  const text = (minor: bigint) => formatAmount(minor, loan.institution.ledger.scale);
   return new BankError(
     'insufficient_funds',
-    `amount: more than the ${there} that are free on the current account; pay it in, or repay less`,
+    transfers[0]!.code === TransferCode.backdatedDraw
+      ? `amount: later repayments would have paid this draw's interest, and the current account lacks ${text(-left)} for that; have it paid in first`
+      : `amount: more than the ${text(owed.current)} that are free on the current account; pay it in, or repay less`,
   );
 }
