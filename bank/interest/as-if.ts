@@ -1,6 +1,6 @@
 import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
 import { costOfDays, type Pricing, rounded } from './accrual.ts';
-import { allocate, DEBTS, type Debt, type Terms, termsOn } from './terms.ts';
+import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
 /** A borrower has done this, or had it done, on a day. A `draw` below 0 lowers the principal alone. */
 export interface LoanEvent {
@@ -30,10 +30,7 @@ export function courseOf(
   const principals = daysFrom(first, last).map((day) => {
     const today = byDay.get(day) ?? [];
     if (partsOf(day).date === pricing.dueDate || today.some(({ kind }) => kind === 'repayment')) {
-      const charge = rounded(
-        uncharged,
-        termsOn(terms, pricing.product, day - 1)?.rounding ?? 'carry',
-      );
+      const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
       owed.interest += charge.amount;
       uncharged = charge.carried;
     }

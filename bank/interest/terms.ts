@@ -31,6 +31,10 @@ export function termsOn(all: readonly Terms[], product: number, day: Day): Terms
   return all.findLast((terms) => terms.product === product && terms.from <= day);
 }
 
+export function roundingOn(all: readonly Terms[], product: number, day: Day): Rounding {
+  return termsOn(all, product, day)?.rounding ?? 'carry';
+}
+
 /** Shares an amount out among debts. What is left over is in no part. */
 export function allocate(
   amount: bigint,

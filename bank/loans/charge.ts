@@ -5,7 +5,7 @@ import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { chargeableOf, endOfCharge, rounded } from '../interest/accrual.ts';
-import { type Terms, termsOn } from '../interest/terms.ts';
+import { roundingOn, type Terms } from '../interest/terms.ts';
 import { type Charged, chargedSoFar, userDataOf } from './charged.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
@@ -63,7 +63,7 @@ export async function chargeThrough(
 }
 
 /** Works out what `chargeThrough` would book. */
-export function chargesThrough(uncharged: Uncharged, last: Day, terms: readonly Terms[]): Charge[] {
+export function chargesDue(uncharged: Uncharged, last: Day, terms: readonly Terms[]): Charge[] {
   const charges: Charge[] = [];
   for (let { charged } = uncharged; charged.through < last; charged = charges.at(-1)!.next)
     charges.push(chargeAfter({ ...uncharged, charged }, last, terms));
@@ -88,7 +88,7 @@ function chargeAfter(
   const through = endOfCharge(contract, first, last);
   const { amount, carried, dropped } = rounded(
     charged.carried + chargeableOf(terms, contract, principal, first, through),
-    termsOn(terms, contract.product, through)?.rounding ?? 'carry',
+    roundingOn(terms, contract.product, through),
   );
   return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }

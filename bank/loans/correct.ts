@@ -4,7 +4,7 @@ import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
 import { type Course, courseOf, type LoanEvent } from '../interest/as-if.ts';
-import { termsOn } from '../interest/terms.ts';
+import { roundingOn } from '../interest/terms.ts';
 import { isCorrection, type Loan, movementOf } from './loan.ts';
 import { type Basis, bookOffer, offerOf, type Repayment } from './offer.ts';
 
@@ -140,17 +140,10 @@ function differenceOf(
     (sum, { amount, day }) => sum + amount * costOfDays(terms, contract, day, today - 1),
     unchargedParts,
   );
-  const rounding = termsOn(terms, contract.product, today)?.rounding ?? 'carry';
+  const rounding = roundingOn(terms, contract.product, today);
   const charged = atLeast(rounded(parts, rounding).amount, 0n);
   const interest = atLeast(was.paid.interest - is.paid.interest, -owed.interest - charged);
-  const { backdatedCharge } = TransferCode;
   const transfers = [
-    loan.transfer(
-      backdatedCharge,
-      loan.account('interestDue'),
-      institution.own('accrued'),
-      charged,
-    ),
     // The principal must never go below 0 on the way.
     ...steps
       .sort((a, b) => Number(b.amount > 0n) - Number(a.amount > 0n))
@@ -167,12 +160,23 @@ function differenceOf(
   ]
     .filter(({ amount }) => amount > 0n)
     .map((one) => ({ ...one, userData128: id }));
-  // A charge reads the rows of the principal alone.
-  const note = loan.transfer(
-    backdatedCharge,
-    loan.account('principal'),
-    institution.own('corrections'),
-    0n,
+  return [...chargeAtOnce(loan, id, charged), ...transfers];
+}
+
+/** The second transfer repeats the amount on the principal, whose rows alone the next charge reads. */
+function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
+  if (amount === 0n) return [];
+  const { institution } = loan;
+  const code = TransferCode.backdatedCharge;
+  const charge = loan.transfer(
+    code,
+    loan.account('interestDue'),
+    institution.own('accrued'),
+    amount,
   );
-  return charged === 0n ? transfers : [...transfers, { ...note, userData128: charged }];
+  const note = loan.transfer(code, loan.account('principal'), institution.own('corrections'), 0n);
+  return [
+    { ...charge, userData128: id },
+    { ...note, userData128: amount },
+  ];
 }

@@ -14,8 +14,7 @@ const ID_MAX = 2n ** 128n - 2n;
 /** Pays the amount into the current account. The ledger itself keeps the limit. */
 export async function draw(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
-  const stopped = await loan.book('the draw', transfersOfDraw(loan, order));
-  if (stopped !== null) throw await overLimit(loan);
+  if (!(await loan.book('the draw', transfersOfDraw(loan, order)))) throw await overLimit(loan);
 }
 
 /** A draw's transfers are booked as one chain. */

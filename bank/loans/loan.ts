@@ -102,13 +102,10 @@ export class Loan {
     };
   }
 
-  /**
-   * Books a chain whose first id is the caller's. The result is the member that has met a limit, or
-   * null if the chain is booked, now or before.
-   */
-  async book(what: string, transfers: readonly NewTransfer[]): Promise<NewTransfer | null> {
+  /** Books a chain whose first id is the caller's. The result is that of `isWithinLimits`. */
+  async book(what: string, transfers: readonly NewTransfer[]): Promise<boolean> {
     const results = await this.institution.client.createTransfers(chain(transfers));
-    return stoppedBy(what, transfers, results);
+    return isWithinLimits(what, transfers[0]!.id, results);
   }
 
   /** All balances are of one moment, since the accounts live in one unit. */
@@ -141,20 +138,19 @@ export class Loan {
   }
 }
 
-/** Reads a chain's results as `Loan.book` gives them, and throws if no limit is the reason of a refusal. */
-export function stoppedBy(
+/** Gives true if a chain is booked, now or before, and false if it has met a limit. Other refusals throw. */
+export function isWithinLimits(
   what: string,
-  transfers: readonly NewTransfer[],
+  orderId: bigint,
   results: readonly { readonly status: string }[],
-): NewTransfer | null {
-  if (isChainDone(results)) return null;
+): boolean {
+  if (isChainDone(results)) return true;
   const reason = reasonOf(results);
-  if (reason === 'exceeds_credits' || reason === 'exceeds_debits')
-    return transfers[results.findIndex(({ status }) => status === reason)]!;
+  if (reason === 'exceeds_credits' || reason === 'exceeds_debits') return false;
   if (reason === 'id_already_failed' || reason.startsWith('exists'))
     throw new BankError(
       'id_used',
-      `id: ${formatId(transfers[0]!.id)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
+      `id: ${formatId(orderId)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
     );
   throw refused(what, results);
 }

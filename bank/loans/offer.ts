@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
 import { DEBTS } from '../interest/terms.ts';
-import { afterCharges, chargesThrough, chargeThrough } from './charge.ts';
+import { afterCharges, chargesDue, chargeThrough } from './charge.ts';
 import { assertOrder, type Order } from './draw.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import { bookInTurn, nextTurn } from './turn.ts';
@@ -68,10 +68,10 @@ async function tryOffer(
   const { today, terms } = present;
   const [isRepeat, [read]] = await Promise.all([isBooked(loan, offer), unchargedOf([loan], today)]);
   // The ledger says whether it is the same order, and books nothing either way.
-  if (isRepeat) return (await bookInTurn(loan, what, turn, [offer])) === null;
+  if (isRepeat) return bookInTurn(loan, what, turn, [offer]);
   const uncharged = read!;
   if (uncharged.charged.through >= today) return false;
-  const charges = chargesThrough(uncharged, today - 1, terms);
+  const charges = chargesDue(uncharged, today - 1, terms);
   const { carried } = charges.at(-1)?.next ?? uncharged.charged;
   const unchargedParts = carried + correctedOn(terms, contract, uncharged.principal, today);
   const chainFor = async (owed: LoanBalances) => {
@@ -95,7 +95,7 @@ async function tryOffer(
   const owed = await loan.unreserved();
   const transfers = await chainFor(owed);
   if (transfers instanceof BankError) return refuse(transfers, owed);
-  return (await bookInTurn(loan, what, turn, transfers)) === null;
+  return bookInTurn(loan, what, turn, transfers);
 }
 
 async function isBooked({ institution: { client } }: Loan, offer: NewTransfer): Promise<boolean> {

@@ -1,7 +1,7 @@
 import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { rounded } from '../interest/accrual.ts';
-import { allocate, DEBTS, type Debt, termsOn } from '../interest/terms.ts';
+import { allocate, DEBTS, type Debt, roundingOn, termsOn } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { type Basis, bookOffer, offerOf, type Repayment } from './offer.ts';
 
@@ -20,8 +20,9 @@ function paymentsOf(
   { id, amount }: Repayment,
   { terms, today, owed, unchargedParts }: Basis,
 ): NewTransfer[] {
-  const { repayment: order = DEBTS, rounding = 'carry' } =
-    termsOn(terms, loan.contract.product, today) ?? {};
+  const { product } = loan.contract;
+  const order = termsOn(terms, product, today)?.repayment ?? DEBTS;
+  const rounding = roundingOn(terms, product, today);
   // Today's corrections may have made some of the charged interest undue, which only a later charge
   // takes off. A repayment that paid it would leave as much more principal to cost interest.
   const undue = unchargedParts < 0n ? -rounded(unchargedParts, rounding).amount : 0n;

@@ -1,7 +1,7 @@
 import { chain, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
-import { type Loan, stoppedBy } from './loan.ts';
+import { isWithinLimits, type Loan } from './loan.ts';
 
 // Repayments and corrections are worked out from what they have read, and each changes what the
 // other must book. So they take turns: a chain has a transfer of 0 whose id follows from the number
@@ -21,13 +21,13 @@ export async function nextTurn(loan: Loan): Promise<number> {
   }
 }
 
-/** Works as `Loan.book`, but books nothing and gives 'taken' if another order has had this turn. */
+/** Works as `Loan.book`, and gives false too if another order has had this turn. */
 export async function bookInTurn(
   loan: Loan,
   what: string,
   turn: number,
   [first, ...others]: readonly NewTransfer[],
-): Promise<NewTransfer | null | 'taken'> {
+): Promise<boolean> {
   const { institution, contract } = loan;
   const account = loan.account('undrawn');
   const mark = loan.transfer(TransferCode.turn, institution.own('granted'), account, 0n);
@@ -37,7 +37,7 @@ export async function bookInTurn(
     const transfers = [first!, { ...mark, id, userData32: turn }, ...others];
     const results = await institution.client.createTransfers(chain(transfers));
     const { status } = results[1]!;
-    if (status.startsWith('exists')) return 'taken';
-    if (status !== 'id_already_failed') return stoppedBy(what, transfers, results);
+    if (status.startsWith('exists')) return false;
+    if (status !== 'id_already_failed') return isWithinLimits(what, first!.id, results);
   }
 }
