@@ -38,6 +38,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   const file = join(tempFolder(defer), 'bank.json');
   writeFileSync(file, `\uFEFF${JSON.stringify(CHARTER)}\r\n`);
   expect(await done('bank', 'open', file)).toMatchObject([{ status: 'created', addedTerms: 1 }]);
+  expect(await ok('day check')).toMatchObject([{ day: null, ok: true }]);
   const [opened] = await ok('loan open 7 --product 1 --limit 5,000');
   const current = opened!.currentAccountId as string;
   await Promise.all([ok('loan draw 7 1000 --id 99'), ok('loan draw 7 1000 --id 99')]);
