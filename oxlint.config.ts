@@ -1,53 +1,32 @@
 import { defineConfig, type OxlintOverride } from 'oxlint';
 
+const SERVER = ['server/node', 'server/core', 'consensus', 'ledger'];
+
 /**
  * Which part of the house may import which, besides itself. Imports run one way.
  * docs/architecture.md says what the parts are; test/house.ts keeps the rules that no linter has.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   proto: [],
+  'proto/flow': [],
   package: [],
-  page: [],
-  patience: [],
   consensus: [],
   ledger: [],
-  console: ['proto'],
-  'server/core': ['consensus', 'ledger', 'patience', 'proto'],
-  'server/node': ['server/core', 'consensus', 'ledger', 'console', 'package', 'proto'],
-  client: ['patience', 'proto'],
+  'server/console': ['proto'],
+  'server/core': ['consensus', 'ledger', 'proto'],
+  'server/node': ['server/core', 'server/console', 'consensus', 'ledger', 'package', 'proto'],
+  client: ['proto'],
   bank: ['client'],
-  feed: ['backup', 'client', 'proto'],
-  compare: ['client'],
-  sim: ['server/core', 'consensus', 'ledger', 'patience', 'page'],
-  backup: ['server/node', 'server/core', 'consensus', 'ledger'],
-  live: ['server/node', 'server/core', 'consensus', 'ledger', 'client'],
-  bench: [
-    'live',
-    'server/node',
-    'server/core',
-    'consensus',
-    'ledger',
-    'client',
-    'bank',
-    'feed',
-    'package',
-    'page',
-  ],
-  cmd: [
-    'backup',
-    'bank',
-    'bench',
-    'compare',
-    'feed',
-    'live',
-    'sim',
-    'server/node',
-    'server/core',
-    'consensus',
-    'ledger',
-    'client',
-    'package',
-  ],
+  sim: ['server/core', 'consensus', 'ledger', 'proto'],
+  'tools/terminal': ['server/core', 'client'],
+  'tools/backup': SERVER,
+  'tools/feed': ['tools/backup', 'client', 'proto'],
+  'tools/migrate': ['tools/terminal', 'server/node', 'client'],
+  'tools/doctor': SERVER,
+  'tools/audit-reports': ['tools/terminal', ...SERVER, 'client'],
+  live: ['tools/terminal', 'sim', ...SERVER, 'client'],
+  bench: ['live', 'tools/feed', 'sim', ...SERVER, 'client', 'bank', 'package'],
+  cmd: ['bench', 'live', 'tools', 'sim', ...SERVER, 'client', 'bank', 'package'],
   docs: ['client'],
   scripts: [],
 };
@@ -56,7 +35,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 export const PURE: Readonly<Record<string, readonly string[]>> = {
   consensus: [],
   ledger: [],
-  patience: [],
+  'proto/flow': [],
   'server/core': ['@bufbuild/protobuf', 'protobufjs'],
 };
 const PURE_MODULES = ['node:assert/strict', 'node:buffer', 'node:util', 'node:zlib'];
@@ -109,21 +88,24 @@ const FOR_TESTS_ONLY = {
   message: 'This is for tests only.',
 };
 
-/** Tests of the server find free ports as local clusters do. */
+/** These tests find free ports as local clusters do. */
 const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
   'server/node': ['live'],
+  'tools/doctor': ['live'],
 };
 
 /** What may not be imported from a part: relative paths that lead to another one. */
 function otherParts(part: string, isTest: boolean) {
   const allowed = [part, ...MAY_IMPORT[part]!, ...((isTest && MAY_IMPORT_IN_TESTS[part]) || [])];
-  const closed = [...Object.keys(MAY_IMPORT), 'test'].filter((other) => !allowed.includes(other));
-  // Within server/ the way to the neighbour doesn't lead through the folder that they share. Other
-  // parts lie two steps up at least, while `../feed/` is a room of the server's own.
-  const further = part.startsWith('server/') ? '\\.\\./' : '';
-  const paths = closed.map((other) =>
-    other.startsWith('server/') ? other.replace('server/', '(server/)?') : further + other,
-  );
+  const isAllowed = (other: string) => allowed.some((open) => `${other}/`.startsWith(`${open}/`));
+  const closed = [...Object.keys(MAY_IMPORT), 'test'].filter((other) => !isAllowed(other));
+  // A path to a sibling in server/ or tools/ does not name the folder that the two share. Any other
+  // part lies two steps up at least.
+  const parent = part.slice(0, part.indexOf('/') + 1);
+  const paths = closed.map((other) => {
+    if (parent === '') return other;
+    return other.startsWith(parent) ? other.replace(parent, `(${parent})?`) : `\\.\\./${other}`;
+  });
   const message = `${part} may import ${MAY_IMPORT[part]!.join(', ') || 'nothing else of ours'}: see MAY_IMPORT.`;
   return { regex: `^(\\.\\./)+(${paths.join('|')})/`, message };
 }

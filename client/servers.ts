@@ -1,4 +1,4 @@
-import { Rhythm } from '../patience/rhythm.ts';
+import { Rhythm } from '../proto/flow/rhythm.ts';
 import { Connection } from './connection/connection.ts';
 import { ClientTls } from './connection/tls.ts';
 import { ClientToken } from './connection/token.ts';

@@ -1,4 +1,4 @@
-import { Pace, STREAM_PACE } from '../patience/pace.ts';
+import { Pace, STREAM_PACE } from '../proto/flow/pace.ts';
 import { BUNDLES_HEADER } from '../proto/trailers.ts';
 import { onAbort } from './abort.ts';
 import type { Call } from './connection/call.ts';

@@ -1,4 +1,4 @@
-import { CALLS_PACE, Pace } from '../patience/pace.ts';
+import { CALLS_PACE, Pace } from '../proto/flow/pace.ts';
 import { onAbort } from './abort.ts';
 import { GrpcStatus } from './connection/call-end.ts';
 import { TIMER_MS_MAX } from './options.ts';

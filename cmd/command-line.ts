@@ -1,6 +1,6 @@
 import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
-import { ERROR_PREFIX, exitWith } from './terminal/exit-with.ts';
+import { ERROR_PREFIX, exitWith } from './exit-with.ts';
 
 /** Adds one subcommand. */
 export type Register = (program: Command) => void;

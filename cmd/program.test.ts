@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { programOf } from './command-line.ts';
 import { SCRIPTS } from './completion/scripts.ts';
 import { placesOf } from './completion/words.ts';
+import { exitWith } from './exit-with.ts';
 import { commandsFor, createProgram } from './program.ts';
-import { exitWith } from './terminal/exit-with.ts';
 
 const PROGRAM = await createProgram(false);
 const PLACES = placesOf(PROGRAM);

@@ -6,7 +6,7 @@ const COMMANDS = new Map<string, () => Promise<{ readonly register: Register }>>
   ['demo', () => import('./demo/demo.ts')],
   ['up', () => import('./servers/up.ts')],
   ['init', () => import('./init/init.ts')],
-  ['doctor', () => import('./doctor/doctor.ts')],
+  ['doctor', () => import('./servers/doctor.ts')],
   ['server', () => import('./servers/server.ts')],
   ['cert', () => import('./cert/cert.ts')],
   ['access', () => import('./access/access.ts')],

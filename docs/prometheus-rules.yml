@@ -125,7 +125,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't use its certificate files: {{ $labels.problem }}"
       - alert: EvenkeelFeedBehind
-        # The feed serves this itself (feed/metrics.ts), under a job whose name doesn't begin with `evenkeel`.
+        # The feed serves this itself (tools/feed/metrics.ts), under a job whose name doesn't begin with `evenkeel`.
         expr: max by (job, cluster, feed) (evenkeel_feed_lag_seconds) > 900
         for: 1m
         labels: { severity: ticket }

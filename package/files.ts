@@ -44,8 +44,8 @@ export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
 export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
 
 /** Servers hand these to browsers, with the modules that lie beside them. */
-export const CONSOLE_MAIN = code('console/main');
-export const CONSOLE_STYLE = new URL('console/style.css', ROOT);
+export const CONSOLE_MAIN = code('server/console/main');
+export const CONSOLE_STYLE = new URL('server/console/style.css', ROOT);
 
 /** `bench calibrate` writes this file anew. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);

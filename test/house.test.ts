@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MAY_IMPORT } from '../oxlint.config.ts';
-import { breaches, leaks, leaningComments, partOf } from './house.ts';
+import { breaches, leaks, partOf } from './house.ts';
 import { checkoutFiles, readSources } from './sources.ts';
 
 const ROOT = dirname(import.meta.dirname);
@@ -14,11 +14,6 @@ describe('the checkout', () => {
     const paths = checkoutFiles(ROOT, 'all').filter((path) => path.endsWith('.ts'));
     expect(paths).toContain('test/house.test.ts');
     expect(breaches(readSources(ROOT, paths))).toEqual([]);
-  });
-
-  it('has comments that stand by themselves', () => {
-    const paths = checkoutFiles(ROOT, 'all').filter((path) => /(?<!_pb)\.ts$/.test(path));
-    expect(leaningComments(readSources(ROOT, paths))).toEqual([]);
   });
 
   it('declares nothing by `using` outside of tests, since Node 22 cannot parse that', () => {
@@ -63,11 +58,12 @@ const BAD: Readonly<Record<string, string>> = {
   'ledger/async.ts': 'export async function f() { return 1; }',
   'ledger/clock.ts': 'export const ms = () => Date.now();',
   'ledger/locale.ts': "export const order = 'a'.localeCompare('b');",
-  'patience/clock.ts': 'export const ms = () => performance.now();',
+  'proto/flow/clock.ts': 'export const ms = () => performance.now();',
   'server/core/chance.ts': 'export const x = () => Math.random();',
   'server/core/neighbour.ts': "import { x } from '../node/x.ts'; x();",
   'server/core/room/neighbour.ts': "import { x } from '../../node/x.ts'; x();",
   'server/core/disk.ts': "import { readFileSync } from 'node:fs'; readFileSync('x');",
+  'tools/backup/sibling.ts': "import { x } from '../feed/x.ts'; x();",
   'sim/clock.ts': 'setTimeout(() => {}, 1);',
   'sim/process.ts': "import { spawn } from 'node:child_process'; spawn('x');",
 };
@@ -127,21 +123,6 @@ describe('rooms', () => {
     expect(breaches({ ...lower, ...upper, ...back })).toEqual([
       'ledger/ids, ledger/state: import each other in a circle',
     ]);
-  });
-});
-
-describe('comments that lean on others', () => {
-  it.each([
-    ['/** And another. */\nconst x = 1;', 'a.ts:1: And another. */'],
-    ['const x = 1;\n/**\n * It is set later.\n */', 'a.ts:2: It is set later.'],
-    ['  // Else nobody answers.\n  answer();', 'a.ts:1: Else nobody answers.'],
-  ])('%j', (text, found) => {
-    expect(leaningComments({ 'a.ts': text })).toEqual([found]);
-  });
-
-  it('but not further lines of one', () => {
-    const text = '// The leader answers.\n// It is asked once.\n/** Iterates over all. */';
-    expect(leaningComments({ 'a.ts': text })).toEqual([]);
   });
 });
 

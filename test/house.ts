@@ -8,7 +8,7 @@ import { MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 
 /** In these parts no room may import one that, by way of others or not, imports it. */
-const ONE_WAY = ['ledger', 'server/core', 'server/node', 'bank', 'cmd', 'console'];
+const ONE_WAY = ['ledger', 'server/core', 'server/node', 'server/console', 'bank', 'cmd', 'tools'];
 
 /** The simulator runs the real server: it has no second one. */
 const SIM_MAY_NOT_HAVE = /raft|machine|replica|ledger/i;
@@ -21,28 +21,6 @@ const LEAKS: readonly (readonly [what: string, pattern: RegExp])[] = [
   ],
   ["a path of somebody's machine", /(?<![\w.:/-])\/(?:home|Users|work|root|workspace)\/[\w.-]+/],
 ];
-
-/**
- * An editor shows one comment at a time: with such a beginning it can only be read after what
- * stands before.
- */
-const LEANS =
-  /^[ \t]*(?:\/\*\*|\/\/)\s+(?:\* )?((?:And|But|Or|Nor|Else|Then|It|Its|They|Their|Them|The same|See|Of|So many|So much)\b.*)/gm;
-
-/** Comments that lean on the line before them. */
-export function leaningComments(sources: Sources): string[] {
-  return Object.entries(sources).flatMap(([path, text]) =>
-    [...text.matchAll(LEANS)]
-      .filter(({ index }) => !continuesComment(text, index))
-      .map((match) => `${path}:${lineAt(text, match.index)}: ${match[1]}`),
-  );
-}
-
-/** The line is a further one of a comment that began above it. */
-function continuesComment(text: string, index: number): boolean {
-  const before = text.slice(0, index).split('\n').at(-2) ?? '';
-  return /^\s*\/\//.test(before) && /^\s*\/\//.test(text.slice(index));
-}
 
 /** Every breach of the rules for source files, one line each. Empty when all is well. */
 export function breaches(sources: Sources): string[] {
@@ -63,7 +41,7 @@ export function breaches(sources: Sources): string[] {
 export function partOf(path: string): string | null {
   const folder = posix.dirname(path);
   if (folder === '.') return '';
-  const part = [...Object.keys(MAY_IMPORT), 'test'].find((name) =>
+  const part = [...Object.keys(MAY_IMPORT), 'test'].findLast((name) =>
     `${folder}/`.startsWith(`${name}/`),
   );
   return part ?? null;

@@ -1,4 +1,4 @@
-import { msText, timeText } from '../../page/figure-text.ts';
+import { msText, timeText } from '../../sim/report/html/figure-text.ts';
 import { quantile } from './gaps.ts';
 import { FAULT_KINDS } from './plan.ts';
 import { gapsOf, type RoundReport } from './report.ts';

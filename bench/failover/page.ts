@@ -1,7 +1,7 @@
-import { documentOf } from '../../page/document.ts';
-import { escaped } from '../../page/escape.ts';
-import { count, msText, timeText } from '../../page/figure-text.ts';
-import { passed, section, table } from '../../page/html.ts';
+import { documentOf } from '../../sim/report/html/document.ts';
+import { escaped } from '../../sim/report/html/escape.ts';
+import { count, msText, timeText } from '../../sim/report/html/figure-text.ts';
+import { passed, section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, gapChart } from './gap-chart.ts';
 import { quantile } from './gaps.ts';
 import { FAULTS } from './plan.ts';

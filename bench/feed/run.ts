@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../../client/index.ts';
-import { Feed } from '../../feed/feed.ts';
-import type { Target } from '../../feed/target.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { Feed } from '../../tools/feed/feed.ts';
+import type { Target } from '../../tools/feed/target.ts';
 import { BenchAccounts } from '../accounts.ts';
 import { type LoadOptions, loadAtRate, loadCount, loadFully } from '../load.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';

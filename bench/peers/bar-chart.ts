@@ -1,4 +1,4 @@
-import { escaped } from '../../page/escape.ts';
+import { escaped } from '../../sim/report/html/escape.ts';
 import { figure } from './tables.ts';
 
 export const CHART_STYLE = `

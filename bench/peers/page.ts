@@ -1,6 +1,6 @@
-import { documentOf } from '../../page/document.ts';
-import { escaped } from '../../page/escape.ts';
-import { section, table } from '../../page/html.ts';
+import { documentOf } from '../../sim/report/html/document.ts';
+import { escaped } from '../../sim/report/html/escape.ts';
+import { section, table } from '../../sim/report/html/html.ts';
 import { barChart, CHART_STYLE } from './bar-chart.ts';
 import type { Contest, PeersReport } from './report.ts';
 import {

@@ -1,4 +1,4 @@
-import { count, percent } from '../../page/figure-text.ts';
+import { count, percent } from '../../sim/report/html/figure-text.ts';
 import { type Contest, type PeersReport, replicasText, type Spread } from './report.ts';
 import { BATCH, WORKLOADS, type Workload } from './workload.ts';
 

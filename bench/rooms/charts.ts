@@ -1,5 +1,5 @@
-import { escaped } from '../../page/escape.ts';
-import { timeText } from '../../page/figure-text.ts';
+import { escaped } from '../../sim/report/html/escape.ts';
+import { timeText } from '../../sim/report/html/figure-text.ts';
 import type { Figures, RoomsReport, Span } from './report.ts';
 
 export const CHART_STYLE = `

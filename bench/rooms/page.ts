@@ -1,7 +1,7 @@
-import { documentOf } from '../../page/document.ts';
-import { escaped } from '../../page/escape.ts';
-import { count, timeText } from '../../page/figure-text.ts';
-import { section, table } from '../../page/html.ts';
+import { documentOf } from '../../sim/report/html/document.ts';
+import { escaped } from '../../sim/report/html/escape.ts';
+import { count, timeText } from '../../sim/report/html/figure-text.ts';
+import { section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows } from './text.ts';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Rhythm } from '../../patience/rhythm.ts';
+import { Rhythm } from '../../proto/flow/rhythm.ts';
 import { GREETING, http2Server, rawServer } from '../testing/bad-servers.ts';
 import { FakeServer } from '../testing/fake-server.ts';
 import type { CallEnd } from './call-end.ts';

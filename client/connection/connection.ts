@@ -1,7 +1,7 @@
 import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
-import type { Rhythm } from '../../patience/rhythm.ts';
+import type { Rhythm } from '../../proto/flow/rhythm.ts';
 import { hostAndPort } from './address.ts';
 import { Call, type CallEvents } from './call.ts';
 import { type CallEnd, GrpcStatus } from './call-end.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Rhythm } from '../../patience/rhythm.ts';
+import { Rhythm } from '../../proto/flow/rhythm.ts';
 import { Pulse } from './pulse.ts';
 
 const SILENCE_MS = 1_000;

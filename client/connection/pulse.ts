@@ -1,6 +1,6 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { Rhythm } from '../../patience/rhythm.ts';
+import type { Rhythm } from '../../proto/flow/rhythm.ts';
 
 /** The answer to a ping may take this many beats. */
 const BEATS_SILENT_MAX = 2;

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
 import { issueClient } from '../../server/node/tls/issue.ts';
+import { errorJson } from '../exit-with.ts';
 import { createProgram } from '../program.ts';
-import { errorJson } from '../terminal/exit-with.ts';
 
 const cluster = await GuardedCluster.start(1, { administrators: ['cert:root', 'cert:bob'] });
 const { pki, addresses: servers } = cluster;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { asList, type ListFlags } from '../terminal/list.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { toJson } from '../terminal/show.ts';
+import { asList, type ListFlags } from '../options/list.ts';
 import { register as grantAndRevoke } from './grant.ts';
 import { U32_MAX } from './grant-flags.ts';
 import { grantsText, identityText, inForceText } from './grant-text.ts';

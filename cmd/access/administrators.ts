@@ -1,5 +1,5 @@
 import { SUPERVISOR } from '../../live/cluster/certificates.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** The files of others lie in the same folder. */
 const TAKEN = new RegExp(`^(ca|server-\\d+|${SUPERVISOR})$`, 'i');

@@ -1,7 +1,7 @@
 import type { CodeRange, Ledger, NewGrant } from '../../client/index.ts';
 import { CODE_MAX, nameProblem, ROLES } from '../../server/core/access/grant.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseLedger, parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 
 export const U32_MAX = 0xffff_ffff;
 

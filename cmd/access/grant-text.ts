@@ -1,7 +1,7 @@
 import type { Grant, Grants, Identity, Ledger } from '../../client/index.ts';
 import { unlimitedGrant } from '../../server/core/access/grant.ts';
 import { timeText } from '../../server/node/tls/certificate.ts';
-import { table } from '../terminal/show.ts';
+import { table } from '../../tools/terminal/show.ts';
 
 const NOT_IN_FORCE =
   "rights are not in force: whoever is let in may do everything until 'evenkeel access enable'";

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { ROLES } from '../../server/core/access/grant.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { FailedError } from '../terminal/exit.ts';
 import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
 import { identityIn, identityText } from './grant-text.ts';
 

@@ -3,10 +3,10 @@ import { visible } from '../../server/node/access-log/format.ts';
 import { folderSource, type Source, serverSource } from '../../server/node/access-log/source.ts';
 import { identityOf } from '../../server/node/files/data-folder.ts';
 import { ServerCalls } from '../../server/node/net/server-calls.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
 
 export interface SourceFlags extends ServersFlags {
   readonly data?: readonly string[];

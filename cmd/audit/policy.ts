@@ -5,10 +5,10 @@ import { policyText } from '../../live/audit/policy-file.ts';
 import { userChannels } from '../../live/cluster/user-channel.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import type { ServerKeys } from '../../server/node/audit/signing/signatures.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { toJson } from '../terminal/show.ts';
 
 export function register(audit: Command): void {
   withConnection(

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { userChannels } from '../../live/cluster/user-channel.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { askAll } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { addressesOf } from '../cluster/servers.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { toJson } from '../terminal/show.ts';
 
 /** All logs must be sealed and signed by two zones within this time. */
 const ROTATION_MS_MAX = 60_000;

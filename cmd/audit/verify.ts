@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { main } from '../../ledger/audit/bundle/verify.mjs';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_MISUSE, MisuseError } from '../terminal/exit.ts';
-import { addValue } from '../terminal/parse.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_MISUSE, MisuseError } from '../../tools/terminal/exit.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
 
 interface Flags {
   readonly policy?: string;

@@ -1,13 +1,13 @@
 import { type Command, Option } from 'commander';
-import type { CutPoint } from '../../backup/cuts.ts';
-import { openStore } from '../../backup/store/open-store.ts';
-import type { Store } from '../../backup/store/store.ts';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
 import { readTextFile } from '../../server/node/text/text-file.ts';
+import type { CutPoint } from '../../tools/backup/cuts.ts';
+import { openStore } from '../../tools/backup/store/open-store.ts';
+import type { Store } from '../../tools/backup/store/store.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { Progress } from '../terminal/progress.ts';
 
 export interface BackupFlags {
   readonly to?: string;

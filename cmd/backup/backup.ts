@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
-import { addCut } from '../../backup/add-cut.ts';
-import { Chain } from '../../backup/chain.ts';
-import { listCuts } from '../../backup/cuts.ts';
+import { addCut } from '../../tools/backup/add-cut.ts';
+import { Chain } from '../../tools/backup/chain.ts';
+import { listCuts } from '../../tools/backup/cuts.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { auditPieces } from '../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table, toJson } from '../terminal/show.ts';
 import {
   type BackupFlags,
   onBackup,

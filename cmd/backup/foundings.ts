@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import type { Founding } from '../../backup/restore/restore.ts';
 import { clusterIn, writeCluster } from '../../live/cluster/cluster-folder.ts';
 import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
+import type { Founding } from '../../tools/backup/restore/restore.ts';
+import { table } from '../../tools/terminal/show.ts';
 import { CLIENT_FILE, serversIn, writeClusterFiles } from '../init/cluster-files.ts';
 import { configsOf, type LayoutFlags } from '../init/configs.ts';
-import { table } from '../terminal/show.ts';
 
 /** A new cluster, and what its operator does with it. */
 export interface DescribedFounding extends Founding {

@@ -9,9 +9,9 @@ import {
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readTextFile } from '../../server/node/text/text-file.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { toJson } from '../terminal/show.ts';
 import { register as demo } from './demo.ts';
 import { counted, namesOf } from './institutions.ts';
 

@@ -8,8 +8,8 @@ import {
   workDays,
 } from '../../bank/index.ts';
 import { giveWayToServers } from '../../server/node/priority.ts';
-import { Progress } from '../terminal/progress.ts';
-import { toJson } from '../terminal/show.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { counted, forEach, type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';
 
 /** A runner may share its machine with a server, whose customers come first. */

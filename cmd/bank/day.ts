@@ -10,12 +10,12 @@ import {
   parseDay,
 } from '../../bank/index.ts';
 import { giveWayToServers } from '../../server/node/priority.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
-import { parseRates, type RateFlags, withRates } from '../terminal/day-rates.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { Progress } from '../terminal/progress.ts';
-import { table, timeText, toJson } from '../terminal/show.ts';
+import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
+import { asList } from '../options/list.ts';
 import { runDays } from './day-run.ts';
 import {
   counted,

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { type BankReport, bankDemo } from '../../bench/bank/demo.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type FolderFlags, runBench, withFolder } from '../bench/run-bench.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
 
 interface Flags extends FolderFlags {
   readonly borrowers: string;

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { BankError, Institution } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { addValue, parseLedger } from '../../tools/terminal/parse.ts';
+import { amountText } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { exitWith } from '../terminal/exit-with.ts';
-import { addValue, parseLedger } from '../terminal/parse.ts';
-import { amountText } from '../terminal/show.ts';
+import { exitWith } from '../exit-with.ts';
 
 export interface InstitutionFlags extends ConnectionFlags {
   readonly institution?: string;

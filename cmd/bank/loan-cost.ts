@@ -10,10 +10,10 @@ import {
   type Prices,
 } from '../../bank/index.ts';
 import type { Topology } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { Progress } from '../terminal/progress.ts';
-import { table, toJson } from '../terminal/show.ts';
 import { counted, type InstitutionFlags, namesOf } from './institutions.ts';
 
 export interface CostFlags extends InstitutionFlags {

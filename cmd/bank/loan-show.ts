@@ -1,6 +1,6 @@
 import { formatDay, formatRate, type Loan, standingOf } from '../../bank/index.ts';
-import { formatId } from '../terminal/parse.ts';
-import { table, toJson } from '../terminal/show.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
 
 export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<void> {

@@ -10,10 +10,10 @@ import {
   repay,
 } from '../../bank/index.ts';
 import { accountId, ClientError, id } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { formatId, parseAmount, parseId, parseWhole } from '../terminal/parse.ts';
-import { toJson } from '../terminal/show.ts';
 import {
   type InstitutionFlags,
   institutionOf,

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { type AccessBenchReport, benchAccess, type Loss } from '../../bench/access.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table } from '../terminal/show.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
 import {
   type FolderFlags,
   type LoadFlags,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { type AuditBenchReport, benchAudit } from '../../bench/audit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import type { Progress } from '../terminal/progress.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import type { Progress } from '../../tools/terminal/progress.ts';
 import { printReport } from './run-bench.ts';
 
 interface Flags {

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { type BackupBenchReport, benchBackup } from '../../bench/backup.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
 import {
   type FolderFlags,
   type LoadFlags,

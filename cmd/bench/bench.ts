@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { type BenchReport, benchTransfers } from '../../bench/transfers.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseShare, parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
 import { register as registerAccess } from './access.ts';
 import { register as registerAudit } from './audit.ts';
 import { register as registerBackup } from './backup.ts';

@@ -5,9 +5,9 @@ import type { Command } from 'commander';
 import { type Calibration, calibrate } from '../../bench/calibrate/calibrate.ts';
 import { COSTS } from '../../package/files.ts';
 import { costsSchema } from '../../sim/world/costs.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { runBench } from './run-bench.ts';
 
 interface Flags {

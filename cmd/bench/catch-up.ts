@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { benchCatchUp, type CatchUpReport } from '../../bench/catch-up.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
   type FolderFlags,
   type LoadFlags,

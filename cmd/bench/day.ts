@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import type { ComparedPhase, Phase } from '../../bench/day/phases.ts';
 import { type Plan, ROUNDS_MAX } from '../../bench/day/plan.ts';
 import { benchDay, type DayBenchReport } from '../../bench/day/run.ts';
-import { coloured } from '../terminal/colour.ts';
-import { parseRates, type RateFlags, withRates } from '../terminal/day-rates.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseShare, parseWhole } from '../terminal/parse.ts';
-import { table } from '../terminal/show.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
+import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
 
 interface Flags extends FolderFlags, RateFlags {

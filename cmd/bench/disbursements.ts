@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { benchDisbursements, type DisbursementReport } from '../../bench/disbursements.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
 
 interface Flags extends FolderFlags {

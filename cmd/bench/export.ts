@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { benchExport, type ExportBenchReport } from '../../bench/export.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
 import { type FolderFlags, type LoadFlags, loadOf, runBench, withFolder } from './run-bench.ts';
 
 interface Flags extends LoadFlags, FolderFlags {

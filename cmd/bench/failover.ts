@@ -7,12 +7,12 @@ import { benchFailover } from '../../bench/failover/run.ts';
 import { reportText, roundLine } from '../../bench/failover/text.ts';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
 import { COMMAND } from '../../package/command.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { Progress } from '../terminal/progress.ts';
 
 interface Flags {
   readonly rounds: string;

@@ -6,8 +6,8 @@ import {
   type GrowthReport,
   STATEMENT_ROWS,
 } from '../../bench/growth.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
   type FolderFlags,
   type LoadFlags,

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { benchOverload, type OverloadReport } from '../../bench/overload/run.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table } from '../terminal/show.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
 import {
   type FolderFlags,
   type LoadFlags,

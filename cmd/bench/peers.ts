@@ -8,9 +8,9 @@ import { TURNS_MIN } from '../../bench/peers/tables.ts';
 import { reportMarkdown, reportText } from '../../bench/peers/text.ts';
 import { WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
 import { COMMAND } from '../../package/command.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseShare, parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
 import {
   type FolderFlags,
   type LoadFlags,

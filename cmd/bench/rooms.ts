@@ -6,11 +6,11 @@ import type { RoomsReport } from '../../bench/rooms/report.ts';
 import { benchRooms } from '../../bench/rooms/run.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, totalsText } from '../../bench/rooms/text.ts';
 import { COMMAND } from '../../package/command.ts';
-import { coloured } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table } from '../terminal/show.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
 import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
 
 interface Flags extends FolderFlags {

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { OnClusterOptions } from '../../bench/on-cluster.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { Progress } from '../terminal/progress.ts';
 
 type Common = Pick<OnClusterOptions, 'dataDir' | 'command' | 'progress' | 'onWait' | 'signal'>;
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { benchShares, type Comparison, type SharesReport } from '../../bench/shares.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table } from '../terminal/show.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
 import {
   type FolderFlags,
   type LoadFlags,

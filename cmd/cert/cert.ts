@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { CA_DAYS, LEAF_DAYS } from '../../server/node/tls/issue.ts';
-import { addValue } from '../terminal/parse.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
 import { makeCa, makeClient, makeServer } from './make.ts';
 import { show } from './show.ts';
 

@@ -19,9 +19,9 @@ import {
   validFor,
 } from '../../server/node/tls/issue.ts';
 import { type PairFiles, readPair, writePair } from '../../server/node/tls/pem.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { toJson } from '../terminal/show.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { asMisuse } from './show.ts';
 
 const DAYS_MAX = 36_500;

@@ -12,8 +12,8 @@ import {
   Use,
 } from '../../server/node/tls/certificate.ts';
 import { readCertificates, readPair } from '../../server/node/tls/pem.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { table, toJson } from '../terminal/show.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 
 const VALUE_CHARS_MAX = 1_000;
 

@@ -1,5 +1,5 @@
 import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
-import { FailedError } from '../terminal/exit.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
 import { type ServersFlags, withHint } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
 import { reaching } from './reach.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
 import { userChannels } from '../../live/cluster/user-channel.ts';
 import { AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
-import { FailedError } from '../terminal/exit.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
 import { reaching } from './reach.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { toJson } from '../terminal/show.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 
 /** A server that gets a unit may have to copy its whole books. */

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { readTextFile } from '../../server/node/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** Paths count from the file's own folder, so that it can be handed on with its certificates. */
 function schemaIn(folder: string) {

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { ClientError, type ClientErrorCode, EvenkeelClient } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { type CredentialFlags, credentialsOf, withCredentials } from './credentials.ts';
 import { reaching, type Wait } from './reach.ts';
 import { addressesOf } from './servers.ts';

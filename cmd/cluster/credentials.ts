@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { ClientTls } from '../../client/connection/tls.ts';
 import type { UserCredentials } from '../../live/cluster/user-channel.ts';
 import { readTextFile } from '../../server/node/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type ClientFile, readClientFile } from './client-file.ts';
 
 export interface CredentialFlags {

@@ -1,6 +1,6 @@
 import type { Survives, Topology } from '../../client/index.ts';
 import { registryViewOf, type UnitPlace, unitPlaces } from '../../live/checks/unit-places.ts';
-import { table } from '../terminal/show.ts';
+import { table } from '../../tools/terminal/show.ts';
 
 /** Where units live and what their commits rest on, as `status` and `survive` show it. */
 export interface LayoutReport {

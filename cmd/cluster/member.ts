@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { table, toJson } from '../terminal/show.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import { asList } from '../options/list.ts';
 import { ask, topologiesOf } from './ask-servers.ts';
 import {
   type ChangeFlags,

@@ -1,5 +1,5 @@
 import type { LayoutPlan, Topology, UnitMove } from '../../client/index.ts';
-import { table } from '../terminal/show.ts';
+import { table } from '../../tools/terminal/show.ts';
 
 /** Shows a plan with a row for each unit that changes. */
 export function planText(

@@ -1,5 +1,5 @@
 import http2 from 'node:http2';
-import { FailedError } from '../terminal/exit.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
 
 /** A command that has heard no server for this long says whom it waits for. */
 const SILENT_MS = 1_500;

@@ -1,5 +1,5 @@
 import { hostAndPort } from '../../client/connection/address.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { readClientFile } from './client-file.ts';
 
 /** `evenkeel up` listens here by default. */

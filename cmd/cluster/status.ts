@@ -5,9 +5,9 @@ import type {
   TopologyRecovery,
   TopologyUnit,
 } from '../../client/index.ts';
-import { coloured } from '../terminal/colour.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { ageText, table, toJson } from '../terminal/show.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';

@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
 import type { EvenkeelClient, Survives, Topology } from '../../client/index.ts';
-import { coloured } from '../terminal/colour.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
 import { askViews } from './ask-servers.ts';
 import {
   type ChangeFlags,

@@ -1,7 +1,7 @@
 import type { EvenkeelClient, Ledger, OpenCrossing, Topology } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { formatId, parseDuration, parseWhole } from '../terminal/parse.ts';
-import { ageText, amountText, table, toJson } from '../terminal/show.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
+import { ageText, amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 
 /** One call lists at most this many crossings. */

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { EvenkeelClient, LayoutPlan } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
   type ChangeFlags,
   COPY_TIMEOUT_SECONDS,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { OpenCrossing, Topology, TopologyUnit } from '../../client/index.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { crossingQueryOf, crossingTable, unitsOf } from './unit-crossings.ts';
 import { unitRows, unitTable } from './unit-list.ts';
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { asList } from '../terminal/list.ts';
+import { asList } from '../options/list.ts';
 import { withConnection, withServers } from './connect.ts';
 import { CROSSINGS_MAX, printCrossings } from './unit-crossings.ts';
 import { printUnits } from './unit-list.ts';

@@ -6,8 +6,8 @@ import {
   type UnitPlace,
   unitPlaces,
 } from '../../live/checks/unit-places.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { Progress } from '../terminal/progress.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { type ChangeFlags, timeoutMs } from './change.ts';
 import { credentialsOf } from './credentials.ts';
 

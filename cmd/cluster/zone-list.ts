@@ -1,6 +1,6 @@
 import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
-import type { ListFlags } from '../terminal/list.ts';
-import { table, toJson } from '../terminal/show.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import type { ListFlags } from '../options/list.ts';
 import { askViews } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 import { serversIn, unitsLedIn } from './zone-leaders.ts';

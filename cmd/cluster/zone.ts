@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, ZoneSettings } from '../../client/index.ts';
 import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { asList } from '../options/list.ts';
 import { type ChangeFlags, changingLayout, report, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
 import { watchCluster } from './watch-cluster.ts';

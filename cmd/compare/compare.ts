@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { withConnection } from '../cluster/connect.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { exitWith } from '../terminal/exit-with.ts';
+import { exitWith } from '../exit-with.ts';
 import type { Flags } from './flags.ts';
 
 /** A scheduler must tell a comparison that could not be made from one that found differences. */

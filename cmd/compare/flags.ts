@@ -1,10 +1,10 @@
 import type { Ledger } from '../../client/index.ts';
-import type { CompareOptions } from '../../compare/compare.ts';
-import { type Day, DayEnds, dayOfNumber } from '../../compare/days.ts';
+import type { DateOrder, DecimalMark } from '../../tools/migrate/balances/cells.ts';
+import type { CompareOptions } from '../../tools/migrate/compare/compare.ts';
+import { type Day, DayEnds, dayOfNumber } from '../../tools/migrate/compare/days.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseAmount, parseId, parseWhole } from '../terminal/parse.ts';
-import type { DateOrder, DecimalMark } from './file/cells.ts';
 
 export interface Flags extends ConnectionFlags {
   readonly ledger: string;

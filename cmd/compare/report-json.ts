@@ -1,9 +1,9 @@
-import type { Finding, Summary } from '../../compare/compare.ts';
-import { type Day, dayText } from '../../compare/days.ts';
-import type { Movement } from '../../compare/histories.ts';
-import type { OldBalance } from '../../compare/worksheet.ts';
-import { formatId } from '../terminal/parse.ts';
-import { toJson } from '../terminal/show.ts';
+import type { Finding, Summary } from '../../tools/migrate/compare/compare.ts';
+import { type Day, dayText } from '../../tools/migrate/compare/days.ts';
+import type { Movement } from '../../tools/migrate/compare/histories.ts';
+import type { OldBalance } from '../../tools/migrate/compare/worksheet.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
 import type { Context } from './report-text.ts';
 
 /** Writes a finding as one line of JSON, with days as YYYY-MM-DD and the file by its name. */

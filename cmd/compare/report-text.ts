@@ -1,11 +1,11 @@
 import type { Ledger } from '../../client/index.ts';
-import type { Finding, Summary } from '../../compare/compare.ts';
-import { type DayEnds, dayText } from '../../compare/days.ts';
-import type { Difference, Suspect } from '../../compare/differences.ts';
-import type { Movement } from '../../compare/histories.ts';
-import type { OldBalance } from '../../compare/worksheet.ts';
-import { formatId } from '../terminal/parse.ts';
-import { amountText, timeText } from '../terminal/show.ts';
+import type { Finding, Summary } from '../../tools/migrate/compare/compare.ts';
+import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
+import type { Difference, Suspect } from '../../tools/migrate/compare/differences.ts';
+import type { Movement } from '../../tools/migrate/compare/histories.ts';
+import type { OldBalance } from '../../tools/migrate/compare/worksheet.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
+import { amountText, timeText } from '../../tools/terminal/show.ts';
 import type { Flags } from './flags.ts';
 
 /** What a report needs to know of the comparison. */

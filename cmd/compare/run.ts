@@ -1,15 +1,15 @@
-import { compare } from '../../compare/compare.ts';
-import { type DayEnds, dayText } from '../../compare/days.ts';
-import { Worksheet } from '../../compare/worksheet.ts';
+import { type FileForm, readBalances } from '../../tools/migrate/balances/balances.ts';
+import { FileError } from '../../tools/migrate/balances/file-error.ts';
+import { compare } from '../../tools/migrate/compare/compare.ts';
+import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
+import { Worksheet } from '../../tools/migrate/compare/worksheet.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { printing, printLine } from '../../tools/terminal/output.ts';
+import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { timeText } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED, FailedError, MisuseError } from '../terminal/exit.ts';
-import { printing, printLine } from '../terminal/output.ts';
-import { formatId, parseLedger } from '../terminal/parse.ts';
-import { Progress } from '../terminal/progress.ts';
-import { timeText } from '../terminal/show.ts';
-import { type FileForm, readBalances } from './file/balances.ts';
-import { FileError } from './file/file-error.ts';
 import {
   type Flags,
   parseAccounts,

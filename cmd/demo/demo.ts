@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
-import { parseRateFlag } from '../replay/booking/pacer.ts';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { Progress } from '../terminal/progress.ts';
+import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { readInput } from './input.ts';
 import { reportText } from './report.ts';
 import { runDemo } from './run.ts';

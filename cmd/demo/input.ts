@@ -1,7 +1,7 @@
-import type { Book } from '../replay/book/book.ts';
-import { parseBook, readBook } from '../replay/book/csv.ts';
-import { compareBalances, expectedBalances } from '../replay/booking/balances.ts';
-import { generateBook } from '../replay/generated/generate.ts';
+import type { Book } from '../../tools/migrate/book/book.ts';
+import { parseBook, readBook } from '../../tools/migrate/book/csv.ts';
+import { generateBook } from '../../tools/migrate/generate/generate.ts';
+import { compareBalances, expectedBalances } from '../../tools/migrate/replay/balances.ts';
 import type { Expectation } from './report.ts';
 
 /** A run without --input books so many generated rows, which takes 40 s at 2,000 rows/s. */

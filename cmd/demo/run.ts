@@ -6,14 +6,14 @@ import { clientsOf } from '../../live/cluster/clients.ts';
 import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { withCluster } from '../../live/cluster/with-cluster.ts';
-import type { BookRow } from '../replay/book/book.ts';
-import { compareBalances } from '../replay/booking/balances.ts';
-import { bookThrough, openAccounts } from '../replay/booking/open.ts';
-import type { Clock, Rate } from '../replay/booking/pacer.ts';
-import { replayBook } from '../replay/booking/replay-book.ts';
-import { AnswerLog } from '../replay/booking/window.ts';
+import type { BookRow } from '../../tools/migrate/book/book.ts';
+import { compareBalances } from '../../tools/migrate/replay/balances.ts';
+import { bookThrough, openAccounts } from '../../tools/migrate/replay/open.ts';
+import type { Clock, Rate } from '../../tools/migrate/replay/pacer.ts';
+import { replayBook } from '../../tools/migrate/replay/replay-book.ts';
+import { AnswerLog } from '../../tools/migrate/replay/window.ts';
+import type { Progress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import type { Progress } from '../terminal/progress.ts';
 import type { DemoReport, Expectation } from './report.ts';
 
 export interface DemoOptions {

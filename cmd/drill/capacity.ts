@@ -4,9 +4,9 @@ import { probeRate } from '../../sim/capacity/probe.ts';
 import { COSTS } from '../../sim/world/costs.ts';
 import type { TopologyName } from '../../sim/world/topologies.ts';
 import { TOPOLOGIES } from '../../sim/world/topologies.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { parseDuration, parseShare, parseWhole } from '../terminal/parse.ts';
-import { Progress } from '../terminal/progress.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { parseDuration, parseShare, parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 
 interface Flags {
   readonly cores?: string;

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { readTextFile } from '../../server/node/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** A run takes minutes, so a missing folder must be noticed before it begins. */
 export function checkWritable(flag: string, file: string | undefined): void {

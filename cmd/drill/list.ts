@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { DRILLS } from '../../sim/drills/index.ts';
-import { asList, type ListFlags } from '../terminal/list.ts';
-import { toJson } from '../terminal/show.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { asList, type ListFlags } from '../options/list.ts';
 import { boundsText } from './bounds-text.ts';
 
 export function register(drill: Command): void {

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { notLive } from '../../live/drill/possible.ts';
+import { runLive } from '../../live/drill/run.ts';
 import { boundsFor } from '../../sim/drills/drill.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { notLive } from './live/possible.ts';
-import { runLive } from './live/run.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
 import { addOutputFlags, type OutputFlags, tell } from './run.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { drillOf, planOf } from './plan-flags.ts';
 
 describe('the plan of a drill', () => {

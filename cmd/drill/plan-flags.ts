@@ -5,8 +5,8 @@ import { DRILLS } from '../../sim/drills/index.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseDuration, parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
 
 /** Flags can change these parts of a drill. */
 export interface PlanFlags {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { planOf } from './plan-flags.ts';
 import { judgedBy, planFrom } from './plan-source.ts';
 

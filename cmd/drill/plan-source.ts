@@ -5,8 +5,8 @@ import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlanText } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import type { Judged } from '../../sim/report/report.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 
 const SEED_MAX = 0xffff_ffff;
 

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Plan } from '../../sim/plan/plan.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
 import { stepPlan } from '../../sim/run/run-plan.ts';
-import type { Progress } from '../terminal/progress.ts';
+import type { Progress } from '../../tools/terminal/progress.ts';
 
 /**
  * Runs a plan in this process and shows its progress. An interrupt ends it between two simulated

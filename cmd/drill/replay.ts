@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { interruptible } from '../terminal/interrupt.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { judgedBy, planFrom } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
 

@@ -8,7 +8,7 @@ import { serverCrash } from '../../sim/drills/server-crash.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { expectSameFigures } from '../../sim/report/testing/same-figures.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { planOf } from './plan-flags.ts';
 import { register } from './report.ts';
 

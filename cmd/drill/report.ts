@@ -5,8 +5,8 @@ import { pageOf } from '../../sim/report/page/page.ts';
 import { type Report, reportOf } from '../../sim/report/report.ts';
 import { loadRun, SavedRunError } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { checkWritable, readText } from './files.ts';
 
 interface Flags {

@@ -5,9 +5,9 @@ import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { shrink } from '../../sim/plan/shrink.ts';
 import { reportOf } from '../../sim/report/report.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { Progress } from '../terminal/progress.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { judgedBy, planFrom } from './plan-source.ts';
 import { rehearse } from './rehearse.ts';
 

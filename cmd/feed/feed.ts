@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
-import { FeedError } from '../../feed/error.ts';
+import { FeedError } from '../../tools/feed/error.ts';
+import { EXIT_MISUSE } from '../../tools/terminal/exit.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { EXIT_MISUSE } from '../terminal/exit.ts';
-import { exitWith } from '../terminal/exit-with.ts';
+import { exitWith } from '../exit-with.ts';
 import { checkFlags, checkOneTarget, type FeedFlags } from './flags.ts';
 import { prepareTarget, type TargetFlags, withTargets } from './targets.ts';
 

@@ -1,5 +1,5 @@
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { afterOf } from '../ledger/watch.ts';
-import { MisuseError } from '../terminal/exit.ts';
 
 export interface FeedFlags {
   readonly name: string;

@@ -1,7 +1,7 @@
-import { postgresTarget } from '../../feed/postgres/target.ts';
-import type { OpenTarget } from '../../feed/target.ts';
 import { readTextFile } from '../../server/node/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { postgresTarget } from '../../tools/feed/postgres/target.ts';
+import type { OpenTarget } from '../../tools/feed/target.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 
 export function preparePostgres(
   address: string,

@@ -1,9 +1,9 @@
-import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../feed/feed.ts';
-import { metricsOf } from '../../feed/metrics.ts';
 import { serveEndpoint } from '../../server/node/metrics/endpoint.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { Progress } from '../terminal/progress.ts';
-import { timeText, toJson } from '../terminal/show.ts';
+import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
+import { metricsOf } from '../../tools/feed/metrics.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { timeText, toJson } from '../../tools/terminal/show.ts';
 
 interface Display {
   readonly json: boolean;

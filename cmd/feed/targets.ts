@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { FeedError } from '../../feed/error.ts';
-import type { OpenTarget } from '../../feed/target.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseDuration } from '../terminal/parse.ts';
+import { FeedError } from '../../tools/feed/error.ts';
+import type { OpenTarget } from '../../tools/feed/target.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseDuration } from '../../tools/terminal/parse.ts';
 
 /** The flags that belong to one kind of target. */
 export interface TargetFlags {
@@ -46,7 +46,7 @@ const KINDS: readonly Kind[] = [
     matches: /^kafka(\+tls)?:\/\//,
     addFlags: () => {},
     prepare: async (address, { passwordFile }) =>
-      (await import('../../feed/kafka/target.ts')).kafkaTarget(address, {
+      (await import('../../tools/feed/kafka/target.ts')).kafkaTarget(address, {
         passwordFile,
         env: process.env,
       }),
@@ -59,7 +59,7 @@ const KINDS: readonly Kind[] = [
     addFlags: (command) =>
       command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
     prepare: async (address, { gather }) =>
-      (await import('../../feed/parquet/target.ts')).parquetTarget(address, {
+      (await import('../../tools/feed/parquet/target.ts')).parquetTarget(address, {
         gatherMs: parseGather(gather!),
       }),
   },

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { table, toJson } from '../terminal/show.ts';
 import {
   CERTS_FOLDER,
   CLIENT_FILE,

@@ -2,8 +2,8 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { isAddress } from '../../server/core/address.ts';
 import { configSchema } from '../../server/node/config/schema.ts';
+import { InterruptedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { InterruptedError, MisuseError } from '../terminal/exit.ts';
 import { checkPlaces } from './configs.ts';
 
 export const DEFAULT_ADMINISTRATOR = 'admin';

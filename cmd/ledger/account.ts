@@ -6,12 +6,12 @@ import {
   type Ledger,
   spreadAccountId,
 } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { formatId, parseId, parseLedger, parseWhole } from '../terminal/parse.ts';
-import { amountText, balanceLines, toJson } from '../terminal/show.ts';
-import { parseTimestamp } from '../terminal/time.ts';
+import { asList } from '../options/list.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 

@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { formatId, parseId } from '../../tools/terminal/parse.ts';
+import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { formatId, parseId } from '../terminal/parse.ts';
-import { amountText, balanceLines, toJson } from '../terminal/show.ts';
-import { parseTimestamp } from '../terminal/time.ts';
 import { balancesOn } from './by-day.ts';
 import { noAccount } from './refusal.ts';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { AccountQuery, Ledger } from '../../client/index.ts';
-import { parseLedger, parseWhole } from '../terminal/parse.ts';
-import { parseTimestamp } from '../terminal/time.ts';
+import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
 
 export interface TimeFlags {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { definitionOf } from './ledger.ts';
 
 describe('a ledger on the command line', () => {

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { isoScale } from '../../server/core/registry/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { table, toJson } from '../terminal/show.ts';
+import { asList } from '../options/list.ts';
 
 interface AddFlags extends ConnectionFlags {
   readonly scale?: string;

@@ -4,8 +4,8 @@ import {
   type Ledger,
   type PendingTransfer,
 } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { formatId, parseId, parseLedger } from '../terminal/parse.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseId, parseLedger } from '../../tools/terminal/parse.ts';
 import type { KindFlags } from './transfer-kind.ts';
 
 export interface FoundPending {

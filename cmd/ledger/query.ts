@@ -7,13 +7,13 @@ import type {
   Ledger,
   TransferQuery,
 } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
+import { formatId, parseAmount, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { printing, printLine, printTable } from '../terminal/output.ts';
-import { formatId, parseAmount, parseLedger, parseWhole } from '../terminal/parse.ts';
-import { amountText, timeText, toJson } from '../terminal/show.ts';
-import { parseTimestamp } from '../terminal/time.ts';
+import { asList } from '../options/list.ts';
 import { type FilterFlags, filterOf, withFilter } from './filter.ts';
 import { kindText } from './transfer-text.ts';
 

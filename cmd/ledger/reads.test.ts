@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AccountTransfer, LedgerEvent, Transfer } from '../../client/index.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type FilterFlags, filterOf } from './filter.ts';
 import { transferFilterOf } from './query.ts';
 import { lines, seenBy } from './statement.ts';

@@ -1,6 +1,6 @@
 import type { NewTransfer, TransferStatus } from '../../client/index.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { formatId } from '../terminal/parse.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
 
 type Subject = 'debit' | 'credit' | 'both' | 'pending' | 'transfer';
 

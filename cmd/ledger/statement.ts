@@ -7,12 +7,12 @@ import {
   type Ledger,
   TransferFlag,
 } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
+import { formatId, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { asList } from '../terminal/list.ts';
-import { printing, printLine, printTable } from '../terminal/output.ts';
-import { formatId, parseId, parseWhole } from '../terminal/parse.ts';
-import { amountText, timeText, toJson } from '../terminal/show.ts';
+import { asList } from '../options/list.ts';
 import { statementOn } from './by-day.ts';
 import { parseLimit, type TimeFlags, timesOf, withTimes } from './filter.ts';
 import { noAccount } from './refusal.ts';

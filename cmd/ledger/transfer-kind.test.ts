@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { TransferFlag } from '../../client/index.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type KindFlags, kindOf } from './transfer-kind.ts';
 
 const F = TransferFlag;

@@ -1,7 +1,7 @@
 import { TransferFlag } from '../../client/index.ts';
-import { MisuseError } from '../terminal/exit.ts';
-import { parseId, parseWhole } from '../terminal/parse.ts';
-import { parseTimestamp } from '../terminal/time.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 
 const U32_MAX = 0xffff_ffff;
 

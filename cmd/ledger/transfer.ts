@@ -12,10 +12,16 @@ import {
   type TransferResult,
   voidOf,
 } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import {
+  formatId,
+  parseAmount,
+  parseId,
+  parseLedger,
+  parseWhole,
+} from '../../tools/terminal/parse.ts';
+import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { formatId, parseAmount, parseId, parseLedger, parseWhole } from '../terminal/parse.ts';
-import { amountText, pendingTexts, toJson } from '../terminal/show.ts';
 import { type FoundPending, pendingFinder } from './pending.ts';
 import { readableIn } from './readable.ts';
 import { refusalOf } from './refusal.ts';

@@ -7,10 +7,10 @@ import {
   type LedgerBalance,
   type TrialBalance,
 } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { FailedError, MisuseError } from '../terminal/exit.ts';
-import { parseLedger, parseWhole } from '../terminal/parse.ts';
-import { amountText, table, toJson } from '../terminal/show.ts';
 
 const EPOCH_MAX = 2 ** 32 - 1;
 

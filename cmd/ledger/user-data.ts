@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Account } from '../../client/index.ts';
-import { formatId, parseId } from '../terminal/parse.ts';
+import { formatId, parseId } from '../../tools/terminal/parse.ts';
 
 export type UserData = Pick<Account, 'userData128' | 'userData64' | 'userData32'>;
 export type UserDataFlags = { readonly [Field in keyof UserData]?: string };

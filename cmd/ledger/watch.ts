@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { Balances, EvenkeelClient, Ledger, LedgerEvent } from '../../client/index.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { printing, printLine } from '../../tools/terminal/output.ts';
+import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, pendingTexts, timeText, toJson } from '../../tools/terminal/show.ts';
+import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { asList } from '../terminal/list.ts';
-import { printing, printLine } from '../terminal/output.ts';
-import { formatId, parseWhole } from '../terminal/parse.ts';
-import { amountText, pendingTexts, timeText, toJson } from '../terminal/show.ts';
-import { parseTimestamp } from '../terminal/time.ts';
+import { asList } from '../options/list.ts';
 
 interface Flags extends ConnectionFlags {
   readonly unit?: string;

@@ -4,15 +4,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readBook } from './book/csv.ts';
-import { generateBook } from './generated/generate.ts';
+import { readBook } from '../../tools/migrate/book/csv.ts';
+import { generateBook } from '../../tools/migrate/generate/generate.ts';
 
 const moduleHere = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
 
 /** This program is the command's frame with a single subcommand. */
 const PROGRAM = `
   import { Command } from 'commander';
-  import { exitWith } from ${moduleHere('../terminal/exit-with.ts')};
+  import { exitWith } from ${moduleHere('../exit-with.ts')};
   import { register } from ${moduleHere('generate-bank.ts')};
   const program = new Command().exitOverride();
   register(program);

@@ -3,13 +3,13 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { Command } from 'commander';
-import { MisuseError } from '../terminal/exit.ts';
 import {
   ACCOUNTS_DEFAULT,
   type GenerateOptions,
   generateBook,
   ROWS_DEFAULT,
-} from './generated/generate.ts';
+} from '../../tools/migrate/generate/generate.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 
 interface Flags {
   seed: string;

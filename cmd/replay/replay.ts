@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
+import { readBook } from '../../tools/migrate/book/csv.ts';
+import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
+import { reportJson, reportText } from '../../tools/migrate/replay/report.ts';
+import { runBook } from '../../tools/migrate/replay/run-book.ts';
+import { colouredVerdicts } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
-import { colouredVerdicts } from '../terminal/colour.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
-import { interruptible } from '../terminal/interrupt.ts';
-import { readBook } from './book/csv.ts';
-import { parseRateFlag } from './booking/pacer.ts';
-import { reportJson, reportText } from './booking/report.ts';
-import { runBook } from './booking/run-book.ts';
 
 /** A long run waits longer for a lost cluster than a person who expects one answer. */
 const WAIT_SECONDS = 60;

@@ -5,7 +5,7 @@ import type { LogLine } from '../../server/core/log-line.ts';
 import { loadConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { createLogger } from '../../server/node/text/logger.ts';
-import { EXIT_FAILED } from '../terminal/exit.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { type ConfigFlags, withConfig } from './config-options.ts';
 
 interface Flags extends ConfigFlags {

@@ -6,11 +6,11 @@ import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { writeWhole } from '../../server/node/files/whole-file.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { table } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { FailedError } from '../terminal/exit.ts';
-import { parseWhole } from '../terminal/parse.ts';
-import { Progress } from '../terminal/progress.ts';
-import { table } from '../terminal/show.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;

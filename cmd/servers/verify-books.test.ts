@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../../server/node/books/file/connection.ts';
 import { BooksWriter } from '../../server/node/books/write/writer.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { EXIT_UNREAD, register } from './verify-books.ts';
 
 let folder: string;

@@ -6,11 +6,11 @@ import {
   type Verified,
   verifyBooks,
 } from '../../server/node/books/verify/verify.ts';
-import { coloured } from '../terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../terminal/exit.ts';
-import { exitWith } from '../terminal/exit-with.ts';
-import { Progress } from '../terminal/progress.ts';
-import { toJson } from '../terminal/show.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { exitWith } from '../exit-with.ts';
 
 interface Flags {
   readonly json: boolean;

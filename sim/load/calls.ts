@@ -1,7 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { RESULT_WORDS, ResultWord } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
-import { CALLS_PACE, Pace } from '../../patience/pace.ts';
+import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';

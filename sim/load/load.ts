@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { Rhythm } from '../../patience/rhythm.ts';
+import { Rhythm } from '../../proto/flow/rhythm.ts';
 import type { Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { ZONES } from '../world/topologies.ts';

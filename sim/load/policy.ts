@@ -1,4 +1,4 @@
-import { STREAM_PACE as CLIENT_STREAM_PACE } from '../../patience/pace.ts';
+import { STREAM_PACE as CLIENT_STREAM_PACE } from '../../proto/flow/pace.ts';
 import type { Random } from '../world/random.ts';
 
 // This file mirrors client/ with its defaults: one stream a client with many in flight, calls for

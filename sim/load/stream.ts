@@ -1,8 +1,8 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { RECORD_WORDS, ResultWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
-import { Pace } from '../../patience/pace.ts';
-import type { Rhythm } from '../../patience/rhythm.ts';
+import { Pace } from '../../proto/flow/pace.ts';
+import type { Rhythm } from '../../proto/flow/rhythm.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';

@@ -1,4 +1,4 @@
-import { count, msText, percent, timeText } from '../../page/figure-text.ts';
+import { count, msText, percent, timeText } from './html/figure-text.ts';
 import { MARK_NAMES, type MarkId } from './marks.ts';
 import type { Report } from './report.ts';
 

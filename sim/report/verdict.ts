@@ -1,9 +1,9 @@
-import { count, msText, percent } from '../../page/figure-text.ts';
 import type { Bounds } from '../drills/drill.ts';
 import { Outcome } from '../load/request-log.ts';
 import type { Plan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
+import { count, msText, percent } from './html/figure-text.ts';
 import { incidentsOf } from './incidents.ts';
 import type { Marks } from './marks.ts';
 import type { Metrics } from './metrics.ts';

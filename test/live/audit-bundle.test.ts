@@ -14,7 +14,7 @@ import {
   spreadAccountId,
   voidOf,
 } from '../../client/index.ts';
-import { formatId } from '../../cmd/terminal/parse.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
 import { checkJournal, journalBalances, lackOf } from './support/auditor-tools.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { generateBook } from '../../cmd/replay/generated/generate.ts';
+import { generateBook } from '../../tools/migrate/generate/generate.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -7,13 +7,13 @@ import type {
 import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { readTextFile } from '../../../server/node/text/text-file.ts';
+import { MisuseError } from '../../../tools/terminal/exit.ts';
+import { interruptible } from '../../../tools/terminal/interrupt.ts';
+import { addValue } from '../../../tools/terminal/parse.ts';
+import { Progress } from '../../../tools/terminal/progress.ts';
+import { toJson } from '../../../tools/terminal/show.ts';
+import { parseTimestamp } from '../../../tools/terminal/time.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
-import { MisuseError } from '../../terminal/exit.ts';
-import { interruptible } from '../../terminal/interrupt.ts';
-import { addValue } from '../../terminal/parse.ts';
-import { Progress } from '../../terminal/progress.ts';
-import { toJson } from '../../terminal/show.ts';
-import { parseTimestamp } from '../../terminal/time.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
 import { writeBundle } from './write-bundle.ts';
 

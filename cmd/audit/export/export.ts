@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
-import { MisuseError } from '../../terminal/exit.ts';
-import { parseId, parseLedger } from '../../terminal/parse.ts';
+import { MisuseError } from '../../../tools/terminal/exit.ts';
+import { parseId, parseLedger } from '../../../tools/terminal/parse.ts';
 import { makeBundle, type PeriodFlags, periodOf, withPeriod } from './export-flags.ts';
 import type { ExportSource } from './exported-from.ts';
 

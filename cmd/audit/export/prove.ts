@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
-import { MisuseError } from '../../terminal/exit.ts';
-import { parseId } from '../../terminal/parse.ts';
+import { MisuseError } from '../../../tools/terminal/exit.ts';
+import { parseId } from '../../../tools/terminal/parse.ts';
 import {
   type ExportFlags,
   makeBundle,

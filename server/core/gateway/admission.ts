@@ -1,4 +1,4 @@
-import { Pace, type PaceOptions } from '../../../patience/pace.ts';
+import { Pace, type PaceOptions } from '../../../proto/flow/pace.ts';
 import { EvenkeelError } from '../error.ts';
 import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
 import { renewed } from '../renewed.ts';

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import { Rhythm } from '../../../patience/rhythm.ts';
+import { Rhythm } from '../../../proto/flow/rhythm.ts';
 import type { Clock } from '../clock.ts';
 import { HEARD_MS } from '../limits.ts';
 

@@ -1,7 +1,7 @@
 import type { handleUnaryCall } from '@grpc/grpc-js';
-import type { CheckpointsAnswer, Figures, Viewer } from '../../../console/wire/figures.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import type { CheckpointsAnswer, Figures, Viewer } from '../../console/wire/figures.ts';
 import { decodeRequest } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import type { Caller } from '../access/caller.ts';

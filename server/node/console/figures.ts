@@ -1,5 +1,5 @@
-import type { Figures, ReplicaFigures } from '../../../console/wire/figures.ts';
 import { type GetTopologyResponse, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { Figures, ReplicaFigures } from '../../console/wire/figures.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import type { Figures as Scraped } from '../metrics/metrics.ts';
 import { EXPIRY_NOTICE_MS } from '../tls/limits.ts';

@@ -6,7 +6,11 @@ import { CONSOLE_MAIN, CONSOLE_STYLE } from '../../../package/files.ts';
 
 /** A checkout has the page's modules in TypeScript, and the installed package in JavaScript. */
 const ENDING = extname(CONSOLE_MAIN.pathname);
-const ROOT = new URL('../', CONSOLE_MAIN);
+/** The folders that hold `/console` and `/proto`. Browsers drop a `..` that leads above the root. */
+const PARENTS = {
+  console: new URL('../', CONSOLE_MAIN),
+  proto: new URL('../../', CONSOLE_MAIN),
+};
 
 export const MAIN_PATH = `/console/main${ENDING}`;
 export const STYLE_PATH = '/console/style.css';
@@ -51,7 +55,8 @@ export class PageFiles {
 
 function urlOf(path: string): URL | null {
   if (path === STYLE_PATH) return CONSOLE_STYLE;
-  if (OWN_MODULE.test(path) && path.endsWith(ENDING)) return new URL(`.${path}`, ROOT);
+  if (OWN_MODULE.test(path) && path.endsWith(ENDING))
+    return new URL(`.${path}`, path.startsWith('/proto/') ? PARENTS.proto : PARENTS.console);
   const inProtobuf = PROTOBUF_MODULE.exec(path)?.[1];
   if (inProtobuf) return new URL(`.${inProtobuf}`, import.meta.resolve('@bufbuild/protobuf'));
   const name = Object.entries(IMPORTS).find(([, at]) => at === path)?.[0];

@@ -1,4 +1,4 @@
-import { BUCKETS, bucketOf } from '../../../console/wire/buckets.ts';
+import { BUCKETS, bucketOf } from '../../console/wire/buckets.ts';
 
 /** Counts a server's answered writes by how long they took. */
 export class WriteTimes {

@@ -1,4 +1,4 @@
-import { timeText } from '../../../page/figure-text.ts';
+import { timeText } from '../html/figure-text.ts';
 
 /** All panels of a timeline share one time axis. */
 export const WIDTH = 1_040;

@@ -1,6 +1,6 @@
-import { percent, timeText } from '../../../page/figure-text.ts';
-import { type Cell, section, table } from '../../../page/html.ts';
 import { TARGETS, type YearCost } from '../budget.ts';
+import { percent, timeText } from '../html/figure-text.ts';
+import { type Cell, section, table } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
 /** The section shows what the run and a year of such faults cost of what is promised. */

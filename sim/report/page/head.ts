@@ -1,5 +1,5 @@
-import { escaped } from '../../../page/escape.ts';
-import { count, msText, percent, timeText } from '../../../page/figure-text.ts';
+import { escaped } from '../html/escape.ts';
+import { count, msText, percent, timeText } from '../html/figure-text.ts';
 import type { Metrics } from '../metrics.ts';
 import type { Report } from '../report.ts';
 

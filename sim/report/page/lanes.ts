@@ -1,7 +1,7 @@
-import { escaped } from '../../../page/escape.ts';
-import { timeText } from '../../../page/figure-text.ts';
 import type { FaultSeen } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
+import { escaped } from '../html/escape.ts';
+import { timeText } from '../html/figure-text.ts';
 import { Leaders } from '../leaders.ts';
 import { LEFT, place, RIGHT, type TimeAxis, WIDTH } from './axis.ts';
 import type { Panel } from './panels.ts';

@@ -1,7 +1,7 @@
-import { documentOf } from '../../../page/document.ts';
-import { escaped } from '../../../page/escape.ts';
-import { timeText } from '../../../page/figure-text.ts';
-import { section } from '../../../page/html.ts';
+import { documentOf } from '../html/document.ts';
+import { escaped } from '../html/escape.ts';
+import { timeText } from '../html/figure-text.ts';
+import { section } from '../html/html.ts';
 import type { Incident } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
 import type { Marks } from '../marks.ts';

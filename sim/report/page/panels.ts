@@ -1,5 +1,5 @@
-import { escaped } from '../../../page/escape.ts';
-import { count, timeText } from '../../../page/figure-text.ts';
+import { escaped } from '../html/escape.ts';
+import { count, timeText } from '../html/figure-text.ts';
 import { LEFT, linearAxis, logAxis, RIGHT, type TimeAxis, type ValueAxis, WIDTH } from './axis.ts';
 import type { Series } from './series.ts';
 

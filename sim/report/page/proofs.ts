@@ -1,7 +1,7 @@
-import { escaped } from '../../../page/escape.ts';
-import { count, timeText } from '../../../page/figure-text.ts';
-import { type Cell, passed, section, table } from '../../../page/html.ts';
 import type { MoneyProof } from '../../check/checker.ts';
+import { escaped } from '../html/escape.ts';
+import { count, timeText } from '../html/figure-text.ts';
+import { type Cell, passed, section, table } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
 /** The section proves by ids that nothing acknowledged is lost. */

@@ -1,7 +1,7 @@
-import { escaped } from '../../../page/escape.ts';
-import { count, timeText } from '../../../page/figure-text.ts';
-import { type Cell, passed, section, table } from '../../../page/html.ts';
 import type { FaultSeen } from '../../plan/plan.ts';
+import { escaped } from '../html/escape.ts';
+import { count, timeText } from '../html/figure-text.ts';
+import { type Cell, passed, section, table } from '../html/html.ts';
 import { MARK_NAMES, type Mark, type MarkId, type RunMarks } from '../marks.ts';
 import type { Report } from '../report.ts';
 

@@ -1,4 +1,4 @@
-import { timeText } from '../../../page/figure-text.ts';
+import { timeText } from '../html/figure-text.ts';
 import { MARK_NAMES, type MarkId, type Marks } from '../marks.ts';
 import type { Report } from '../report.ts';
 import { LEFT, place, RIGHT, TimeAxis, WIDTH } from './axis.ts';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { parseId } from '../../../cmd/terminal/parse.ts';
+import { parseId } from '../../../tools/terminal/parse.ts';
 
 /**
  * Auditors check our reports with these programs from Debian's packages hledger and libxml2-utils,

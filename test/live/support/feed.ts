@@ -11,11 +11,11 @@ import {
   spreadAccountId,
   voidOf,
 } from '../../../client/index.ts';
-import type { Random } from '../../../cmd/replay/generated/random.ts';
-import { COLUMNS, type Row, rowOf } from '../../../feed/row.ts';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import type { LocalCluster } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
+import { COLUMNS, type Row, rowOf } from '../../../tools/feed/row.ts';
+import type { Random } from '../../../tools/migrate/generate/random.ts';
 import { connect, startCluster } from './cluster.ts';
 import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
-import { generateBook } from '../../../cmd/replay/generated/generate.ts';
+import { generateBook } from '../../../tools/migrate/generate/generate.ts';
 
 const REAL_BOOK = fileURLToPath(
   new URL('../../../../shared/data/berka-1993-1994.csv.gz', import.meta.url),

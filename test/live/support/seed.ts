@@ -1,4 +1,4 @@
-import { Random } from '../../../cmd/replay/generated/random.ts';
+import { Random } from '../../../tools/migrate/generate/random.ts';
 
 /**
  * Gives a random generator with a printed seed, so that a failure can be tried again. Random

@@ -1,0 +1,105 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { type Bundle, openBundle } from '../../tools/audit-reports/bundle/bundle.ts';
+import { survey } from '../../tools/audit-reports/bundle/transfers.ts';
+import { camt053 } from '../../tools/audit-reports/formats/camt053.ts';
+import { checkScope, indexPostings } from '../../tools/audit-reports/formats/camt053-scope.ts';
+import { csv } from '../../tools/audit-reports/formats/csv.ts';
+import { journal } from '../../tools/audit-reports/formats/journal.ts';
+import { writeReport } from '../../tools/audit-reports/formats/write-report.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { parseId, parseLedger } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+
+interface Flags {
+  readonly output?: string;
+}
+
+interface CamtFlags extends Flags {
+  readonly account?: string;
+  readonly ledger?: string;
+}
+
+/**
+ * Begins a step of the work. Gives the function to call now and then with the part that is done.
+ */
+type Begin = (what: string, total?: number) => (done: number) => Promise<void>;
+
+interface Report {
+  /** `pieces` is the text, and `count` tells roughly how many pieces there are. */
+  readonly pieces: Iterable<string>;
+  readonly count: number;
+}
+
+/**
+ * Adds `audit hledger`, `audit csv` and `audit camt053`, which write a bundle in the formats of
+ * auditors' own tools.
+ */
+export function register(audit: Command): void {
+  report(audit, 'hledger', 'a journal for hledger, which proves that it adds up')
+    .option('--running', 'assert balances after each transfer, not only at the end', false)
+    .action((folder: string, flags: Flags & { running: boolean }) =>
+      write(folder, flags, async (bundle, begin) => {
+        const found = await survey(bundle, begin('looking for transfers between units'));
+        return { pieces: journal(bundle, found, flags.running), count: found.transfers };
+      }),
+    );
+  report(audit, 'csv', 'all transfers as CSV, a row each').action((folder: string, flags: Flags) =>
+    write(folder, flags, async (bundle, begin) => {
+      const found = await survey(bundle, begin('looking for transfers between units'));
+      return { pieces: csv(bundle, found), count: found.transfers };
+    }),
+  );
+  report(audit, 'camt053', 'account statements of ISO 20022, camt.053.001.08')
+    .option('--account <id>', 'of this account alone')
+    .option('--ledger <ledger>', 'of the accounts in this ledger, a number or a currency')
+    .action((folder: string, flags: CamtFlags) =>
+      write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
+    );
+}
+
+function report(audit: Command, name: string, description: string): Command {
+  return audit
+    .command(`${name} <bundle>`)
+    .description(`write the bundle in a folder as ${description}`)
+    .option('-o, --output <file>', 'where to (default: stdout)');
+}
+
+async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promise<Report> {
+  const scope = {
+    account: flags.account === undefined ? null : parseId('--account', flags.account),
+    ledger:
+      flags.ledger === undefined
+        ? null
+        : parseLedger([...bundle.ledgers.values()], flags.ledger).number,
+  };
+  checkScope(bundle, scope);
+  const postings = await indexPostings(bundle, scope, begin('sorting entries by account'));
+  return { pieces: camt053(bundle, scope, postings), count: postings.count };
+}
+
+async function write(
+  folder: string,
+  { output }: Flags,
+  make: (bundle: Bundle, begin: Begin) => Promise<Report>,
+): Promise<void> {
+  const progress = new Progress();
+  try {
+    await interruptible(async (signal) => {
+      const begin: Begin = (what, total) => {
+        progress.step(what);
+        return async (done) => {
+          progress.update(`${what}: ${done}${total === undefined ? '' : ` of ${total}`}`);
+          // The pause lets Ctrl-C and the live line work.
+          await turn();
+          signal.throwIfAborted();
+        };
+      };
+      const { pieces, count } = await make(openBundle(folder), begin);
+      await writeReport(pieces, output, begin('writing', count));
+    });
+    progress.done();
+  } finally {
+    progress.stop();
+  }
+}

@@ -1,0 +1,40 @@
+import type { Command } from 'commander';
+import { examine } from '../../tools/doctor/examine.ts';
+import type { Finding } from '../../tools/doctor/finding.ts';
+import { coloured } from '../../tools/terminal/colour.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { type ConfigFlags, withConfig } from './config-options.ts';
+
+const COLOURS = { ok: 'green', warn: 'yellow', fail: 'red' } as const;
+
+interface Flags extends ConfigFlags {
+  readonly json?: true;
+}
+
+/** Adds `doctor`, which changes nothing and asks only the addresses of the configuration. */
+export function register(program: Command): void {
+  const command = program
+    .command('doctor')
+    .description(
+      "check this machine for a server, before or while it runs; run it as the server's user",
+    )
+    .option('--json', 'JSON on stdout');
+  withConfig(command).action(async ({ config, json, ...settings }: Flags) => {
+    const findings = await examine(config, settings);
+    const ok = findings.every(({ status }) => status !== 'fail');
+    console.log(json ? toJson({ ok, findings }) : reportOf(findings));
+    if (!ok) process.exitCode = EXIT_FAILED;
+  });
+}
+
+function reportOf(findings: readonly Finding[]): string {
+  const width = Math.max(...findings.map(({ check }) => check.length));
+  const lines = findings.map(({ check, status, message, hint }) => {
+    const text = hint === undefined ? message : `${message} -> ${hint}`;
+    // Other machines have chosen some of the words.
+    const plain = text.replace(/\p{Cc}+/gu, ' ');
+    return `${coloured(COLOURS[status], status.padEnd(4))}  ${check.padEnd(width)}  ${plain}`;
+  });
+  return lines.join('\n');
+}

@@ -1,0 +1,75 @@
+import { describe, expect, it } from 'vitest';
+import { linkOf } from '../../server/node/peers/emulation.ts';
+import type { ActiveFault } from '../../sim/plan/apply/active.ts';
+import type { Fault } from '../../sim/plan/faults.ts';
+import { TOPOLOGIES } from '../../sim/world/topologies.ts';
+import { metBetween, rulesOf } from './links.ts';
+
+const SERVERS = TOPOLOGIES['1-1-1'];
+
+function at(what: Fault, ...links: [number, number][]): ActiveFault {
+  return { what, servers: [], links: links.map(([from, to]) => ({ from, to })) };
+}
+
+function link(active: readonly ActiveFault[], from: number, to: number) {
+  const place = (id: number) => SERVERS.find((server) => server.id === id)!;
+  return linkOf(rulesOf(SERVERS, active), place(from), place(to));
+}
+
+const direction = { from: { server: 1 }, to: { server: 3 }, oneWay: true } as const;
+
+describe('links of a live drill', () => {
+  it('are as they are where no fault is', () => {
+    expect(rulesOf(SERVERS, [at({ kind: 'crash', at: { server: 1 } })])).toEqual([]);
+  });
+
+  it('have delays on top of their own, in the direction of the fault alone', () => {
+    const delay = at({ kind: 'delay', ms: 60, jitterMs: 40, ...direction }, [1, 3]);
+    expect(link([delay], 1, 3)).toMatchObject({ delayMs: 68, jitterMs: 40, cut: false });
+    expect(rulesOf(SERVERS, [delay])).toHaveLength(1);
+  });
+
+  it('take all that is wrong with them together', () => {
+    const faults = [
+      at({ kind: 'delay', ms: 1, jitterMs: 0, ...direction }, [1, 3]),
+      at({ kind: 'delay', ms: 2, jitterMs: 5, ...direction }, [1, 3]),
+      at({ kind: 'loss', share: 0.5, ...direction }, [1, 3]),
+      at({ kind: 'loss', share: 0.5, ...direction }, [1, 3]),
+      at({ kind: 'bandwidth', bytesPerMs: 7, ...direction }, [1, 3]),
+      at({ kind: 'bandwidth', bytesPerMs: 5, ...direction }, [1, 3]),
+      at({ kind: 'cut', ...direction }, [1, 3]),
+      at({ kind: 'clog', ...direction }, [1, 3]),
+    ];
+    expect(link(faults, 1, 3)).toEqual({
+      delayMs: 11,
+      jitterMs: 5,
+      lossShare: 0.75,
+      bandwidthBytesPerSecond: 5_000,
+      cut: true,
+      blackHole: true,
+    });
+  });
+});
+
+describe('what a fault has met', () => {
+  const count = { from: 1, to: 3, pid: 7, pushed: 0, vanished: 0, repeated: 0 };
+  const cut = at({ kind: 'cut', ...direction }, [1, 3]);
+
+  it('is what its links have counted since it began', () => {
+    const [before, after] = [[{ ...count, vanished: 2 }], [{ ...count, vanished: 5, pushed: 9 }]];
+    expect(metBetween(cut, before, after)).toBe(3);
+    expect(metBetween(at({ kind: 'loss', share: 1, ...direction }, [1, 3]), before, after)).toBe(0);
+    expect(metBetween(at({ kind: 'clog', ...direction }, [1, 3]), before, after)).toBe(9);
+  });
+
+  it('counts from 0 where the sender is another process, and nothing where it is down', () => {
+    expect(metBetween(cut, [{ ...count, vanished: 2 }], [{ ...count, pid: 8, vanished: 1 }])).toBe(
+      1,
+    );
+    expect(metBetween(cut, [{ ...count, vanished: 2 }], [])).toBe(0);
+  });
+
+  it('is nothing on other links', () => {
+    expect(metBetween(cut, [], [{ ...count, to: 2, vanished: 4 }])).toBe(0);
+  });
+});

@@ -1,0 +1,53 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { EvenkeelClient } from '../../client/index.ts';
+
+/** An operator who was refused, or got no answer, asks again after this. */
+const AGAIN_MS = 500;
+
+/** Keeps zones drained, or not, as the plan wants them. */
+export class Operator {
+  readonly #client: EvenkeelClient;
+  #wanted: readonly string[] = [];
+  readonly #drained = new Set<string>();
+  #work: Promise<void> = Promise.resolve();
+  #closed = false;
+  /** Counts how often each zone was drained. */
+  readonly drains = new Map<string, number>();
+
+  constructor(client: EvenkeelClient) {
+    this.#client = client;
+  }
+
+  want(zones: readonly string[]): void {
+    this.#wanted = zones;
+    this.#work = this.#work.then(() => this.#step());
+  }
+
+  /** True if all zones are as the plan wants them. */
+  get isDone(): boolean {
+    const { size } = this.#drained;
+    return size === this.#wanted.length && this.#wanted.every((zone) => this.#drained.has(zone));
+  }
+
+  close(): void {
+    this.#closed = true;
+  }
+
+  async #step(): Promise<void> {
+    while (!this.#closed && !this.isDone) {
+      try {
+        for (const zone of this.#wanted.filter((name) => !this.#drained.has(name))) {
+          await this.#client.drainZone(zone);
+          this.#drained.add(zone);
+          this.drains.set(zone, (this.drains.get(zone) ?? 0) + 1);
+        }
+        for (const zone of [...this.#drained].filter((name) => !this.#wanted.includes(name))) {
+          await this.#client.restoreZone(zone);
+          this.#drained.delete(zone);
+        }
+      } catch {
+        await sleep(AGAIN_MS);
+      }
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import { type Fault, type FaultKind, isOrder, type Order } from '../../sim/plan/faults.ts';
+import type { Plan } from '../../sim/plan/plan.ts';
+import { isSpread } from '../../sim/world/topologies.ts';
+
+/** A live run takes as long as its plan says, so that an hour must do. */
+const DURATION_MS_MAX = 3_600_000;
+
+const DISK = 'disks of real processes cannot be made to do that from here';
+const STREAM = 'what the servers say goes over streams, which keep the order and double nothing';
+const CLOCK = 'all processes on this machine have one clock';
+const RELEASE = 'all servers are started from this one release';
+
+/** Tells why a fault can't happen to real processes. Null means that it can. */
+const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null>> = {
+  crash: null,
+  stop: null,
+  pause: null,
+  'slow cpu': 'all processes share the cores of this machine',
+  wipe: 'a server whose disk is gone must be replaced by one with a new id',
+  upgrade: RELEASE,
+  downgrade: RELEASE,
+  cut: null,
+  delay: null,
+  loss: null,
+  clog: null,
+  bandwidth: null,
+  'half-open': 'the ends of a connection on this machine always hear of its end',
+  duplicate: STREAM,
+  reorder: STREAM,
+  'slow disk': DISK,
+  'stalled disk': DISK,
+  'full disk': DISK,
+  'failed sync': DISK,
+  'lying disk': DISK,
+  'bit rot': DISK,
+  'lost write': DISK,
+  'misdirected write': DISK,
+  'slow books': DISK,
+  'clock jump': CLOCK,
+  'clock drift': CLOCK,
+  drain: null,
+};
+
+/** These parts of a load are what the clients of a live run don't know how to ask for. */
+const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports'] as const;
+
+/** Names all that a plan asks for and real processes can't do; nothing of it is ever skipped. */
+export function notLive(plan: Plan): string[] {
+  const { durationMs, cores, load, faults, topology } = plan;
+  const problems: string[] = [];
+  if (isSpread(topology)) problems.push(`the topology ${topology} is simulated only`);
+  if (plan.survives !== undefined) problems.push('commits in two cities are simulated only');
+  if (durationMs > DURATION_MS_MAX)
+    problems.push(`it would take ${Math.round(durationMs / 60_000)} minutes; at most 60`);
+  if (load.shape !== 'steady') problems.push(`load of the shape '${load.shape}' is simulated only`);
+  if (load.surge !== undefined) problems.push('load with a surge is simulated only');
+  const simulated = SIMULATED.filter((part) => (load[part] ?? 0) > 0);
+  if (simulated.length > 0) problems.push(`load with ${simulated.join(', ')} is simulated only`);
+  if (load.patienceMs !== undefined) problems.push('clients with less patience are simulated only');
+  if (cores !== undefined) problems.push('real processes have the cores of this machine');
+  faults.forEach(({ what }, i) => {
+    const why = whyNot(what);
+    if (why !== null) problems.push(`faults[${i}] (${what.kind}): ${why}`);
+  });
+  return problems;
+}
+
+function whyNot(what: Fault): string | null {
+  if (what.kind === 'crash' && what.books !== undefined)
+    return 'when a commit of real books ends cannot be chosen';
+  if (isOrder(what)) return "'evenkeel bench rooms' changes the layout of real servers";
+  return NOT_LIVE[what.kind];
+}

@@ -1,0 +1,79 @@
+import { type ActiveFault, activeAt } from '../../sim/plan/apply/active.ts';
+import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { type FullQueue, fillQueue } from '../faults/full-queue.ts';
+import { endProcess, pauseProcess } from '../faults/processes.ts';
+
+/** Ends, stops and starts processes as the faults that are active want them. */
+export class Processes {
+  readonly #cluster: LocalCluster;
+  readonly #down = new Set<number>();
+  readonly #paused = new Set<number>();
+  /** The queues of the paused servers that swallow connections. */
+  readonly #queues = new Map<number, FullQueue>();
+  /** What waits for the end of a server's last process, if a fault has ended that. */
+  readonly #ending = new Map<number, Promise<unknown>>();
+  readonly #onFailure: (text: string) => void;
+
+  constructor(cluster: LocalCluster, onFailure: (text: string) => void) {
+    this.#cluster = cluster;
+    this.#onFailure = onFailure;
+  }
+
+  /** Ends processes, and tells `done` of each that the signal has ended. */
+  end(servers: readonly number[], signal: 'SIGKILL' | 'SIGTERM', done: () => void): void {
+    for (const id of servers) {
+      const ending = endProcess(this.#cluster, id, signal).then((ended) => {
+        if (ended) done();
+      });
+      this.#ending.set(id, ending);
+    }
+  }
+
+  /** Pauses processes, and tells `done` of each that the kernel shows as stopped. */
+  pause(servers: readonly number[], done: () => void): void {
+    for (const id of servers) {
+      if (this.#cluster.server(id).pid === null) continue;
+      this.#paused.add(id);
+      void pauseProcess(this.#cluster, id).then((paused) => {
+        if (paused) done();
+      });
+    }
+  }
+
+  /**
+   * Lets a paused server's machine take no connection until the server goes on. True if that
+   * worked.
+   */
+  async swallow(id: number): Promise<boolean> {
+    const queue = await fillQueue(this.#cluster.server(id).address);
+    if (!this.#paused.has(id) || this.#queues.has(id)) queue.release();
+    else this.#queues.set(id, queue);
+    return queue.isFull;
+  }
+
+  /** Starts and resumes the servers that no active fault keeps from it. */
+  derive(active: readonly ActiveFault[]): void {
+    for (const { id } of this.#cluster.servers) {
+      const isAt = (kind: 'crash' | 'stop' | 'pause') => activeAt(active, id, kind).length > 0;
+      if (isAt('crash') || isAt('stop')) this.#down.add(id);
+      else if (this.#down.delete(id)) this.#start(id);
+      if (!isAt('pause') && this.#paused.delete(id)) this.#resume(id);
+    }
+  }
+
+  #resume(id: number): void {
+    this.#queues.get(id)?.release();
+    this.#queues.delete(id);
+    if (this.#cluster.server(id).pid !== null) this.#cluster.kill(id, 'SIGCONT');
+  }
+
+  #start(id: number): void {
+    const start = async () => {
+      await this.#ending.get(id);
+      if (!this.#down.has(id)) await this.#cluster.restart(id);
+    };
+    start().catch((error: Error) => {
+      this.#onFailure(`server ${id} did not start again: ${error.message}`);
+    });
+  }
+}

@@ -1,0 +1,187 @@
+import { h } from 'preact';
+import {
+  type Account,
+  AccountFlag,
+  type AccountTransfer,
+  type Balances,
+  Ledger,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { CallError } from '../cluster/consoles.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { facts, goTo, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import type { Column } from '../parts/table.ts';
+import { parseTime } from '../text/time.ts';
+import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { pages } from './pages.ts';
+import {
+  booksHidden,
+  flagsText,
+  isPosting,
+  outcomeOf,
+  pendingOf,
+  postedOf,
+  scopeNote,
+  userDataFacts,
+} from './records.ts';
+
+interface Props {
+  readonly session: Session;
+  readonly id: string;
+  /** This is a time that `parseTime` reads, or empty for now. */
+  readonly at: string;
+}
+
+export function AccountView(props: Props): Markup {
+  return [
+    heading(html`Account <span class="id">${props.id}</span>`),
+    booksHidden(props.session) ?? [scopeNote(props.session), h(Found, props)],
+  ];
+}
+
+function Found({ session, id, at }: Props): Markup {
+  const { consoles, ledgers, format } = session;
+  const loaded = useLoaded(async (signal) => {
+    const ids = [bytesOf(parseNumber(id))];
+    const { accounts } = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
+    await ledgers.learn(accounts, signal);
+    return { account: accounts[0], readMs: Date.now() };
+  });
+  return shown(loaded, ({ account, readMs }) => {
+    if (account === undefined) return html`<p class="note">There is no such account.</p>`;
+    const path = `#/account/${idText(numberOf(account.id))}`;
+    return [
+      section(
+        'Balances now',
+        balanceTiles(session, account.ledger, account),
+        html`<div class="row">
+          <p class="quiet">Read at ${format.clock(readMs)}.</p>
+          <button type="button" onClick=${loaded.again}>Read again</button>
+        </div>`,
+        facts([
+          ['Ledger', `${account.ledger} (${ledgers.of(account.ledger).currency})`],
+          ['Code', account.code],
+          ['Opened', moment(format, account.timestamp)],
+          ['Flags', flagsText(account.flags, AccountFlag)],
+          ...userDataFacts(account),
+        ]),
+      ),
+      section(
+        'Balances at a time',
+        html`<form class="fields" onSubmit=${goTo(path)}>
+          <label>${`Time (${format.timeZone})`}
+            <input type="datetime-local" name="at" step="1" defaultValue=${at} required />
+          </label>
+          <button class="primary">Show</button>
+          ${at !== '' && html`<a href=${path}>Back to now</a>`}
+        </form>`,
+        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, at }),
+      ),
+      section(
+        at === '' ? 'Statement' : 'Statement up to that time',
+        h(Statement, { key: `${at} ${readMs}`, session, account, at }),
+      ),
+    ];
+  });
+}
+
+interface AccountProps extends Omit<Props, 'id'> {
+  readonly account: Account;
+}
+
+function Then({ session, account, at }: AccountProps): Markup {
+  const loaded = useLoaded(async (signal) => {
+    const request = { accountId: account.id, timestamp: parseTime(at) };
+    try {
+      return await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
+    } catch (error) {
+      if (error instanceof CallError && error.code === 'not_found') return null;
+      throw error;
+    }
+  });
+  return shown(loaded, (then) => {
+    const time = moment(session.format, parseTime(at));
+    if (then === null) return html`<p class="note">The account was not open yet at ${time}.</p>`;
+    const finality = then.final
+      ? 'These are final: nothing can be booked at that time any more.'
+      : 'These may still change: nothing later is booked in its unit yet.';
+    return [
+      balanceTiles(session, account.ledger, then.balances!),
+      html`<p class="quiet">At ${time}. ${finality}</p>`,
+    ];
+  });
+}
+
+function balanceTiles(
+  { format, ledgers }: Session,
+  ledger: number,
+  sums: Account | Balances,
+): Markup {
+  const money = (minor: bigint) => format.money(minor, ledgers.of(ledger));
+  const pending = (minor: bigint) => `pending: ${money(minor)}`;
+  const side = (name: string, posted: Uint8Array, held: Uint8Array) => ({
+    name,
+    value: money(numberOf(posted)),
+    about: pending(numberOf(held)),
+  });
+  return tiles([
+    { name: 'Balance', value: money(postedOf(sums)), about: pending(pendingOf(sums)) },
+    side('Credits', sums.creditsPosted, sums.creditsPending),
+    side('Debits', sums.debitsPosted, sums.debitsPending),
+  ]);
+}
+
+function Statement({ session, account, at }: AccountProps): Markup {
+  const { consoles, ledgers, format } = session;
+  const currency = ledgers.of(account.ledger);
+  const own = numberOf(account.id);
+  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === own;
+  const change = (row: AccountTransfer) => {
+    const amount = numberOf(row.transfer!.amount);
+    const text = format.money(isDebit(row) ? -amount : amount, currency, true);
+    // An amount that was only reserved or released stands in brackets.
+    if (!isPosting(row.transfer!)) return html`<span class="quiet">(${text})</span>`;
+    return html`<span class=${isDebit(row) ? undefined : 'gain'}>${text}</span>`;
+  };
+  const other = (row: AccountTransfer) => {
+    const { debitAccountId, creditAccountId } = row.transfer!;
+    return idLink('account', numberOf(isDebit(row) ? creditAccountId : debitAccountId));
+  };
+  const columns: Column<AccountTransfer>[] = [
+    { name: 'Booked', cell: (row) => moment(format, row.bookedTimestamp) },
+    { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
+    { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
+    { name: 'Other side', cell: other },
+    { name: 'Amount', isNumber: true, cell: change },
+    {
+      name: 'Balance',
+      isNumber: true,
+      cell: (row) => format.money(postedOf(row.balances!), currency),
+    },
+    {
+      name: 'Pending',
+      isNumber: true,
+      cell: ({ balances }) =>
+        pendingOf(balances!) !== 0n && format.money(pendingOf(balances!), currency),
+    },
+  ];
+  const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
+  return pages({
+    ...{ name: 'Statement', none, columns, format },
+    read: async (page, signal) => {
+      const query = {
+        accountId: account.id,
+        toTimestamp: at === '' ? 0n : parseTime(at),
+        reversed: true,
+        balances: true,
+      };
+      const answer = await consoles.call(
+        Ledger.method.getAccountTransfers,
+        { ...query, ...page },
+        signal,
+      );
+      return { ...answer, rows: answer.transfers };
+    },
+  });
+}

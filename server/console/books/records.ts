@@ -1,0 +1,74 @@
+import {
+  type Account,
+  type Balances,
+  PendingState,
+  type Transfer,
+  TransferFlag,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, type Tone } from '../parts/pieces.ts';
+import { hidden, type Session } from '../parts/session.ts';
+import { idText, numberOf } from '../text/u128.ts';
+
+type Sums = Omit<Balances, '$typeName'>;
+
+const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
+  [PendingState.PENDING]: ['warn', 'pending'],
+  [PendingState.POSTED]: ['good', 'pending, posted'],
+  [PendingState.VOIDED]: ['quiet', 'pending, voided'],
+  [PendingState.EXPIRED]: ['quiet', 'pending, expired'],
+};
+
+/** Says what became of a transfer. */
+export function outcomeOf({ flags, pendingState }: Transfer): Markup {
+  if (flags & TransferFlag.POST_PENDING_TRANSFER) return badge('good', 'post');
+  if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'void');
+  return badge(...(OUTCOMES[pendingState] ?? ['good', 'booked']));
+}
+
+/** A pending transfer and its void leave the posted balances as they are. */
+export function isPosting({ flags }: Transfer): boolean {
+  return (flags & (TransferFlag.PENDING | TransferFlag.VOID_PENDING_TRANSFER)) === 0;
+}
+
+/** A balance is credits less debits, as in the command. */
+export function postedOf(sums: Sums): bigint {
+  return numberOf(sums.creditsPosted) - numberOf(sums.debitsPosted);
+}
+
+export function pendingOf(sums: Sums): bigint {
+  return numberOf(sums.creditsPending) - numberOf(sums.debitsPending);
+}
+
+export function flagsText(flags: number, bits: Readonly<Record<string, number>>): string {
+  const set = Object.entries(bits).filter(([, bit]) => (flags & bit) !== 0);
+  return set.map(([name]) => name.toLowerCase().replaceAll('_', ' ')).join(', ') || 'none';
+}
+
+/** User data that is set leads to all that carry the same. */
+export function userDataFacts(record: Account | Transfer): [string, Markup][] {
+  const { userData128, userData64, userData32 } = record;
+  const values = { 128: numberOf(userData128), 64: userData64, 32: BigInt(userData32) };
+  return ([128, 64, 32] as const).map((bits) => {
+    const text = idText(values[bits]);
+    const link = html`<a class="id" href="#/find?by=${bits}&value=${text}">${text}</a>`;
+    return [`User data ${bits}`, values[bits] === 0n ? null : link];
+  });
+}
+
+export function booksHidden(session: Session): Markup {
+  return hidden(session, 'Accounts and transfers are', 'reader');
+}
+
+/** Tells a reader with a limited grant that what lies outside looks as if it were not there. */
+export function scopeNote({ viewer }: Session): Markup {
+  const { name, reads } = viewer;
+  if (reads.some(({ ledger, codes }) => ledger === 0 && codes.length === 0)) return null;
+  const parts = reads.map(({ ledger, codes }) => {
+    const ranges = codes.map(({ first, last }) => (first === last ? first : `${first}–${last}`));
+    const where = ledger === 0 ? 'any ledger' : `ledger ${ledger}`;
+    return ranges.length === 0 ? where : `${where} with code ${ranges.join(', ')}`;
+  });
+  const text = `${name} sees only accounts in ${parts.join(', and in ')}. Others are hidden, as if they were not there.`;
+  return html`<p class="note">${text}</p>`;
+}

@@ -1,0 +1,112 @@
+import { h } from 'preact';
+import {
+  Ledger,
+  PendingState,
+  type Transfer,
+  TransferFlag,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { CallError, type Consoles } from '../cluster/consoles.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { facts, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
+import { booksHidden, flagsText, outcomeOf, scopeNote, userDataFacts } from './records.ts';
+
+/** No index leads from a pending transfer to its end, so the statement behind it is read this far. */
+const ROWS_SEARCHED_MAX = 1_000;
+
+interface Props {
+  readonly session: Session;
+  readonly id: string;
+}
+
+export function TransferView(props: Props): Markup {
+  return [
+    heading(html`Transfer <span class="id">${props.id}</span>`),
+    booksHidden(props.session) ?? [scopeNote(props.session), h(Found, props)],
+  ];
+}
+
+function Found({ session, id }: Props): Markup {
+  const { consoles, ledgers, format } = session;
+  const loaded = useLoaded(async (signal) => {
+    const ids = [bytesOf(parseNumber(id))];
+    const { transfers } = await consoles.call(Ledger.method.lookupTransfers, { ids }, signal);
+    await ledgers.learn(transfers, signal);
+    const [transfer] = transfers;
+    return { transfer, end: transfer && (await endOf(consoles, transfer, signal)) };
+  });
+  return shown(loaded, ({ transfer, end }) => {
+    if (transfer === undefined) {
+      return html`<p class="note">There is no such transfer. One that was refused leaves none.</p>`;
+    }
+    const { ledger, pendingState, expiresTimestamp } = transfer;
+    const money = (amount: Uint8Array) => format.money(numberOf(amount), ledgers.of(ledger));
+    const link = (kind: 'account' | 'transfer', bytes: Uint8Array) =>
+      idLink(kind, numberOf(bytes), true);
+    const isPosted = pendingState === PendingState.POSTED;
+    const isTimed = pendingState === PendingState.PENDING || pendingState === PendingState.EXPIRED;
+    const far = `one that is not among the next ${format.count(ROWS_SEARCHED_MAX)} of its accounts`;
+    return [
+      section(
+        'What moved',
+        tiles([
+          { name: 'Amount', value: money(transfer.amount), about: outcomeOf(transfer) },
+          ...(end && isPosted ? [{ name: 'Posted of it', value: money(end.amount) }] : []),
+        ]),
+        facts([
+          ['Debit account', link('account', transfer.debitAccountId)],
+          ['Credit account', link('account', transfer.creditAccountId)],
+          [
+            'Its pending transfer',
+            numberOf(transfer.pendingId) === 0n ? null : link('transfer', transfer.pendingId),
+          ],
+          [
+            isPosted ? 'Posted by' : 'Voided by',
+            end ? link('transfer', end.id) : isEnded(transfer) ? far : null,
+          ],
+        ]),
+      ),
+      section(
+        'Details',
+        facts([
+          ['Booked', moment(format, transfer.timestamp)],
+          ['Ended', end ? moment(format, end.timestamp) : null],
+          ['Expiry', isTimed && expiresTimestamp !== 0n ? moment(format, expiresTimestamp) : null],
+          ['Ledger', `${ledger} (${ledgers.of(ledger).currency})`],
+          ['Code', transfer.code],
+          ['Flags', flagsText(transfer.flags, TransferFlag)],
+          ...userDataFacts(transfer),
+        ]),
+      ),
+    ];
+  });
+}
+
+function isEnded({ pendingState }: Transfer): boolean {
+  return pendingState === PendingState.POSTED || pendingState === PendingState.VOIDED;
+}
+
+/** Looks for the post or void on both sides: one may be busy, or hidden from the viewer. */
+async function endOf(
+  consoles: Consoles,
+  pending: Transfer,
+  signal: AbortSignal,
+): Promise<Transfer | undefined> {
+  if (!isEnded(pending)) return undefined;
+  for (const accountId of [pending.debitAccountId, pending.creditAccountId]) {
+    const request = { accountId, fromTimestamp: pending.timestamp, limit: ROWS_SEARCHED_MAX };
+    const page = await consoles
+      .call(Ledger.method.getAccountTransfers, request, signal)
+      .catch((error: unknown) => {
+        if (error instanceof CallError && error.code === 'not_found') return null;
+        throw error;
+      });
+    const found = page?.transfers.find(
+      ({ transfer }) => numberOf(transfer!.pendingId) === numberOf(pending.id),
+    );
+    if (found !== undefined) return found.transfer;
+  }
+  return undefined;
+}

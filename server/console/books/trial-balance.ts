@@ -1,0 +1,184 @@
+import { h } from 'preact';
+import {
+  type ClearingPair,
+  Cluster,
+  type CodeBalance,
+} from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { badge, goTo, heading, moment, problem, section } from '../parts/pieces.ts';
+import { hidden, type Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { numberOf, parseNumber } from '../text/u128.ts';
+
+/** Each unit keeps the sums of so many epochs. */
+const EPOCHS_KEPT = 16;
+/** A page of this size is the largest, and 256 units have 65,280 pairs in each ledger. */
+const PAGE_ROWS = 8_190;
+const PAGES_MAX = 16;
+
+const SUMS = {
+  debitsPosted: 'Debits',
+  creditsPosted: 'Credits',
+  debitsPending: 'Debits pending',
+  creditsPending: 'Credits pending',
+} as const;
+const PAIR_SUMS = {
+  sentPosted: 'Sent',
+  receivedPosted: 'Received',
+  sentPending: 'Sent pending',
+  receivedPending: 'Received pending',
+} as const;
+
+interface Props {
+  readonly session: Session;
+  /** All units have sealed this epoch, or none if it is 0. */
+  readonly newest: number;
+  /** Both are empty until somebody has chosen. */
+  readonly epoch: string;
+  readonly ledger: string;
+}
+
+export function TrialBalanceView(props: Props): Markup {
+  return [
+    heading('Trial balance'),
+    hidden(props.session, 'Trial balances are', 'operator', 'auditor') ?? h(Choice, props),
+  ];
+}
+
+function Choice(props: Props): Markup {
+  const { session, newest, epoch, ledger } = props;
+  const { value: ledgers = [] } = useLoaded((signal) => session.ledgers.list(signal));
+  const how = html`<p class="quiet">
+    ${'The console reads epochs that are sealed already. The audit log seals one now and then, and '}
+    <code>evenkeel trial-balance</code> does so at once.
+  </p>`;
+  if (newest === 0) return html`<div class="card"><p>No epoch is sealed yet.</p>${how}</div>`;
+  const epochs = Array.from({ length: Math.min(newest, EPOCHS_KEPT) }, (_, i) => newest - i);
+  const option = (value: number, chosen: string, text: string) =>
+    html`<option key=${value} value=${value} defaultSelected=${`${value}` === chosen}>${text}</option>`;
+  return [
+    html`<div class="card">
+      <form class="fields" onSubmit=${goTo('#/trial-balance')}>
+        <label>Epoch <select name="epoch">${epochs.map((one) => option(one, epoch, `${one}`))}</select></label>
+        <label>Ledger <select name="ledger">
+          ${option(0, ledger, 'all')}
+          ${ledgers.map(({ number, currency }) => option(number, ledger, `${number} (${currency})`))}
+        </select></label>
+        <button class="primary">Show</button>
+      </form>
+      ${how}
+    </div>`,
+    epoch !== '' && h(Sums, { ...props, key: `${epoch} ${ledger}` }),
+  ];
+}
+
+interface Book {
+  readonly ledger: number;
+  readonly codes: CodeBalance[];
+  readonly pairs: ClearingPair[];
+}
+
+async function read({ session, epoch, ledger }: Props, signal: AbortSignal) {
+  const asked = {
+    epoch: Number(parseNumber(epoch, 32)),
+    ledger: Number(parseNumber(ledger || '0', 32)),
+    limit: PAGE_ROWS,
+  };
+  const ask = (pageToken: Uint8Array) =>
+    session.consoles.call(Cluster.method.getTrialBalance, { ...asked, pageToken }, signal);
+  const pages = [await ask(new Uint8Array(0))];
+  const next = () => pages.at(-1)!.nextPageToken;
+  while (next().length > 0 && pages.length < PAGES_MAX) pages.push(await ask(next()));
+  const parts = Map.groupBy(
+    pages.flatMap((page) => page.ledgers),
+    (part) => part.ledger,
+  );
+  const books = [...parts].map(
+    ([number, own]): Book => ({
+      ledger: number,
+      codes: own.flatMap(({ codes }) => codes),
+      pairs: own.flatMap(({ pairs }) => pairs),
+    }),
+  );
+  await session.ledgers.learn(books, signal);
+  const isWhole = next().length === 0;
+  // The ledger that was broken off would show totals that are none.
+  return { ...pages[0]!, books: isWhole ? books : books.slice(0, -1), isWhole };
+}
+
+function Sums(props: Props): Markup {
+  const { session } = props;
+  return shown(
+    useLoaded((signal) => read(props, signal)),
+    ({ epoch, wrong, cuts, books, isWhole }) => {
+      const lastCut = cuts.reduce(
+        (last, { timestamp }) => (timestamp > last ? timestamp : last),
+        0n,
+      );
+      return [
+        html`<p role="status">
+          ${wrong.length === 0 ? badge('good', 'debits equal credits') : badge('bad', 'the books do not balance')}
+          ${` in epoch ${epoch}`}${lastCut > 0n && html`, cut by ${moment(session.format, lastCut)}`}
+        </p>`,
+        wrong.map(problem),
+        !isWhole &&
+          problem('Further ledgers are left out, for there are too many rows: choose one.'),
+        isWhole && books.length === 0 && html`<p class="note">There was no account.</p>`,
+        books.map((book) => bookSection(session, book)),
+      ];
+    },
+  );
+}
+
+function bookSection({ format, ledgers }: Session, { ledger, codes, pairs }: Book): Markup {
+  const currency = ledgers.of(ledger);
+  const title = `Ledger ${ledger} (${currency.currency})`;
+  // A row stands for one code, and the total for all of them.
+  type Row = { readonly name: string; readonly of: readonly CodeBalance[] };
+  const sum = ({ of }: Row, value: (code: CodeBalance) => bigint) =>
+    of.reduce((all, code) => all + value(code), 0n);
+  const columns: Column<Row>[] = [
+    { name: 'Code', cell: ({ name }) => name },
+    {
+      name: 'Accounts',
+      isNumber: true,
+      cell: (row) => format.count(sum(row, (code) => code.accounts)),
+    },
+    ...Object.entries(SUMS).map(
+      ([field, name]): Column<Row> => ({
+        name,
+        isNumber: true,
+        cell: (row) =>
+          format.money(
+            sum(row, (code) => numberOf(code[field as keyof typeof SUMS])),
+            currency,
+          ),
+      }),
+    ),
+  ];
+  const pairColumns: Column<ClearingPair>[] = [
+    { name: 'Units', cell: (pair) => `${pair.fromUnitId} to ${pair.toUnitId}` },
+    { name: 'On their way', isNumber: true, cell: (pair) => format.count(pair.crossings) },
+    ...Object.entries(PAIR_SUMS).map(
+      ([field, name]): Column<ClearingPair> => ({
+        name,
+        isNumber: true,
+        cell: (pair) => format.money(numberOf(pair[field as keyof typeof PAIR_SUMS]), currency),
+      }),
+    ),
+  ];
+  const rows = codes.map((code) => ({
+    name: code.code === 0 ? 'clearing' : `${code.code}`,
+    of: [code],
+  }));
+  return section(
+    title,
+    longTable({ name: title, columns, rows, total: { name: 'Total', of: codes } }, format),
+    pairs.length > 0 &&
+      html`<details>
+        <summary>What went from unit to unit</summary>
+        ${longTable({ name: `${title} between units`, columns: pairColumns, rows: pairs }, format)}
+      </details>`,
+  );
+}

@@ -1,0 +1,90 @@
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { Cluster, type OpenCrossing } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { UnitPicture } from '../cluster/picture.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { idLink, section } from '../parts/pieces.ts';
+import { hidden, type Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { numberOf } from '../text/u128.ts';
+
+/** Each unit that is asked costs two lines of the access log, so only the slowest are. */
+const UNITS_ASKED_MAX = 8;
+const ROWS_OF_UNIT_MAX = 200;
+const PAGE_ROWS = 8;
+
+interface Props {
+  readonly session: Session;
+  readonly units: readonly UnitPicture[];
+}
+
+/** Lists the money that has left one unit and not arrived in another, when somebody asks. */
+export function Crossings(props: Props): Markup {
+  const [round, setRound] = useState(0);
+  return section(
+    'Money on its way between units',
+    hidden(props.session, 'Amounts on their way are', 'operator') ?? [
+      html`<div class="row">
+        <p class="quiet">A transfer between two units is reserved in the first until the second has decided.</p>
+        <button type="button" onClick=${() => setRound(round + 1)}>List them now</button>
+      </div>`,
+      round > 0 && h(List, { ...props, key: round }),
+    ],
+  );
+}
+
+function List({ session, units }: Props): Markup {
+  const { consoles, ledgers, format } = session;
+  const loaded = useLoaded(async (signal) => {
+    // A unit without a leader would not answer.
+    const led = units.filter(({ leader }) => leader !== 0);
+    const asked = led
+      .sort((a, b) => b.oldestCrossingMs - a.oldestCrossingMs)
+      .slice(0, UNITS_ASKED_MAX);
+    const pages = await Promise.all(
+      asked.map(({ id }) =>
+        consoles.call(
+          Cluster.method.listOpenCrossings,
+          { unitId: id, limit: ROWS_OF_UNIT_MAX },
+          signal,
+        ),
+      ),
+    );
+    const rows = pages
+      .flatMap(({ crossings }) => crossings)
+      .sort((a, b) => Number(b.ageNs - a.ageNs));
+    await ledgers.learn(rows, signal);
+    const unasked = units.filter((unit) => unit.crossings > 0 && !asked.includes(unit));
+    return { rows, atMs: Date.now(), isPart: unasked.length > 0 || pages.some(({ more }) => more) };
+  });
+  const columns: Column<OpenCrossing>[] = [
+    { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
+    { name: 'Units', cell: (row) => `${row.homeUnitId} to ${row.farUnitId}` },
+    {
+      name: 'Amount',
+      isNumber: true,
+      cell: (row) => format.money(numberOf(row.amount), ledgers.of(row.ledger)),
+    },
+    {
+      name: 'Waits for',
+      isNumber: true,
+      cell: ({ ageNs }) => format.duration(Number(ageNs) / 1e6),
+    },
+  ];
+  return shown(loaded, ({ rows, atMs, isPart }) => {
+    const sums = [...Map.groupBy(rows, ({ ledger }) => ledger)].map(([ledger, own]) =>
+      format.money(
+        own.reduce((sum, { amount }) => sum + numberOf(amount), 0n),
+        ledgers.of(ledger),
+      ),
+    );
+    const what = rows.length === 0 ? 'nothing was' : `${sums.join(' and ')} were`;
+    const rest = isPart ? " There is more: 'evenkeel unit crossings' lists all of a unit." : '';
+    return [
+      html`<p role="status">${`At ${format.clock(atMs)}, ${what} on the way.${rest}`}</p>`,
+      rows.length > 0 &&
+        longTable({ name: 'Transfers on their way', columns, rows }, format, PAGE_ROWS),
+    ];
+  });
+}

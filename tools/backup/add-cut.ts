@@ -1,0 +1,139 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
+import { Hasher } from '../../ledger/audit/hasher.ts';
+import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
+import { type BackupRequest, CUT_FILE_BYTES_MAX, CutFile } from '../../ledger/backup/cut.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import { Cut, filesOf, fingerprintOf, getFile, parseAbout, verifyRoots } from './cut.ts';
+import { chainTo, cutsAmong, type ListedCut, newFolderOf } from './cuts.ts';
+import { cutShort, PUT_BACK } from './errors.ts';
+import type { Store } from './store/store.ts';
+import { RecordsCheck } from './unit-records.ts';
+
+export interface AddCutOptions {
+  readonly store: Store;
+  /** Asks a server for the files of the next cut. */
+  readonly ask: (request: BackupRequest) => AsyncIterable<BundlePart>;
+  /** The keys that must have signed the cut, if the user has named any. */
+  readonly policy: Uint8Array | null;
+  /** A server makes a piece only when the last one was taken, so this spares it too. */
+  readonly recordsPerSecondMax: number;
+  readonly onProgress: (done: number, total: number) => void;
+}
+
+export interface AddedCut {
+  readonly about: CutAbout;
+  /** The cut has so many records, in so many stored bytes. */
+  readonly records: number;
+  readonly bytes: number;
+}
+
+const MANIFESTS_AT_ONCE = 16;
+/** A server must never reach a path outside of its cut. */
+const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
+
+/**
+ * Adds a cut with all that is new since the last whole one. The cut counts only once its manifest
+ * is there, and that is written when everything else is stored and checked.
+ */
+export async function addCut(options: AddCutOptions): Promise<AddedCut> {
+  const { store, ask, policy, recordsPerSecondMax, onProgress } = options;
+  const before = await lastFinishedCut(store);
+  const files = wholeFiles(
+    ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0 }),
+  );
+  const next = async (path: string) => {
+    const { value } = await files.next();
+    if (value?.path !== path) throw brokeOff(path);
+    return value.bytes;
+  };
+  try {
+    const texts = {
+      about: await next(CutFile.about),
+      checkpoint: await next(CutFile.checkpoint),
+      policy: await next(CutFile.policy),
+    };
+    const about = parseAbout('the new cut', texts.about);
+    await verifyRoots('the new cut', about, texts, policy);
+    const folder = newFolderOf(about);
+    const hasher = new Hasher();
+    const checks = about.units.map((_, i) => new RecordsCheck(hasher, i + 1, about, before));
+    const records = about.units.reduce((sum, { size, fromSize }) => sum + size - fromSize, 0);
+    const fingerprints = new Map<string, string>();
+    const startMs = performance.now();
+    let [done, bytes] = [0, 0];
+    const put = async (path: string, content: Uint8Array) => {
+      fingerprints.set(path, fingerprintOf(content));
+      bytes += content.length;
+      await store.put(`${folder}/${path}`, content);
+    };
+    for (const name of ['about', 'checkpoint', 'policy'] as const)
+      await put(CutFile[name], texts[name]);
+    for await (const { path, bytes: content } of files) {
+      if (path === CutFile.manifest) {
+        const cut = new Cut(folder, { ...texts, manifest: content });
+        for (const listed of cut.files.keys()) cut.check(listed, fingerprints.get(listed) ?? '');
+        for (const check of checks) check.finish();
+        await cut.verifyManifest(texts.policy, policy);
+        await put(path, content);
+        return { about, records, bytes };
+      }
+      const [, unit, block] = UNIT_FILE.exec(path) ?? [];
+      const check = checks[Number(unit) - 1];
+      if (check === undefined) throw unfit(`no cut has a file '${path}'`);
+      if (block !== undefined) done += check.add(content).records.length / AUDIT_RECORD_WORDS;
+      await put(path, content);
+      onProgress(done, records);
+      const aheadMs = startMs + (done / recordsPerSecondMax) * 1_000 - performance.now();
+      if (aheadMs > 0) await sleep(aheadMs);
+    }
+    throw brokeOff(CutFile.manifest);
+  } finally {
+    await files.return();
+  }
+}
+
+/** A new cut is of no use behind a gap, so every file of the chain up to the last one must be there. */
+async function lastFinishedCut(store: Store): Promise<CutAbout | null> {
+  const paths = new Set(await store.list());
+  const cuts = cutsAmong(store, paths);
+  const last = cuts.findLast(({ isFinished }) => isFinished);
+  if (last === undefined) return null;
+  const assertThere = async ({ folder }: ListedCut) => {
+    const files = filesOf(await getFile(store, `${folder}/${CutFile.manifest}`));
+    const lost = [...files.keys()].find((path) => !paths.has(`${folder}/${path}`));
+    if (lost !== undefined) throw cutShort(`${folder}/${lost} is missing`, PUT_BACK);
+  };
+  const chain = chainTo(cuts, last);
+  while (chain.length > 0) await Promise.all(chain.splice(0, MANIFESTS_AT_ONCE).map(assertThere));
+  const cut = await Cut.read(store, last);
+  await cut.verify(null);
+  return cut.about;
+}
+
+/** Joins the pieces of each file, which come one after the other. */
+async function* wholeFiles(pieces: AsyncIterable<BundlePart>): AsyncGenerator<BundlePart, void> {
+  const held: BundlePart[] = [];
+  let length = 0;
+  const take = (): BundlePart => {
+    length = 0;
+    return { path: held[0]!.path, bytes: Buffer.concat(held.splice(0).map(({ bytes }) => bytes)) };
+  };
+  for await (const piece of pieces) {
+    if (held.length > 0 && held[0]!.path !== piece.path) yield take();
+    held.push(piece);
+    length += piece.bytes.length;
+    if (length > CUT_FILE_BYTES_MAX)
+      throw unfit(`${piece.path} has more than ${CUT_FILE_BYTES_MAX} bytes`);
+  }
+  if (held.length > 0) yield take();
+}
+
+function brokeOff(path: string): EvenkeelError {
+  return cutShort(`the server ended the cut before ${path}`, 'run the backup again');
+}
+
+function unfit(what: string): EvenkeelError {
+  return new EvenkeelError('cut_unfit', `cut_unfit: ${what}; ask another server, of this release`);
+}

@@ -1,0 +1,28 @@
+import { EvenkeelError } from '../../server/core/error.ts';
+
+const ELSEWHERE =
+  'restore from another copy or an earlier cut (--to), and make new backups in another place';
+export const PUT_BACK = 'put it back, or begin a new backup in another place';
+
+export function changed(what: string, cause?: unknown): EvenkeelError {
+  return new EvenkeelError('backup_changed', `backup_changed: ${what}; ${ELSEWHERE}`, { cause });
+}
+
+export function cutShort(what: string, todo = ELSEWHERE): EvenkeelError {
+  return new EvenkeelError('backup_cut_short', `backup_cut_short: ${what}; ${todo}`);
+}
+
+export function foreign(what: string, todo: string): EvenkeelError {
+  return new EvenkeelError('backup_foreign', `backup_foreign: ${what}; ${todo}`);
+}
+
+export function restoreFailed(what: string, cause: unknown): EvenkeelError {
+  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into names a folder with room that this user may write, and check the backup with 'evenkeel backup --verify'`;
+  return new EvenkeelError('restore_failed', text, { cause });
+}
+
+/** The backup may well be sound, so this is no `backup_changed`. */
+export function notByPolicy(what: string, cause: unknown): EvenkeelError {
+  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; take what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
+  return new EvenkeelError('backup_unsigned', text, { cause });
+}

@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { votersOnly } from '../../../consensus/membership.ts';
+import { EvenkeelError } from '../../../server/core/error.ts';
+import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
+import { saltLine } from '../../../server/node/audit/signing/keys.ts';
+import { checkConfig } from '../../../server/node/config/config.ts';
+import type { ConfigInput } from '../../../server/node/config/schema.ts';
+import { assertNotRestoring, RESTORING_FOLDER } from '../../../server/node/files/restoring.ts';
+import { syncPath } from '../../../server/node/files/sync-path.ts';
+import { writeWholeText } from '../../../server/node/files/whole-file.ts';
+import type { Chain } from '../chain.ts';
+import { bytesOf64 } from '../cut.ts';
+import { restoreFailed } from '../errors.ts';
+import { type RestoredBooks, restoreBooks } from './books.ts';
+import { writeDataFolder } from './data-folder.ts';
+import { registryEntries } from './registry.ts';
+
+/** Auditors tie the new cluster's logs to those of the former one by this checkpoint. */
+export const FORMER_CHECKPOINT = 'former-checkpoint';
+const OWNER_ONLY = 0o700;
+
+/** The servers of the new cluster, whose ids count from 1. */
+export interface Founding {
+  readonly clusterId: string;
+  readonly servers: number;
+  /** Writes all but data into the cluster's folder, and tells where each server's data go. */
+  write(secret: string): Promise<readonly { config: ConfigInput; dataFolder: string }[]>;
+}
+
+/** Throws `folder_in_use` unless a cluster may be founded in this folder. */
+export function assertUnused(folder: string): void {
+  assertNotRestoring(folder);
+  if (existsSync(folder)) assertEmpty(folder);
+}
+
+function assertEmpty(folder: string): void {
+  if (statSync(folder).isDirectory() && namesIn(folder).length === 0) return;
+  const text = `folder_in_use: ${folder} is no empty folder, and nothing was changed; name a new one with --into`;
+  throw new EvenkeelError('folder_in_use', text);
+}
+
+function namesIn(folder: string): string[] {
+  return readdirSync(folder).filter((name) => name !== 'lost+found' && name !== RESTORING_FOLDER);
+}
+
+/**
+ * Founds a new cluster in an empty folder, with the books of the chain's last cut. After a failure
+ * nothing of it stays, and nothing else is gone. `onProgress` may throw, which ends the work. Fails
+ * as the chain does, and with `folder_in_use` and `restore_failed`.
+ */
+export async function restore(
+  chain: Chain,
+  folder: string,
+  founding: Founding,
+  onProgress: (done: number, total: number) => void,
+): Promise<void> {
+  assertUnused(folder);
+  const work = join(folder, RESTORING_FOLDER);
+  const madeFolders: string[] = [];
+  const ours: string[] = [];
+  try {
+    makeFolder(resolve(folder), madeFolders);
+    // A second restore into the same folder fails here, before anything counts as its own.
+    mkdirSync(work, { mode: OWNER_ONLY });
+    ours.push(work);
+    const { clusterId } = founding;
+    const { about, texts } = chain.last;
+    const membership = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
+    const books = await restoreBooks(chain, { folder: work, clusterId, membership, onProgress });
+    // Making the books may have taken hours.
+    assertEmpty(folder);
+    const servers = await founding
+      .write(secretOf(about, books))
+      .finally(() => ours.push(...namesIn(folder).map((name) => join(folder, name))));
+    for (const { config: input, dataFolder } of servers) {
+      const config = checkConfig(input, 'the new cluster');
+      mkdirSync(dataFolder, { mode: OWNER_ONLY });
+      ours.push(dataFolder);
+      await writeDataFolder(dataFolder, config, books, registryEntries(about, config));
+    }
+    ours.push(join(folder, FORMER_CHECKPOINT));
+    writeWholeText(folder, FORMER_CHECKPOINT, Buffer.from(texts.checkpoint).toString());
+    rmSync(work, { recursive: true });
+    syncPath(folder);
+  } catch (error) {
+    // The mark of an unfinished restore goes last.
+    for (const path of ours.reverse()) rmSync(path, { recursive: true, force: true });
+    for (const made of madeFolders.reverse()) if (readdirSync(made).length === 0) rmdirSync(made);
+    throw isOfDisk(error) ? restoreFailed(`${folder} can't be written`, error) : error;
+  }
+}
+
+/** Makes a folder and those above it, and adds each that is new to `made`. */
+function makeFolder(folder: string, made: string[]): void {
+  if (existsSync(folder)) return;
+  makeFolder(dirname(folder), made);
+  mkdirSync(folder);
+  made.push(folder);
+}
+
+function isOfDisk(error: unknown): boolean {
+  return /^(E[A-Z]+|SQLITE_\w+|disk_failed|log_failed)$/.test(
+    `${(error as { code?: string }).code}`,
+  );
+}
+
+/**
+ * The new cluster signs with keys of its own, of as many generations as the books have seen. It
+ * keeps the former salts, so that its logs begin with exactly the former ones.
+ */
+function secretOf({ units }: CutAbout, books: readonly RestoredBooks[]): string {
+  const generations = 1 + Math.max(...books.map(({ keyGeneration }) => keyGeneration));
+  const salts = units.map(({ saltKey }, i) => saltLine(i + 1, bytesOf64(saltKey)));
+  const lines = Array.from({ length: generations }, () => `${randomBytes(32).toString('hex')}\n`);
+  return [...salts, ...lines].join('');
+}

@@ -1,0 +1,139 @@
+import { randomUUID } from 'node:crypto';
+import { link, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join, relative, resolve, sep } from 'node:path';
+import { syncPath } from '../../../server/node/files/sync-path.ts';
+import { type SharedStore, storeFailed } from './store.ts';
+
+const ADVICE = 'see that the folder is there, has room, and that this user may use it';
+
+/** Says how files are written that others read while more are added. */
+export interface Readers {
+  /** Unfinished files lie in this folder of the store, where no reader looks. */
+  readonly drafts: string;
+}
+
+/**
+ * Keeps files in a folder. Without `readers` they are for its owner alone, because a backup holds
+ * all books. With them the umask decides.
+ */
+export class FolderStore implements SharedStore {
+  readonly name: string;
+  readonly #root: string;
+  readonly #drafts: string | null;
+  readonly #folderMode: number;
+
+  constructor(folder: string, readers?: Readers) {
+    this.name = folder;
+    this.#root = resolve(folder);
+    this.#drafts = readers === undefined ? null : join(this.#root, readers.drafts);
+    this.#folderMode = readers === undefined ? 0o700 : 0o777;
+  }
+
+  async list(): Promise<string[]> {
+    try {
+      return await this.#filesIn(this.#root);
+    } catch (error) {
+      if (isMissing(error)) return [];
+      throw storeFailed(`${this.name} can't be listed`, error, ADVICE);
+    }
+  }
+
+  async get(path: string): Promise<Buffer | null> {
+    try {
+      return await readFile(join(this.#root, path));
+    } catch (error) {
+      if (isMissing(error)) return null;
+      throw storeFailed(`${join(this.name, path)} can't be read`, error, ADVICE);
+    }
+  }
+
+  async names(folder: string): Promise<string[]> {
+    const path = join(this.#root, folder);
+    try {
+      const names = await readdir(path);
+      // A writer may have been killed before its sync. What is acted on must outlast a power cut.
+      syncPath(path);
+      return names;
+    } catch (error) {
+      if (isMissing(error)) return [];
+      throw storeFailed(`${join(this.name, folder)} can't be listed`, error, ADVICE);
+    }
+  }
+
+  put(path: string, bytes: Uint8Array): Promise<void> {
+    return this.#write(path, bytes, rename);
+  }
+
+  async create(path: string, bytes: Uint8Array): Promise<boolean> {
+    let isNew = true;
+    // A second name, unlike a new one, never takes the place of another file.
+    await this.#write(path, bytes, (draft, file) =>
+      link(draft, file).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'EEXIST') throw error;
+        isNew = false;
+      }),
+    );
+    return isNew;
+  }
+
+  async remove(path: string): Promise<void> {
+    try {
+      await rm(join(this.#root, path), { force: true });
+    } catch (error) {
+      throw storeFailed(`${join(this.name, path)} can't be removed`, error, ADVICE);
+    }
+  }
+
+  close(): void {}
+
+  async #write(
+    path: string,
+    bytes: Uint8Array,
+    giveName: (draft: string, file: string) => Promise<void>,
+  ): Promise<void> {
+    const file = join(this.#root, path);
+    const ending = `${randomUUID()}.tmp`;
+    const draft = this.#drafts === null ? `${file}.${ending}` : join(this.#drafts, ending);
+    try {
+      for (const folder of new Set([dirname(draft), dirname(file)]))
+        await makeFolder(folder, this.#folderMode);
+      await writeFile(draft, bytes, { mode: this.#folderMode & 0o666, flush: true });
+      await giveName(draft, file);
+      syncPath(dirname(file));
+    } catch (error) {
+      throw storeFailed(`${join(this.name, path)} can't be written`, error, ADVICE);
+    } finally {
+      await rm(draft, { force: true }).catch(() => {});
+    }
+  }
+
+  async #filesIn(folder: string): Promise<string[]> {
+    const files: string[][] = [];
+    for (const entry of await readdir(folder, { withFileTypes: true })) {
+      const path = join(folder, entry.name);
+      // The root of a file system has this folder, which only root may read.
+      if (entry.name === 'lost+found') continue;
+      if (entry.isDirectory()) files.push(await this.#filesIn(path));
+      else files.push([relative(this.#root, path).replaceAll(sep, '/')]);
+    }
+    return files.flat();
+  }
+}
+
+/** Makes a folder and those above it, each durably. */
+async function makeFolder(folder: string, mode: number): Promise<void> {
+  try {
+    await mkdir(folder, { mode });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return;
+    if (!isMissing(error)) throw error;
+    await makeFolder(dirname(folder), mode);
+    // Another writer may have made it meanwhile.
+    await mkdir(folder, { mode, recursive: true });
+  }
+  syncPath(dirname(folder));
+}
+
+function isMissing(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === 'ENOENT';
+}

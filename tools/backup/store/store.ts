@@ -1,0 +1,33 @@
+import { EvenkeelError } from '../../../server/core/error.ts';
+
+/**
+ * The place of a backup. Files are only ever added, so whoever makes backups needs no right to
+ * change or delete one. Paths have `/` between their parts. Every failure is `store_failed`.
+ */
+export interface Store {
+  /** People know the place by this name. */
+  readonly name: string;
+  /** Lists the paths of all files. A place that is not there yet has none. */
+  list(): Promise<string[]>;
+  /** Gives null if there is no such file. */
+  get(path: string): Promise<Buffer | null>;
+  /** The file is durable when this resolves, and nobody ever sees a part of it. */
+  put(path: string, bytes: Uint8Array): Promise<void>;
+  close(): void;
+}
+
+/** A place that several writers share, and that others read meanwhile. Backups need none of this. */
+export interface SharedStore extends Store {
+  /** Gives the names of files and folders right within a folder: all, or at least the first 1,000. */
+  names(folder: string): Promise<string[]>;
+  /** Does as `put` if there is no such file, and else gives false. Of two at once only one wins. */
+  create(path: string, bytes: Uint8Array): Promise<boolean>;
+  /** A file that is not there is no failure. */
+  remove(path: string): Promise<void>;
+}
+
+export function storeFailed(what: string, cause: unknown, todo: string): EvenkeelError {
+  const { message, code, name } = cause as Error & { code?: string };
+  const text = `store_failed: ${what}: ${message || code || name}; ${todo}`;
+  return new EvenkeelError('store_failed', text, { cause });
+}

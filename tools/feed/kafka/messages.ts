@@ -1,0 +1,72 @@
+import type { LedgerEvent } from '../../../client/index.ts';
+import { type Row, rowJson, rowOf } from '../row.ts';
+import type { Run } from '../target.ts';
+import type { Format } from './address.ts';
+import { partitionOf } from './partition.ts';
+import { rowProtobuf } from './protobuf.ts';
+
+export interface Message {
+  readonly topic: string;
+  readonly partition: number;
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+/** Kafka's framing of a message, and of a batch, takes less than this. */
+const MESSAGE_FRAME_BYTES = 32;
+const BATCH_FRAME_BYTES = 128;
+
+/**
+ * Makes one message for each account that an event touches in its unit. A transfer within a unit
+ * becomes two, just as one between units does, so a consumer need not know where accounts live.
+ */
+export function messagesOf(
+  runs: readonly Run[],
+  format: Format,
+  topic: { readonly name: string; readonly partitions: number },
+): Message[] {
+  const messages: Message[] = [];
+  for (const { unit, events } of runs) {
+    for (const event of events) {
+      for (const side of sidesOf(event)) {
+        const row = rowOf(unit, side);
+        const key = Buffer.from(`${accountOf(row)}`, 'latin1');
+        const value = format === 'json' ? Buffer.from(rowJson(row), 'latin1') : rowProtobuf(row);
+        const partition = partitionOf(key, topic.partitions);
+        messages.push({ topic: topic.name, partition, key, value });
+      }
+    }
+  }
+  return messages;
+}
+
+/** The client makes one batch of all that a request has for a partition, however large that is. */
+export function requestsOf(messages: readonly Message[], batchBytesMax: number): Message[][] {
+  const requests: Message[][] = [];
+  const batchBytes = new Map<number, number>();
+  const bytesIn = (partition: number) => batchBytes.get(partition) ?? BATCH_FRAME_BYTES;
+  for (const message of messages) {
+    const { partition, key, value } = message;
+    const bytes = key.length + value.length + MESSAGE_FRAME_BYTES;
+    if (requests.length === 0 || bytesIn(partition) + bytes > batchBytesMax) {
+      requests.push([]);
+      batchBytes.clear();
+    }
+    batchBytes.set(partition, bytesIn(partition) + bytes);
+    requests.at(-1)!.push(message);
+  }
+  return requests;
+}
+
+function sidesOf(event: LedgerEvent): LedgerEvent[] {
+  if (event.kind === 'account_created' || event.side !== 'both') return [event];
+  return [
+    { ...event, side: 'debit', creditAccount: null },
+    { ...event, side: 'credit', debitAccount: null },
+  ];
+}
+
+function accountOf(row: Row): bigint {
+  if (row.side === null) return row.id;
+  return row.side === 'debit' ? row.debit_account_id! : row.credit_account_id!;
+}

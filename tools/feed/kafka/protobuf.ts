@@ -1,0 +1,44 @@
+import { ScalarType } from '@bufbuild/protobuf';
+import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
+import type { Row } from '../row.ts';
+
+const WIRE_TYPES: Readonly<Record<number, number>> = {
+  [ScalarType.UINT32]: 0,
+  [ScalarType.FIXED64]: 1,
+  [ScalarType.STRING]: 2,
+};
+
+const FIELDS = FeedRowSchema.fields.map(({ name, number, scalar }) => ({
+  name: name as keyof Row,
+  scalar,
+  tag: (number << 3) | WIRE_TYPES[scalar!]!,
+}));
+
+/** No field is longer than its tag, a length, and the 39 digits of 128 bits. */
+const scratch = Buffer.alloc(FIELDS.length * 42);
+
+/** Writes a row as a `FeedRow`, without the objects that the library's `toBinary` would need. */
+export function rowProtobuf(row: Row): Buffer {
+  let at = 0;
+  for (const { name, scalar, tag } of FIELDS) {
+    const value = row[name];
+    if (value === null) continue;
+    at = writeVarint(tag, at);
+    if (scalar === ScalarType.UINT32) at = writeVarint(value as number, at);
+    else if (scalar === ScalarType.FIXED64) at = scratch.writeBigUInt64LE(value as bigint, at);
+    else {
+      const text = `${value}`;
+      scratch[at++] = text.length;
+      for (let i = 0; i < text.length; i++) scratch[at++] = text.charCodeAt(i);
+    }
+  }
+  return Buffer.from(scratch.subarray(0, at));
+}
+
+function writeVarint(value: number, from: number): number {
+  let at = from;
+  let rest = value;
+  for (; rest > 0x7f; rest >>>= 7) scratch[at++] = (rest & 0x7f) | 0x80;
+  scratch[at] = rest;
+  return at + 1;
+}

@@ -1,0 +1,101 @@
+import { setImmediate as letOthersRun } from 'node:timers/promises';
+import { constants, zstdCompressSync } from 'node:zlib';
+import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer';
+import type { LedgerEvent } from '../../../client/index.ts';
+import { rowOf } from '../row.ts';
+import type { Run } from '../target.ts';
+import { FILE_COLUMNS } from './columns.ts';
+import { FORMAT } from './record.ts';
+
+/** Only one group's rows are in memory in all their forms, and streams are heard between groups. */
+const GROUP_ROWS = 25_000;
+const NS_PER_DAY = 86_400_000_000_000n;
+const MS_PER_DAY = 86_400_000;
+const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+const SCHEMA: SchemaElement[] = [
+  { name: 'event', num_children: FILE_COLUMNS.length },
+  ...FILE_COLUMNS.map(({ element }) => element),
+];
+/**
+ * The library turns a decimal into bytes one at a time, which took half of a file's time. So it gets
+ * the bytes, and learns that they are decimals only for the footer. They have no statistics then.
+ */
+const SCHEMA_OF_BYTES = SCHEMA.map((element): SchemaElement => {
+  const { converted_type: _old, logical_type: _new, ...bytes } = element;
+  return isDecimal(element) ? bytes : element;
+});
+
+/** The events of one file, with the unit of each. */
+interface Partition {
+  readonly day: number;
+  readonly ledger: number;
+  readonly units: number[];
+  readonly events: LedgerEvent[];
+}
+
+/** Makes a file for each day and ledger that the runs have, in their order, by its folder. */
+export async function filesOf(
+  runs: readonly Run[],
+  clusterId: string,
+): Promise<Map<string, Uint8Array>> {
+  const files = new Map<string, Uint8Array>();
+  for (const partition of partitionsOf(runs)) {
+    const date = new Date(partition.day * MS_PER_DAY).toISOString().slice(0, 10);
+    files.set(`day=${date}/ledger=${partition.ledger}`, await encode(partition, clusterId));
+  }
+  return files;
+}
+
+function partitionsOf(runs: readonly Run[]): Iterable<Partition> {
+  const partitions = new Map<number, Partition>();
+  for (const { unit, events } of runs) {
+    for (const event of events) {
+      const [day, ledger] = [Number(event.timestamp / NS_PER_DAY), ledgerOf(event)];
+      const key = day * 2 ** 32 + ledger;
+      if (!partitions.has(key)) partitions.set(key, { day, ledger, units: [], events: [] });
+      const partition = partitions.get(key)!;
+      partition.units.push(unit);
+      partition.events.push(event);
+    }
+  }
+  return partitions.values();
+}
+
+function ledgerOf(event: LedgerEvent): number {
+  if (event.kind === 'account_created') return event.account.ledger;
+  return (event.kind === 'expired' ? event.pendingTransfer : event.transfer).ledger;
+}
+
+async function encode({ units, events }: Partition, clusterId: string): Promise<Uint8Array> {
+  const bytes = new ByteWriter();
+  const writer = new ParquetWriter({
+    writer: bytes,
+    schema: SCHEMA_OF_BYTES,
+    codec: 'ZSTD',
+    compressors: { ZSTD: (page) => zstdCompressSync(page, ZSTD) },
+    kvMetadata: [
+      { key: 'evenkeel.format', value: `${FORMAT}` },
+      { key: 'evenkeel.cluster', value: clusterId },
+    ],
+  });
+  for (let from = 0; from < events.length; from += GROUP_ROWS) {
+    const rows = events
+      .slice(from, from + GROUP_ROWS)
+      .map((event, i) => rowOf(units[from + i]!, event));
+    const columnData = FILE_COLUMNS.map(({ element, valuesIn }) => ({
+      name: element.name,
+      data: valuesIn(rows),
+      statistics: !isDecimal(element),
+    }));
+    await writer.write({ columnData, rowGroupSize: GROUP_ROWS });
+    await letOthersRun();
+  }
+  writer.schema = SCHEMA;
+  await writer.finish();
+  return bytes.getBytes();
+}
+
+function isDecimal({ converted_type }: SchemaElement): boolean {
+  return converted_type === 'DECIMAL';
+}

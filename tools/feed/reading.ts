@@ -1,0 +1,137 @@
+import { ClientError, type ClientErrorCode } from '../../client/index.ts';
+import type { Backlog } from './backlog.ts';
+import { type Cluster, checkCluster, checkPosition } from './history.ts';
+import {
+  REST_MS_PER_UNIT,
+  SILENT_TURN_MS,
+  STILL_TURN_MS,
+  STREAMS_MAX,
+  TURN_EVENTS_MAX,
+} from './limits.ts';
+import type { Position, Target } from './target.ts';
+import { childOf, pause, retryMs, Turns } from './waiting.ts';
+
+export interface ReadingOptions {
+  readonly cluster: Cluster;
+  readonly clusterId: string;
+  readonly units: readonly number[];
+  readonly backlog: Backlog;
+  /** Each unit is read only until it has caught up once. */
+  readonly endsCaughtUp: boolean;
+  /** The cluster can't be reached for now, and is asked again. */
+  readonly onTrouble: (error: ClientError) => void;
+}
+
+const PASSING: readonly ClientErrorCode[] = ['unavailable', 'overloaded'];
+/** A unit that was not heard for this long may belong to another cluster by now. */
+const TRUSTED_MS = 10_000;
+
+/** Reads all units into the backlog, from where a target stands. */
+export class Reading {
+  /** This rejects with what trying again would not mend. */
+  readonly ended: Promise<void>;
+  readonly #options: ReadingOptions;
+  readonly #after: bigint;
+  readonly #positions: Map<number, Position>;
+  readonly #heardMs = new Map<number, number>();
+  readonly #turns = new Turns(STREAMS_MAX);
+  readonly #stopping: AbortController;
+
+  constructor(options: ReadingOptions, { positions, after }: Target, signal: AbortSignal) {
+    this.#options = options;
+    this.#after = after;
+    this.#positions = new Map(positions);
+    this.#stopping = childOf(signal);
+    this.ended = this.#run().finally(() => this.stop());
+  }
+
+  /** Nothing is added to the backlog after this call. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /** All positions are checked first, so that nothing is written beside a wrong one. */
+  async #run(): Promise<void> {
+    const { units } = this.#options;
+    const { signal } = this.#stopping;
+    const check = (unit: number) => this.#turns.take(() => this.#check(unit, signal));
+    await Promise.all(units.map((unit) => this.#patiently(() => check(unit))));
+    await Promise.all(units.map((unit) => this.#follow(unit)));
+  }
+
+  async #follow(unit: number): Promise<void> {
+    const { backlog, units, endsCaughtUp } = this.#options;
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      await backlog.room(unit, signal);
+      const isCaughtUp = await this.#patiently(() => this.#turns.take(() => this.#readTurn(unit)));
+      if (isCaughtUp !== true || signal.aborted) continue;
+      if (endsCaughtUp) return backlog.end(unit);
+      await pause(REST_MS_PER_UNIT * units.length, signal);
+    }
+  }
+
+  /** Tells whether the unit has caught up. While each unit has a stream, a turn has no end. */
+  async #readTurn(unit: number): Promise<boolean> {
+    const { cluster, backlog, units, endsCaughtUp } = this.#options;
+    const takesTurns = units.length > STREAMS_MAX;
+    const turn = childOf(this.#stopping.signal);
+    const { signal } = turn;
+    const endIn = (ms: number) => (takesTurns ? setTimeout(() => turn.abort(), ms) : undefined);
+    const cursor = this.#positions.get(unit)?.cursor;
+    const from = cursor === undefined ? { after: this.#after } : { cursor };
+    let timer = endIn(SILENT_TURN_MS);
+    let isFirst = true;
+    let events = 0;
+    try {
+      for await (const batch of cluster.watchBatches({ unit, ...from, signal })) {
+        const isStale = isFirst && performance.now() - this.#heardMs.get(unit)! > TRUSTED_MS;
+        clearTimeout(timer);
+        if (batch.isResumed || isStale) await this.#check(unit, this.#stopping.signal);
+        if (signal.aborted) break;
+        timer = endIn(STILL_TURN_MS);
+        isFirst = false;
+        this.#heardMs.set(unit, performance.now());
+        const last = batch.events.at(-1);
+        if (last !== undefined) this.#positions.set(unit, last);
+        backlog.add(unit, batch);
+        if (batch.isCaughtUp && (takesTurns || endsCaughtUp)) return true;
+        events += batch.events.length;
+        if (takesTurns && events >= TURN_EVENTS_MAX) break;
+        await backlog.room(unit, signal);
+      }
+      if (isFirst) throw new ClientError('unavailable', `no server sends anything of unit ${unit}`);
+      return false;
+    } finally {
+      clearTimeout(timer);
+      turn.abort();
+    }
+  }
+
+  async #check(unit: number, signal: AbortSignal): Promise<void> {
+    const { cluster, clusterId } = this.#options;
+    await checkCluster(cluster, clusterId, signal);
+    const position = this.#positions.get(unit);
+    if (position !== undefined) await checkPosition(cluster, unit, position, signal);
+    this.#heardMs.set(unit, performance.now());
+  }
+
+  /** Tries for as long as the cluster is away. Gives nothing if the reading was stopped. */
+  async #patiently<T>(work: () => Promise<T>): Promise<T | undefined> {
+    const { signal } = this.#stopping;
+    for (let failures = 1; !signal.aborted; failures += 1) {
+      try {
+        return await work();
+      } catch (error) {
+        if (signal.aborted) break;
+        if (!(error instanceof ClientError && PASSING.includes(error.code))) throw error;
+        // The next stream may come from another cluster, however short the break was.
+        for (const unit of this.#heardMs.keys()) this.#heardMs.set(unit, -Infinity);
+        this.#options.onTrouble(error);
+      }
+      // The client has waited between its own tries already.
+      await pause(retryMs(Math.min(failures, 4)), signal);
+    }
+    return undefined;
+  }
+}

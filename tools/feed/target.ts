@@ -1,0 +1,54 @@
+import type { LedgerEvent } from '../../client/index.ts';
+
+/** How far a unit's events were handed on. */
+export interface Position {
+  /** `watch({ unit, cursor })` continues after the last event that the target has. */
+  readonly cursor: Uint8Array;
+  /** The time at which the unit booked that event. */
+  readonly timestamp: bigint;
+}
+
+/** Events of one unit, at least one, that follow each other and what was written before. */
+export interface Run {
+  readonly unit: number;
+  readonly events: readonly LedgerEvent[];
+}
+
+/** The cluster whose events a target takes. */
+export interface Source {
+  readonly clusterId: string;
+  /** Several feeds may write into one database, broker or bucket if their names differ. */
+  readonly feedName: string;
+  /** A new target begins with the events after this time, and keeps it. 0 means all events. */
+  readonly after: bigint;
+}
+
+/**
+ * A place that takes events. It stores the positions together with the events, both or neither, so
+ * that nothing is lost or doubled wherever the feed is killed.
+ *
+ * A `FeedError` is final. After any other error the feed closes the target, waits, opens it anew
+ * and goes on from the positions that it then gives.
+ */
+export interface Target {
+  /** How far each unit was stored when the target was opened. A new target has no positions. */
+  readonly positions: ReadonlyMap<number, Position>;
+  /**
+   * The `after` of the source that first opened the target, which stores it before `open` resolves.
+   * A unit without a position begins there at every start: otherwise a second `--from now` would
+   * skip what a unit has booked while the feed was down.
+   */
+  readonly after: bigint;
+  /** The feed gathers this many events for a write, unless the oldest has waited `gatherMs`. */
+  readonly batchEvents: number;
+  readonly gatherMs: number;
+  /** Stores the runs, at most one of a unit, and their last positions. One write runs at a time. */
+  write(runs: readonly Run[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+/**
+ * Refuses a target of another form, cluster or release before it writes anything, and shuts out
+ * an earlier feed of the same name that may still be running.
+ */
+export type OpenTarget = (source: Source) => Promise<Target>;

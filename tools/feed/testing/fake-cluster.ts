@@ -1,0 +1,92 @@
+import {
+  ClientError,
+  type EventBatch,
+  type LedgerEvent,
+  type Topology,
+  type WatchOptions,
+} from '../../../client/index.ts';
+import type { Cluster } from '../history.ts';
+import { Bell, pause } from '../waiting.ts';
+import { transferAt } from './events.ts';
+
+export const BATCH_EVENTS = 8;
+const CAUGHT_UP_MS = 1_000;
+/** The client gives up on a cluster that is away for this long. */
+const RETRY_WINDOW_MS = 10_000;
+
+/** A cluster in memory, as its client shows it. */
+export class FakeCluster implements Cluster {
+  clusterId = 'first';
+  isAway = false;
+  /** Every watch is refused with this. */
+  refusal: Error | null = null;
+  /** The events of unit 1 come first. */
+  readonly events: LedgerEvent[][];
+  /** These count the events that were given out, and the streams that were open at a time. */
+  given = 0;
+  streamsMax = 0;
+  streams = 0;
+  readonly #news = new Bell();
+
+  constructor(units: number) {
+    this.events = Array.from({ length: units }, () => []);
+  }
+
+  book(unit: number, count = 1): void {
+    const events = this.events[unit - 1]!;
+    const nowNs = BigInt(Date.now()) * 1_000_000n;
+    for (let i = 0; i < count; i += 1) {
+      const next = (events.at(-1)?.timestamp ?? 0n) + 1n;
+      events.push(transferAt(unit, next > nowNs ? next : nowNs));
+    }
+    this.#news.ring();
+  }
+
+  topology(): Promise<Topology> {
+    if (this.isAway) return Promise.reject(new ClientError('unavailable', 'no server answers'));
+    const units = this.events.map((_, i) => ({ id: i + 1 }));
+    return Promise.resolve({ clusterId: this.clusterId, units } as unknown as Topology);
+  }
+
+  async *watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {
+    const { unit, cursor, signal } = options as WatchOptions & { signal: AbortSignal };
+    let after = cursor === undefined ? options.after! : Buffer.from(cursor).readBigUInt64BE(11);
+    let tellMs = 0;
+    let isResumed = false;
+    this.streams += 1;
+    this.streamsMax = Math.max(this.streamsMax, this.streams);
+    try {
+      while (!signal.aborted) {
+        if (this.refusal !== null) throw this.refusal;
+        if (this.isAway) {
+          isResumed = true;
+          await this.#return(signal);
+          continue;
+        }
+        const all = this.events[unit - 1]!;
+        const from = all.findLastIndex(({ timestamp }) => timestamp <= after) + 1;
+        const events = all.slice(from, from + BATCH_EVENTS);
+        const isCaughtUp = from + events.length === all.length && Date.now() >= tellMs;
+        if (events.length === 0 && !isCaughtUp) {
+          await this.#news.wait(signal, tellMs - Date.now());
+          continue;
+        }
+        if (isCaughtUp) tellMs = Date.now() + CAUGHT_UP_MS;
+        after = events.at(-1)?.timestamp ?? after;
+        this.given += events.length;
+        yield { events, isCaughtUp, isResumed };
+        isResumed = false;
+      }
+    } finally {
+      this.streams -= 1;
+    }
+  }
+
+  async #return(signal: AbortSignal): Promise<void> {
+    const endMs = Date.now() + RETRY_WINDOW_MS;
+    while (this.isAway && !signal.aborted) {
+      if (Date.now() >= endMs) throw new ClientError('unavailable', 'no server answers');
+      await pause(1_000, signal);
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import type { LedgerEvent } from '../../../client/index.ts';
+import { FeedError } from '../error.ts';
+import type { OpenTarget, Position, Run, Source } from '../target.ts';
+
+export const STORE_BATCH_EVENTS = 50;
+/** A late call takes effect after this time, when the feed has long given up on it. */
+export const LATE_MS = 300_000;
+
+/** With `unanswered` a call takes effect, and fails all the same. */
+export type Fate = 'works' | 'fails' | 'unanswered' | 'late' | 'hangs';
+
+/** What a target keeps, in memory, with calls that go as `fate` says. */
+export class FakeStore {
+  readonly events = new Map<number, LedgerEvent[]>();
+  fate: (call: 'open' | 'write' | 'close') => Fate = () => 'works';
+  gatherMs = 200;
+  writes = 0;
+  #first: Source | null = null;
+  #owner = 0;
+
+  get count(): number {
+    return [...this.events.values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  readonly open: OpenTarget = (source) =>
+    this.#call('open', () => {
+      this.#first ??= source;
+      this.#owner += 1;
+      const owner = this.#owner;
+      const last = [...this.events].map(([unit, all]): [number, Position] => [unit, all.at(-1)!]);
+      return {
+        positions: new Map(last),
+        after: this.#first.after,
+        batchEvents: STORE_BATCH_EVENTS,
+        gatherMs: this.gatherMs,
+        write: (runs) => this.#call('write', () => this.#store(owner, runs)),
+        close: () => this.#call('close', () => {}),
+      };
+    });
+
+  #store(owner: number, runs: readonly Run[]): void {
+    if (owner !== this.#owner) throw new FeedError('superseded', 'a later feed has taken over');
+    this.writes += 1;
+    for (const { unit, events } of runs) {
+      if (!this.events.has(unit)) this.events.set(unit, []);
+      this.events.get(unit)!.push(...events);
+    }
+  }
+
+  async #call<T>(call: 'open' | 'write' | 'close', effect: () => T): Promise<T> {
+    const fate = this.fate(call);
+    if (fate === 'fails') throw new Error('connection refused');
+    await new Promise((resolve) => {
+      if (fate !== 'hangs') setTimeout(resolve, fate === 'late' ? LATE_MS : 10);
+    });
+    const result = effect();
+    if (fate === 'unanswered') throw new Error('connection reset');
+    return result;
+  }
+}

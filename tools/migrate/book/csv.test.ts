@@ -1,0 +1,299 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { generateBook } from '../generate/generate.ts';
+import { BookError, COLUMNS } from './book.ts';
+import { parseBook, readBook } from './csv.ts';
+
+const HEADER = `${COLUMNS.join(',')}\n`;
+const ROW = '171812,1993-01-01,576,credit,cash-deposit,,90000,90000,,\n';
+const OTHER = '527534,1993-07-12,576,debit,transfer-out,loan-payment,461000,-371000,OP,33671474\n';
+
+const parse = (text: string | Buffer) => parseBook('book.csv', Buffer.from(text));
+
+function faultOf(run: () => unknown): BookError {
+  try {
+    run();
+  } catch (error) {
+    if (error instanceof BookError) return error;
+    throw error;
+  }
+  throw new Error('expected a BookError');
+}
+
+/** Gives ROW as line 3 after a good row, with one of its fields changed. */
+function withField(column: (typeof COLUMNS)[number], value: string): string {
+  const fields = ROW.trimEnd().split(',');
+  fields[COLUMNS.indexOf(column)] = value;
+  return `${HEADER}${OTHER}${fields.join(',')}\n`;
+}
+
+describe('a book in its form', () => {
+  const typed = [
+    {
+      line: 2,
+      transactionId: 171812,
+      date: '1993-01-01',
+      accountId: 576,
+      side: 'credit',
+      operation: 'cash-deposit',
+      purpose: '',
+      amount: 90_000,
+      recordedBalance: 90_000,
+      partnerBank: '',
+      partnerAccount: '',
+    },
+    {
+      line: 3,
+      transactionId: 527534,
+      date: '1993-07-12',
+      accountId: 576,
+      side: 'debit',
+      operation: 'transfer-out',
+      purpose: 'loan-payment',
+      amount: 461_000,
+      recordedBalance: -371_000,
+      partnerBank: 'OP',
+      partnerAccount: '33671474',
+    },
+  ];
+
+  test('is read into typed rows that know their line', () => {
+    expect(parse(HEADER + ROW + OTHER)).toEqual({ path: 'book.csv', rows: typed });
+  });
+
+  test.each<[string, (text: string) => string | Buffer]>([
+    ['Windows line ends', (text) => text.replaceAll('\n', '\r\n')],
+    ['old Mac line ends', (text) => text.replaceAll('\n', '\r')],
+    ['a byte-order mark', (text) => `\ufeff${text}`],
+    ['UTF-16', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['no end of its last line', (text) => text.trimEnd()],
+    ['semicolons', (text) => text.replaceAll(',', ';')],
+    ['tabs', (text) => text.replaceAll(',', '\t')],
+    ['quotes', (text) => text.replace(/[^,\n]+/g, '"$&"')],
+    ['spaces', (text) => text.replaceAll(',', ' , ')],
+    ['other letters', (text) => text.toUpperCase()],
+    ['a header for people', (text) => text.replaceAll('_', ' ')],
+    ['empty cells behind each line', (text) => text.replaceAll('\n', ',,\n')],
+    ['no empty cells at the end of a line', (text) => text.replaceAll(',,\n', '\n')],
+  ])('may be saved with %s', (_, saved) => {
+    expect(parse(saved(HEADER + ROW + OTHER)).rows).toEqual(typed);
+  });
+
+  test('may have empty lines, a title above and columns of its own, in any order and encoding', () => {
+    const turned = (row: string) => row.trimEnd().split(',').reverse().join(',');
+    const rows = [ROW, OTHER].map((row) => `"Miete, März",${turned(row)}`);
+    const header = `memo,${turned(HEADER)}`;
+    const text = `Umsätze\n\n${header}\n${rows[0]}\n,,,,,,,,,,\n${rows[1]}\n\n`;
+    const lines = typed.map((row, i) => ({ ...row, line: 4 + 2 * i }));
+    expect(parse(text).rows).toEqual(lines);
+    expect(parse(Buffer.from(text, 'latin1')).rows).toEqual(lines);
+  });
+
+  test('may hold February 29 of a leap year, an amount of 0 and the largest safe integer', () => {
+    expect(parse(withField('date', '1996-02-29')).rows).toHaveLength(2);
+    expect(parse(withField('date', '2000-02-29')).rows).toHaveLength(2);
+    expect(parse(withField('amount_haler', '0')).rows[1]?.amount).toBe(0);
+    expect(parse(withField('amount_haler', '9007199254740991')).rows[1]?.amount).toBe(2 ** 53 - 1);
+  });
+});
+
+describe('a faulty field is refused with its line and column', () => {
+  test.each([
+    ['transaction_id', '', 'a whole number, 1 or more'],
+    ['transaction_id', '0', 'a whole number, 1 or more'],
+    ['transaction_id', '527534', 'an id used once, not on line 2 too'],
+    ['transaction_id', '007', 'a whole number, 1 or more'],
+    ['date', '', 'a day as YYYY-MM-DD'],
+    ['date', '930101', 'a day as YYYY-MM-DD'],
+    ['date', '1993-02-29', 'a day as YYYY-MM-DD'],
+    ['date', '1900-02-29', 'a day as YYYY-MM-DD'],
+    ['date', '1993-04-31', 'a day as YYYY-MM-DD'],
+    ['date', '1993-11-31', 'a day as YYYY-MM-DD'],
+    ['date', '1993-01-32', 'a day as YYYY-MM-DD'],
+    ['date', '1993-13-01', 'a day as YYYY-MM-DD'],
+    ['date', '1993-00-01', 'a day as YYYY-MM-DD'],
+    ['date', '1993-01-00', 'a day as YYYY-MM-DD'],
+    ['date', '0000-01-01', 'a day as YYYY-MM-DD'],
+    ['account_id', 'x', 'a whole number, 1 or more'],
+    ['account_id', '-576', 'a whole number, 1 or more'],
+    ['side', 'cr', 'one of credit, debit'],
+    ['side', '', 'one of credit, debit'],
+    ['operation', 'cash', 'one of cash-deposit, cash-withdrawal, card-withdrawal'],
+    ['purpose', 'rent', 'one of interest-credited, statement-fee, household'],
+    ['amount_haler', '-1', 'a whole number, 0 or more'],
+    ['amount_haler', '1.5', 'a whole number, 0 or more'],
+    ['amount_haler', '1e3', 'a whole number, 0 or more'],
+    ['amount_haler', '12a', 'a whole number, 0 or more'],
+    ['amount_haler', '', 'a whole number, 0 or more'],
+    ['amount_haler', '9007199254740993', 'a whole number below 2^53'],
+    ['recorded_balance_haler', '', 'a whole number'],
+    ['recorded_balance_haler', '-0', 'a whole number'],
+    ['recorded_balance_haler', '--1', 'a whole number'],
+    ['recorded_balance_haler', '-9007199254740993', 'a whole number below 2^53'],
+    ['partner_bank', 'O1', 'two letters or nothing'],
+    ['partner_bank', 'ABC', 'two letters or nothing'],
+    ['partner_account', '12-34', 'up to 20 digits or nothing'],
+    ['partner_account', '1'.repeat(21), 'up to 20 digits or nothing'],
+  ] as const)('%s %j', (column, value, expected) => {
+    const fault = faultOf(() => parse(withField(column, value)));
+    expect(fault).toMatchObject({ path: 'book.csv', line: 3, column });
+    expect(fault.message).toContain(`book.csv:3: column ${column}: expected ${expected}`);
+    expect(fault.message).toContain(`got ${JSON.stringify(value)}`);
+  });
+
+  test.each([
+    ['transaction_id', '9.2E+05', 'a spreadsheet has rounded it'],
+    ['amount_haler', '90,000', 'it may have decimals or thousands'],
+    ['amount_haler', '90.000', 'it may have decimals or thousands'],
+    ['date', '01/02/1993', 'day and month may be either way round'],
+    ['date', '34005', "it is a spreadsheet's number of a day"],
+  ] as const)('%s %j, with what to do', (column, value, why) => {
+    const fault = faultOf(() => parse(withField(column, `"${value}"`)));
+    expect(fault).toMatchObject({ line: 3, column });
+    expect(fault.message).toContain(`got ${JSON.stringify(value)}: ${why}`);
+  });
+
+  test('a transaction that is there twice, with what differs', () => {
+    const twice = (row: string) => faultOf(() => parse(HEADER + ROW + row)).message;
+    expect(twice(ROW)).toContain('both lines say the same, so delete one');
+    expect(twice(ROW.replace('90000,90000', '80000,80000'))).toContain(
+      'they differ in amount_haler, recorded_balance_haler',
+    );
+  });
+
+  test('a long value is cut, and a control character escaped', () => {
+    const { message } = faultOf(() => parse(withField('side', `\u0007${'x'.repeat(300)}`)));
+    expect(message).toContain('"\\u0007xxx');
+    expect(message.length).toBeLessThan(160);
+  });
+});
+
+describe('a faulty line is refused', () => {
+  test.each([
+    ['a missing field', `${HEADER}${ROW}1,1993-01-01,5,credit,,,1\n`, 3, 'recorded_balance_haler'],
+    ['an extra field', `${HEADER}${ROW.trimEnd()},5\n`, 2, undefined],
+    ['a line with another end than the rest', `${HEADER}${ROW.trimEnd()}\r${OTHER}`, 2, undefined],
+    ['a text over two lines', `${HEADER}${ROW.replace('cash', '"cash\n')}`, 2, 'purpose'],
+  ] as const)('%s', (_, text, line, column) => {
+    expect(faultOf(() => parse(text))).toMatchObject({ line, column });
+  });
+
+  test('a file that ends inside a line says so', () => {
+    const { message } = faultOf(() => parse(HEADER + ROW + OTHER.slice(0, 30)));
+    expect(message).toBe(
+      'book.csv:3: column purpose: expected 10 fields, got 5: the file ends inside this line',
+    );
+  });
+
+  test('a last line without its end, if what may be cut there is booked', () => {
+    const last = (text: string) => text.replace(/^([^,]*),(.*)$/gm, '$2,$1').trimEnd();
+    const { message } = faultOf(() => parse(last(HEADER + ROW + OTHER)));
+    expect(message).toBe('book.csv:3: expected a line end: the file may end inside this line');
+  });
+
+  test('a line without an end in sight', () => {
+    const { message } = faultOf(() => parse(HEADER + ROW + '1'.repeat(1_001)));
+    expect(message).toBe('book.csv:3: expected at most 1000 bytes a line, got 1001');
+  });
+
+  test('text that is UTF-8 but no known word', () => {
+    const { message } = faultOf(() => parse(withField('purpose', 'důchod')));
+    expect(message).toContain('book.csv:3: column purpose: expected one of');
+  });
+});
+
+describe('a faulty header is refused', () => {
+  test.each([
+    ['another name', HEADER.replace('side', 'type'), 'side', 'got one without this column'],
+    ['a missing column', HEADER.replace(',partner_account', ''), 'partner_account', 'got one'],
+    ['no header but a row', ROW, 'transaction_id', 'got "171812,1993'],
+  ] as const)('%s', (_, header, column, got) => {
+    const fault = faultOf(() => parse(header + ROW));
+    expect(fault).toMatchObject({ line: 1, column });
+    expect(fault.message).toContain(`expected the header ${HEADER.trimEnd()}, got`);
+    expect(fault.message).toContain(got);
+  });
+
+  test('a column that is there twice', () => {
+    const { message } = faultOf(() => parse(`${HEADER.trimEnd()},date\n${ROW}`));
+    expect(message).toBe('book.csv:1: column date: expected this column once, got it twice');
+  });
+
+  test('nothing at all, or nothing behind the header', () => {
+    expect(faultOf(() => parse('')).message).toContain('book.csv: is empty: expected the header');
+    expect(faultOf(() => parse(HEADER)).message).toBe(
+      'book.csv:2: expected a row after the header',
+    );
+  });
+});
+
+describe('a file', () => {
+  let folder: string;
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'evenkeel-book-'));
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  function file(name: string, bytes: string | Buffer): string {
+    const path = join(folder, name);
+    writeFileSync(path, bytes);
+    return path;
+  }
+
+  test('is read plain or gzipped, whatever its name says of a gzipped one', () => {
+    const { rows } = parse(HEADER + ROW + OTHER);
+    expect(readBook(file('a.csv', HEADER + ROW + OTHER)).rows).toEqual(rows);
+    expect(readBook(file('a.csv.gz', gzipSync(HEADER + ROW + OTHER))).rows).toEqual(rows);
+    expect(readBook(file('zipped.csv', gzipSync(HEADER + ROW + OTHER))).rows).toEqual(rows);
+  });
+
+  test('that does not exist is a BookError with its path', () => {
+    const path = join(folder, 'none.csv');
+    expect(faultOf(() => readBook(path)).message).toContain(`${path}: cannot be read: ENOENT`);
+  });
+
+  test('that is a workbook is refused with what to do', () => {
+    const { message } = faultOf(() => readBook(file('book.xlsx', 'PK\u0003\u0004rest')));
+    expect(message).toContain('book.xlsx: is a workbook of a spreadsheet: save it as CSV');
+  });
+
+  test('that is empty is refused, gzipped or not', () => {
+    for (const [name, bytes] of [
+      ['empty.csv', ''],
+      ['empty.csv.gz', ''],
+      ['nothing.csv.gz', gzipSync('')],
+    ] as const) {
+      expect(faultOf(() => readBook(file(name, bytes))).message).toContain('is empty');
+    }
+  });
+
+  test('whose gzip data is cut short anywhere is refused with the line where it ends', () => {
+    const text = [...generateBook({ seed: 1, rows: 400, accounts: 9 })].join('');
+    const zipped = gzipSync(text);
+    for (let length = 1; length < zipped.length; length += 97) {
+      const fault = faultOf(() => readBook(file('cut.csv.gz', zipped.subarray(0, length))));
+      expect(fault.message).toContain('expected more gzip data: the file is cut short');
+      expect(fault.line).toBeLessThanOrEqual(402);
+    }
+    const tail = faultOf(() => readBook(file('cut.csv.gz', zipped.subarray(0, -1))));
+    expect(tail.line).toBe(402);
+  });
+
+  test('whose gzip data is corrupt, or is no gzip data, is refused', () => {
+    const zipped = gzipSync(HEADER + ROW + OTHER);
+    const rotten = Buffer.from(zipped);
+    rotten[zipped.length - 6]! ^= 1;
+    for (const bytes of [rotten, Buffer.concat([zipped, Buffer.from('tail')]), Buffer.from(ROW)]) {
+      const { message } = faultOf(() => readBook(file('rotten.csv.gz', bytes)));
+      expect(message).toContain('rotten.csv.gz: expected gzip data, but it is corrupt or not gzip');
+    }
+  });
+
+  test('of 100,000 rows is read whole', () => {
+    const bytes = Buffer.from([...generateBook({ seed: 1, rows: 100_000 })].join(''));
+    expect(parseBook('big.csv', bytes).rows).toHaveLength(100_000);
+  });
+});
