@@ -1,6 +1,7 @@
 import { Hasher } from '../ledger/audit/hasher.ts';
 import { AuditLog } from '../ledger/audit/log.ts';
 import { MemoryHashes } from '../ledger/audit/memory-hashes.ts';
+import { median } from '../sim/report/quantile.ts';
 import { AuditLoad } from './audit-load.ts';
 import { threadCpuMs } from './usage.ts';
 
@@ -64,7 +65,7 @@ export function benchAudit({ accounts, rounds, progress }: AuditBenchOptions): A
     return msOf(() => log.append(seal));
   });
   return {
-    events_per_second: Math.round(median(perSecond)),
+    events_per_second: Math.round(median(perSecond, 'above')),
     bytes_per_account: Math.round(log.accountBytes / log.accountCount),
     full_seal_ms: Math.round(fullSealMs),
     small_seal_ms: Math.round(median(small)),
@@ -76,8 +77,4 @@ function msOf(work: () => void): number {
   const startMs = threadCpuMs();
   work();
   return threadCpuMs() - startMs;
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >>> 1]!;
 }

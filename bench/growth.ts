@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EvenkeelClient, NewTransfer } from '../client/index.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
+import { median } from '../sim/report/quantile.ts';
 import { BenchAccounts, refuseNone } from './accounts.ts';
 import { type LoadOptions, loadCount, loadFully } from './load.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
@@ -202,11 +203,6 @@ function medians(turns: readonly GrowthFigures[]): GrowthFigures {
     statement_ms: round(of('statement_ms')),
     start_ms: Math.round(of('start_ms')),
   };
-}
-
-function median(values: readonly number[]): number {
-  const ascending = values.toSorted((a, b) => a - b);
-  return (ascending[(values.length - 1) >> 1]! + ascending[values.length >> 1]!) / 2;
 }
 
 function round(value: number): number {

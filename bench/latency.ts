@@ -1,3 +1,5 @@
+import { quantile } from '../sim/report/quantile.ts';
+
 /** Latencies in milliseconds. */
 export interface Latency {
   readonly p50: number;
@@ -7,9 +9,7 @@ export interface Latency {
 
 /** Takes the quantiles of latencies in ascending order, ms. */
 export function latencyOf(ascending: readonly number[]): Latency {
-  const at = (share: number): number => {
-    const value = ascending[Math.min(ascending.length - 1, Math.floor(ascending.length * share))];
-    return Math.round((value ?? 0) * 100) / 100;
-  };
+  const at = (share: number): number =>
+    ascending.length === 0 ? 0 : Math.round(quantile(ascending, share, 'above') * 100) / 100;
   return { p50: at(0.5), p99: at(0.99), p999: at(0.999) };
 }

@@ -12,6 +12,7 @@ import {
 } from '../../bank/index.ts';
 import { type EvenkeelClient, id, jsonReplacer } from '../../client/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
+import { median } from '../../sim/report/quantile.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { charterOf, contractOf, FIRST_DAY, LIMIT } from './plan.ts';
 
@@ -90,7 +91,7 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   return {
     institutions,
     loans: institutions * LOANS_EACH,
-    open_ms: { median: openMs[openMs.length >> 1]!, max: openMs.at(-1)! },
+    open_ms: { median: median(openMs, 'above'), max: Math.max(...openMs) },
     close_one_seconds: closeOne.seconds,
     rows_compared: others.reduce((sum, { ledger }) => sum + before.get(ledger.number)!.rows, 0),
     close_all_seconds: closeAll.seconds,
@@ -101,7 +102,6 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   };
 }
 
-/** The times of the openings ascend. */
 async function openAll(
   client: EvenkeelClient,
   { institutions, progress, onWait }: InstitutionsOptions,
@@ -121,7 +121,7 @@ async function openAll(
     await open(n);
     openMs.push(Math.round(performance.now() - began));
   }
-  return { all, openMs: openMs.sort((a, b) => a - b) };
+  return { all, openMs };
 }
 
 /** Every institution has the same borrowers, so only the ledger keeps their accounts apart. */

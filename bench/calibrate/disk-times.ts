@@ -1,6 +1,7 @@
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, write, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { median, quantile } from '../../sim/report/quantile.ts';
 
 export interface DiskTimes {
   /** How long a write of 4 KiB takes, as quantiles at equal shares. */
@@ -15,8 +16,11 @@ const SMALL_BYTES = 4 << 10;
 const LARGE_BYTES = 512 << 10;
 const LARGE_ROUNDS = 60;
 const FILE_BYTES = 32 << 20;
-/** The quantiles lie 2.5 % apart. */
-const SHARES = Array.from({ length: 41 }, (_, i) => i / 40);
+/**
+ * The quantiles lie 2.5 % apart. The last one leaves out the very longest times, which are somebody
+ * else's on a shared machine.
+ */
+const SHARES = Array.from({ length: 41 }, (_, i) => Math.min(0.995, i / 40));
 
 const writeAt = promisify(write);
 const sync = promisify(fdatasync);
@@ -34,12 +38,12 @@ export async function measureDisk(folder: string): Promise<DiskTimes> {
     await sync(fd);
     const small = await rounds(fd, SMALL_BYTES, ROUNDS);
     const large = await rounds(fd, LARGE_BYTES, LARGE_ROUNDS);
-    const middle = (of: readonly number[]) => of[of.length >> 1]!;
+    const slowerUs = median(large.writeUs, 'above') - median(small.writeUs, 'above');
     const kib = (LARGE_BYTES - SMALL_BYTES) / 1_024;
     return {
-      writeUs: SHARES.map((share) => quantileOf(small.writeUs, share)),
-      writeKibUs: Math.max(0, (middle(large.writeUs) - middle(small.writeUs)) / kib),
-      syncUs: SHARES.map((share) => quantileOf(small.syncUs, share)),
+      writeUs: quantilesOf(small.writeUs),
+      writeKibUs: Math.max(0, slowerUs / kib),
+      syncUs: quantilesOf(small.syncUs),
     };
   } finally {
     closeSync(fd);
@@ -66,8 +70,6 @@ async function rounds(
   return { writeUs: writeUs.sort((a, b) => a - b), syncUs: syncUs.sort((a, b) => a - b) };
 }
 
-/** Leaves out the very longest times, which are somebody else's on a shared machine. */
-function quantileOf(ascending: readonly number[], share: number): number {
-  const last = Math.floor(ascending.length * 0.995);
-  return Math.round(ascending[Math.min(last, Math.floor(share * ascending.length))]!);
+function quantilesOf(ascending: readonly number[]): number[] {
+  return SHARES.map((share) => Math.round(quantile(ascending, share, 'above')));
 }

@@ -1,3 +1,4 @@
+import { median } from '../../sim/report/quantile.ts';
 import type { Latency } from '../latency.ts';
 import type { Usage } from './processes.ts';
 import type { System } from './systems/system.ts';
@@ -108,15 +109,14 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
       runs === evenkeel ? null : spreadOf(runs.map((run, i) => rate(evenkeel[i]!) / rate(run))),
   });
   const sum = (field: keyof Usage | 'transfers') => runs.reduce((all, run) => all + run[field], 0);
-  const median = (quantile: keyof Latency) =>
-    spreadOf(runs.map(({ latencyMs }) => latencyMs[quantile])).median;
+  const middle = (key: keyof Latency) => median(runs.map(({ latencyMs }) => latencyMs[key]));
   return {
     system,
     workload: runs[0]!.workload,
     inFlight: runs[0]!.inFlight,
     answered: speed((run) => run.transfers / run.seconds),
     settled: speed((run) => run.transfers / run.settledSeconds),
-    latencyMs: { p50: median('p50'), p99: median('p99') },
+    latencyMs: { p50: middle('p50'), p99: middle('p99') },
     perTransfer: {
       serverCpuUs: sum('serverCpuUs') / sum('transfers'),
       clientCpuUs: sum('clientCpuUs') / sum('transfers'),
@@ -125,10 +125,7 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
 }
 
 export function spreadOf(values: readonly number[]): Spread {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  const median = (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2;
-  return { median, min: sorted[0]!, max: sorted.at(-1)! };
+  return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
 }
 
 export function replicasText(replicas: number): string {

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { type Calibration, calibrate } from '../../bench/calibrate/calibrate.ts';
 import { COSTS } from '../../package/files.ts';
+import { median } from '../../sim/report/quantile.ts';
 import { costsSchema } from '../../sim/world/costs.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
@@ -60,7 +61,6 @@ function describe({ costs, errors }: Calibration, file: string): string {
     Object.entries(of)
       .map(([name, us]) => `  ${name.padEnd(20)} ${us}`)
       .join('\n');
-  const middle = (of: readonly number[]) => of[of.length >> 1]!;
   return [
     `a server's logic thread (missed by ${errors.logic * 100} % on average)`,
     all(costs.logic),
@@ -68,7 +68,7 @@ function describe({ costs, errors }: Calibration, file: string): string {
     all(costs.storage),
     `a client (${errors.client * 100} %)`,
     all(costs.client),
-    `the disk: a write ${middle(costs.disk.writeUs)} us at the median, a sync ${middle(costs.disk.syncUs)} us`,
+    `the disk: a write ${median(costs.disk.writeUs)} us at the median, a sync ${median(costs.disk.syncUs)} us`,
     `written to ${file}`,
   ].join('\n');
 }

@@ -8,8 +8,9 @@ import {
 } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { Accounts, CODE, LEDGER } from '../load/accounts.ts';
+import { quantile } from '../report/quantile.ts';
 import { goHome } from '../run/founding.ts';
-import { type Costs, quantile } from '../world/costs.ts';
+import type { Costs } from '../world/costs.ts';
 import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
 import { hashOf } from '../world/run-hash.ts';
@@ -119,8 +120,8 @@ class RateProbe {
     return {
       offeredPerSecond: this.#perSecond,
       answeredPerSecond: Math.round((this.#answeredInTime * batch) / seconds),
-      p50Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.5)),
-      p99Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.99)),
+      p50Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.5, 'linear')),
+      p99Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.99, 'linear')),
     };
   }
 

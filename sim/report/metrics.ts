@@ -2,6 +2,7 @@ import { Outcome, type RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
 import { incidentsOf } from './incidents.ts';
 import { lengthMs, outagesOf, type UnitOutages } from './outages.ts';
+import { quantile } from './quantile.ts';
 import { rowsByUnit, servedMs } from './requests.ts';
 import { msUp, perSecond, shareDown } from './round.ts';
 import { type Pairs, pairsOf } from './windows.ts';
@@ -153,11 +154,6 @@ function latencyOf(log: RequestLog): Latency {
   latencies.sort();
   const at = (share: number) => msUp(quantile(latencies, share));
   return { p50: at(0.5), p99: at(0.99), p999: at(0.999) };
-}
-
-/** The quantile is the value of the nearest rank, or NaN if there is none. */
-export function quantile(ascending: Float64Array, share: number): number {
-  return ascending[Math.max(0, Math.ceil(ascending.length * share - 1e-9) - 1)] ?? Number.NaN;
 }
 
 function sum(values: Uint16Array): number {

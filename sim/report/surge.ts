@@ -2,7 +2,7 @@ import { isSmall } from '../load/clients.ts';
 import type { RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
 import { calmOf, latenciesBefore } from './calm.ts';
-import { quantile } from './metrics.ts';
+import { quantile } from './quantile.ts';
 import { servedMs } from './requests.ts';
 import { msUp, shareDown } from './round.ts';
 

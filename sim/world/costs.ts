@@ -69,12 +69,3 @@ export const costsSchema = z.strictObject({
 export type Costs = z.infer<typeof costsSchema>;
 
 export const COSTS: Costs = costsSchema.parse(measured);
-
-/** The draw is at a share `at` from 0 to 1. */
-export function quantile(quantiles: readonly number[], at: number): number {
-  const place = at * (quantiles.length - 1);
-  const below = Math.floor(place);
-  const low = quantiles[below]!;
-  const high = quantiles[Math.min(below + 1, quantiles.length - 1)]!;
-  return low + (high - low) * (place - below);
-}

@@ -10,8 +10,9 @@ import { type Lane, laneOf, type PeerMessage } from '../../server/core/peers/mes
 import type { Release } from '../../server/core/release.ts';
 import { Server, type ServerOptions } from '../../server/core/server/server.ts';
 import { SimulatedBooks } from '../books/books.ts';
+import { quantile } from '../report/quantile.ts';
 import type { Cores } from './cores.ts';
-import { type Costs, quantile } from './costs.ts';
+import type { Costs } from './costs.ts';
 import { SimDisk } from './disk.ts';
 import type { Choose } from './disk-file.ts';
 import { EventLoop } from './event-loop.ts';
@@ -574,8 +575,8 @@ export class Host {
     const at = this.#diskTimes.next() / 0x1_0000_0000;
     const usualUs =
       kind === 'sync'
-        ? quantile(disk.syncUs, at)
-        : quantile(disk.writeUs, at) + (bytes / 1_024) * disk.writeKibUs;
+        ? quantile(disk.syncUs, at, 'linear')
+        : quantile(disk.writeUs, at, 'linear') + (bytes / 1_024) * disk.writeKibUs;
     const us = usualUs * this.diskSlowness;
     if (busy.sharedDisk === null) {
       this.#later(us, this.#whats.disk, () => this.#input(done));

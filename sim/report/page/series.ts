@@ -1,5 +1,5 @@
 import type { RequestLog } from '../../load/request-log.ts';
-import { quantile } from '../metrics.ts';
+import { quantile } from '../quantile.ts';
 import { erredMs, servedMs } from '../requests.ts';
 
 /** A stretch of a run is cut into equal buckets, with one number a bucket. */
