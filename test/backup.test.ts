@@ -37,6 +37,7 @@ import { booksFile } from '../server/node/books/file/connection.ts';
 import { BooksReader } from '../server/node/books/read/reader.ts';
 import { checkConfig } from '../server/node/config/config.ts';
 import type { ConfigInput } from '../server/node/config/schema.ts';
+import { TOLERANT } from '../server/node/config/testing/stalls.ts';
 import { ServerProcess } from '../server/node/process/server-process.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
 import { Chain } from '../tools/backup/chain.ts';
@@ -121,6 +122,7 @@ async function restored(chain: Chain, meanwhile = () => {}): Promise<ConfigInput
     servers: [
       { id: 1, zone: 'new', address: `127.0.0.1:${port}`, peerAddress: `127.0.0.1:${peerPort}` },
     ],
+    consensus: TOLERANT,
     limits: { segmentBytes: 4 << 20 },
     audit: { secretFile: join(into, 'secret'), checkpointMs: 50 },
   };

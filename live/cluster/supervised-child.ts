@@ -98,9 +98,14 @@ export function describeExit({ code, signal }: ChildExit): string {
   return signal === null ? `exited with code ${code}` : `was ended by ${signal}`;
 }
 
-/** Keeps the settings of this process from the child, whose configuration is whole in its file. */
+/**
+ * Keeps the settings of this process from the child, whose configuration is in its file. The limit
+ * for stalls passes, because it depends on the machine and not on the cluster.
+ */
 function ownEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('EVENKEEL_'));
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !name.startsWith('EVENKEEL_') || name === 'EVENKEEL_CONSENSUS_STALL_MS',
+  );
   return Object.fromEntries(kept);
 }
 

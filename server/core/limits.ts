@@ -302,9 +302,9 @@ export const COPY_WHOLE_MS_MAX = 900_000;
 export const COPY_PIN_MS = 30_000;
 
 /**
- * A server whose disk or event loop stands still for this long gives its groups away. The time is
- * longer than the stalls of a machine that is merely overloaded, since the next leader would stall
- * there too.
+ * The default of `consensus.stallMs`: a server whose disk or event loop stands still for this long
+ * gives its groups away. The time is longer than the stalls of a machine that is merely overloaded,
+ * since the next leader would stall there too.
  */
 export const STALL_MS = 300;
 /**

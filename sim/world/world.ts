@@ -420,6 +420,7 @@ export function serverOptions(self: ServerId, zone: string, topology: Topology):
     tickMs: 5,
     heartbeatMs: 50,
     voteRefusalMs: 300,
+    stallMs: 300,
     candidacyCityMs: { min: 320, max: 400 },
     candidacyRemoteMs: { min: 1_000, max: 1_300 },
     segmentBytes: 1 << 20,

@@ -7,6 +7,7 @@ import { type Ailment, isStall, type Symptoms, Watchdog } from './watchdog.ts';
 
 export interface HealthOptions {
   readonly tickMs: number;
+  readonly stallMs: number;
   readonly clock: Clock;
   /** A remote server leads only if no other can. */
   isRemote(server: ServerId): boolean;
@@ -44,7 +45,7 @@ export class Health {
 
   constructor(options: HealthOptions) {
     this.#options = options;
-    this.#watchdog = new Watchdog(options.tickMs);
+    this.#watchdog = new Watchdog(options.tickMs, options.stallMs);
   }
 
   /** This names what was wrong with this server lately; it is null if the server may lead. */

@@ -11,7 +11,7 @@ function tick(watchdog: Watchdog, fromMs: number, toMs: number): void {
 }
 
 it('finds nothing wrong while ticks and flushes take their usual time', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   for (let ms = 0; ms < 5_000; ms += TICK_MS) {
     watchdog.tick(ms, 0, WELL);
     if (ms % 100 === 0) watchdog.flushStarted(ms);
@@ -21,7 +21,7 @@ it('finds nothing wrong while ticks and flushes take their usual time', () => {
 });
 
 it('sees a flush that does not end while the ticks go on', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   watchdog.flushStarted(1_000);
   tick(watchdog, 1_000, 1_000 + STALL_MS - TICK_MS);
   expect(watchdog.ailment(1_000 + STALL_MS - TICK_MS)).toBe(null);
@@ -30,7 +30,7 @@ it('sees a flush that does not end while the ticks go on', () => {
 });
 
 it('takes a pause for one of the process, not of the disk whose answer could not be heard', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
   expect(watchdog.tick(1_000 + STALL_MS + TICK_MS, 0, WELL)).toBe(true);
@@ -39,7 +39,7 @@ it('takes a pause for one of the process, not of the disk whose answer could not
 });
 
 it('does not blame the disk for the time in which the process was busy', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   const roundMs = STALL_MS / 3;
   watchdog.tick(0, 0, WELL);
   watchdog.flushStarted(0);
@@ -50,8 +50,20 @@ it('does not blame the disk for the time in which the process was busy', () => {
   expect(watchdog.ailment(11 * roundMs + STALL_MS)).toBe('disk stalled');
 });
 
+it('bears longer stalls of the process and of the disk if it is told to', () => {
+  const watchdog = new Watchdog(TICK_MS, 5_000);
+  watchdog.tick(0, 0, WELL);
+  expect(watchdog.tick(5_000, 0, WELL)).toBe(false);
+  watchdog.flushStarted(5_000);
+  tick(watchdog, 5_005, 9_995);
+  expect(watchdog.ailment(9_995)).toBe(null);
+  tick(watchdog, 10_000, 10_000);
+  expect(watchdog.ailment(10_000)).toBe('disk stalled');
+  expect(watchdog.tick(15_005, 0, WELL)).toBe(true);
+});
+
 it('is well again only after a steady time', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   watchdog.tick(0, 0, WELL);
   watchdog.tick(1_000, 0, WELL);
   tick(watchdog, 1_005, 1_000 + SICK_STEADY_MS - TICK_MS);
@@ -60,7 +72,7 @@ it('is well again only after a steady time', () => {
 });
 
 it('remembers the longest stop for a while', () => {
-  const watchdog = new Watchdog(TICK_MS);
+  const watchdog = new Watchdog(TICK_MS, STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
   tick(watchdog, 1_005, 1_080);

@@ -1,4 +1,4 @@
-import { CLOCK_OFF_MS_MAX, SICK_STEADY_MS, STALL_LOOK_BACK_MS, STALL_MS } from '../limits.ts';
+import { CLOCK_OFF_MS_MAX, SICK_STEADY_MS, STALL_LOOK_BACK_MS } from '../limits.ts';
 
 export type Ailment =
   | 'event loop stalled'
@@ -33,6 +33,7 @@ const PART_MS = STALL_LOOK_BACK_MS / PARTS;
  */
 export class Watchdog {
   readonly #tickMs: number;
+  readonly #stallLimitMs: number;
   #lastTickMs: number | null = null;
   #flushSinceMs: number | null = null;
   #wellFromMs = Number.NEGATIVE_INFINITY;
@@ -44,8 +45,10 @@ export class Watchdog {
   readonly #stallMs = new Float64Array(PARTS);
   readonly #part = new Float64Array(PARTS).fill(-1);
 
-  constructor(tickMs: number) {
+  /** A stall of `stallLimitMs` or longer is an ailment. */
+  constructor(tickMs: number, stallLimitMs: number) {
     this.#tickMs = tickMs;
+    this.#stallLimitMs = stallLimitMs;
   }
 
   /**
@@ -55,7 +58,7 @@ export class Watchdog {
   tick(nowMs: number, clockErrorMs: number, symptoms: Symptoms): boolean {
     const lateMs = this.#lastTickMs === null ? 0 : nowMs - this.#lastTickMs - this.#tickMs;
     this.#lastTickMs = nowMs;
-    const loopStalled = lateMs >= STALL_MS;
+    const loopStalled = lateMs >= this.#stallLimitMs;
     // A flush may have ended while the event loop was busy, so that time doesn't count against the
     // disk.
     if (lateMs > 0 && this.#flushSinceMs !== null) {
@@ -64,7 +67,7 @@ export class Watchdog {
     const flushMs = this.#flushSinceMs === null ? 0 : nowMs - this.#flushSinceMs;
     this.#noteStall(Math.max(lateMs, flushMs), nowMs);
     if (loopStalled) this.#fellIll('event loop stalled', nowMs);
-    else if (flushMs >= STALL_MS) this.#fellIll('disk stalled', nowMs);
+    else if (flushMs >= this.#stallLimitMs) this.#fellIll('disk stalled', nowMs);
     else if (symptoms.isDiskFull) this.#fellIll('disk full', nowMs);
     else if (symptoms.areBooksLocked) this.#fellIll('books locked by another program', nowMs);
     else if (symptoms.isRegistryBehind) this.#fellIll('registry behind', nowMs);

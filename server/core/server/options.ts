@@ -19,6 +19,8 @@ export interface ServerOptions {
   readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly voteRefusalMs: number;
+  /** A server whose disk or event loop stands still for this long gives its groups away. */
+  readonly stallMs: number;
   readonly candidacyCityMs: { readonly min: number; readonly max: number };
   readonly candidacyRemoteMs: { readonly min: number; readonly max: number };
   readonly segmentBytes: number;

@@ -100,13 +100,13 @@ export class Server implements PeerHandlers {
 
   /** Reads the log and the books back. Throws EvenkeelError if they can't be trusted. */
   constructor(options: ServerOptions, env: Environment) {
-    const { self, topology, tickMs } = options;
+    const { self, topology, tickMs, stallMs } = options;
     const { clock, log } = env;
     const registryState = new RegistryState();
     // Parts that are made before the replicas look into this later.
     const replicas = new Replicas();
     const cluster = new Cluster(self, topology, registryState);
-    const health = new Health({ tickMs, clock, isRemote: (server) => cluster.isRemote(server) });
+    const health = new Health({ tickMs, stallMs, clock, isRemote: (id) => cluster.isRemote(id) });
     this.#options = options;
     this.#env = env;
     this.units = replicas.units;

@@ -51,6 +51,7 @@ describe('a minimal file', () => {
         tickMs: 5,
         heartbeatMs: 50,
         voteRefusalMs: 300,
+        stallMs: 300,
         candidacyCityMs: { min: 320, max: 400 },
         candidacyRemoteMs: { min: 1_000, max: 1_300 },
       },
@@ -277,6 +278,7 @@ describe('refused, naming the field:', () => {
       times({ heartbeatMs: 52 }),
       'consensus.heartbeatMs: 52 is no multiple of consensus.tickMs (5)',
     ],
+    [times({ stallMs: 49 }), 'consensus.stallMs: Too small'],
     [{ limits: { peerQueueBytes: 1 } }, 'limits.peerQueueBytes: Too small'],
   ])('%j', (changes, message) => {
     expect(() => check(changes)).toThrow(message);

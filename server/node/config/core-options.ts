@@ -27,6 +27,7 @@ export function coreOptions(
     tickMs: consensus.tickMs,
     heartbeatMs: consensus.heartbeatMs,
     voteRefusalMs: consensus.voteRefusalMs,
+    stallMs: consensus.stallMs,
     candidacyCityMs: consensus.candidacyCityMs,
     candidacyRemoteMs: consensus.candidacyRemoteMs,
     segmentBytes: limits.segmentBytes,

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../../consensus/types.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
-import { LEDGERS_MAX } from '../../core/limits.ts';
+import { LEDGERS_MAX, STALL_MS } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
 import { COPIES_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
 
@@ -101,6 +101,11 @@ const consensusSchema = z.strictObject({
   voteRefusalMs: ms().default(300).meta({
     description:
       'A server that heard a leader so recently refuses its vote. The same on all servers.',
+    unit: 'ms',
+  }),
+  stallMs: z.int().min(50).max(600_000).default(STALL_MS).meta({
+    description:
+      'A server whose disk or process stands still for so long gives the units that it leads to a healthy peer. Raise it where servers share a busy machine. The servers of `up` and `demo` take it from the environment too.',
     unit: 'ms',
   }),
   shrinkAfterMs: ms().default(60_000).meta({

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { checkConfig } from '../config/config.ts';
+import { TOLERANT } from '../config/testing/stalls.ts';
 import { ServerProcess } from '../process/server-process.ts';
 import { type Pages, serveEndpoint } from './endpoint.ts';
 import { CONNECTIONS_MAX, UNANSWERED_MAX } from './limits.ts';
@@ -38,6 +39,7 @@ it('a server that is told to serves all metrics over HTTP, until it stops', asyn
         },
       ],
       units: 2,
+      consensus: TOLERANT,
     },
     'test',
   );

@@ -1,11 +1,15 @@
 import { EvenkeelClient } from '../../../client/index.ts';
 import { SERVER_COMMAND } from '../../../cmd/servers/server-command.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
+import { TOLERANT } from '../../../server/node/config/testing/stalls.ts';
 import type { Defer } from './defer.ts';
 
 export const UNITS = 4;
 
-/** Starts three zones on free ports, and comes back when they are ready. */
+/**
+ * Starts three zones on free ports, and comes back when they are ready. A test about stalls gets
+ * the default limit with the override `consensus: {}`.
+ */
 export async function startCluster(
   defer: Defer,
   dataDir: string,
@@ -16,7 +20,7 @@ export async function startCluster(
     units: UNITS,
     zones: 3,
     command: SERVER_COMMAND,
-    ...(overrides && { overrides }),
+    overrides: { consensus: TOLERANT, ...overrides },
   });
   defer(() => cluster.stop());
   await cluster.start();

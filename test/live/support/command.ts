@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../../live/until.ts';
+import { TOLERANT } from '../../../server/node/config/testing/stalls.ts';
 import type { Defer } from './defer.ts';
 import { guard } from './guard.ts';
 import { groupMembers } from './processes.ts';
@@ -31,7 +32,7 @@ export class Command {
   ) {
     const child = spawn(file!, [...before, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...withoutOurs(), ...env },
+      env: { ...withoutOurs(), ...(before[0] === MAIN && stallSetting(args)), ...env },
       cwd,
       detached: true,
     });
@@ -94,6 +95,12 @@ export async function run(
   const command = new Command(defer, args, env);
   const end = await command.ended;
   return { ...end, stdout: command.stdout, stderr: command.stderr };
+}
+
+/** Drills and benches measure failover, so their servers keep the default. */
+function stallSetting([name = '']: readonly string[]): NodeJS.ProcessEnv {
+  const isTolerant = ['up', 'demo', 'server'].includes(name);
+  return isTolerant ? { EVENKEEL_CONSENSUS_STALL_MS: String(TOLERANT.stallMs) } : {};
 }
 
 /**

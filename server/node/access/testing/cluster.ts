@@ -8,6 +8,7 @@ import { Access, type GrantRoleRequestSchema } from '../../../../proto/evenkeel/
 import type { Role } from '../../../core/access/grant.ts';
 import { checkConfig } from '../../config/config.ts';
 import type { ConfigInput } from '../../config/schema.ts';
+import { TOLERANT } from '../../config/testing/stalls.ts';
 import { ServerProcess } from '../../process/server-process.ts';
 import { roleMessage } from '../../services/access.ts';
 import type { Pair } from '../../tls/certificate.ts';
@@ -86,6 +87,7 @@ export class GuardedCluster {
       zones: this.#rows.map(({ zone }) => ({ name: zone, city: 'hangzhou', leaderWeight: 1 })),
       servers: this.#rows,
       units: 2,
+      consensus: TOLERANT,
       limits: { segmentBytes: 4 << 20 },
       audit: { secretFile: this.path('secret'), checkpointMs: 50 },
       tls: { ...this.pki.writeServer(id), plaintext },

@@ -18,6 +18,7 @@ import { TransferStatus } from '../../../../ledger/status.ts';
 import { IN_FLIGHT_ENTRIES_MAX, UNFOLDED_BYTES_SLOW } from '../../../core/limits.ts';
 import { RELEASE } from '../../../core/release.ts';
 import { Server } from '../../../core/server/server.ts';
+import { TOLERANT } from '../../config/testing/stalls.ts';
 import { NodeDisk } from '../../files/disk.ts';
 import { Turns } from '../../process/turns.ts';
 import { verifyBooks } from '../verify/verify.ts';
@@ -87,6 +88,7 @@ function startServer(): Server {
       tickMs: 5,
       heartbeatMs: 50,
       voteRefusalMs: 300,
+      ...TOLERANT,
       candidacyCityMs: { min: 320, max: 400 },
       candidacyRemoteMs: { min: 1_000, max: 1_300 },
       segmentBytes: 64 << 20,
