@@ -1,191 +1,100 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { EvenkeelClient } from '../../client/index.ts';
 import type { Leading } from '../../live/checks/views.ts';
-import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { fillQueue } from '../../live/faults/full-queue.ts';
-import { endProcess, pauseProcess } from '../../live/faults/processes.ts';
-import { until } from '../../live/until.ts';
-import type { LinkRule } from '../../server/node/peers/emulation.ts';
+import type { Fault } from '../../sim/plan/faults.ts';
 import type { Round } from './plan.ts';
 
-/** What was done to the cluster, and whether it can have hurt. */
-export interface Struck {
-  /** Says what was done as a person would. */
-  readonly text: string;
-  /** These zones lost their own server. */
-  readonly lostZones: readonly string[];
-  /** The leaders of these units were hit, which their clients must have felt. */
-  readonly affected: ReadonlySet<number>;
-  /** True if the process did end or stop, or messages did vanish. */
-  readonly happened: boolean;
+/** Faults that begin together. */
+export interface Blow {
+  readonly faults: readonly Fault[];
+  /** Null means until the round's last blow is over and all servers are ready. */
+  readonly forMs: number | null;
+  /** The time from the end of this blow to the next one. */
+  readonly thenMs?: number;
 }
 
-const RETURN_MS_MAX = 60_000;
-const DRAIN_MS_MAX = 30_000;
+/** A round's fault, aimed at servers. */
+export interface Aimed {
+  readonly text: string;
+  readonly blows: readonly Blow[];
+  /** These zones lose their own server. */
+  readonly lostZones: readonly string[];
+  /** The clients of these units must feel the fault. */
+  readonly affected: ReadonlySet<number>;
+}
+
 /** A client that connects must be left waiting for longer than it is ready to wait. */
 const SWALLOW_MS_MIN = 1_500;
 
-/**
- * Does a round's fault to the cluster and heals it. Comes back when all servers are ready.
- * `servers` are in the order of what they lead, most first.
- */
-export async function strike(
-  cluster: LocalCluster,
-  operator: EvenkeelClient,
-  round: Round,
-  servers: readonly Leading[],
-  now: () => void,
-  restartClients: () => void,
-): Promise<Struck> {
+/** Turns a round into faults of the simulator's kinds. `servers` lead most units first. */
+export function aim(round: Round, servers: readonly Leading[]): Aimed {
+  const { rank, holdMs, betweenMs } = round;
   const leading = servers.filter(({ leads }) => leads.length > 0);
-  const { rank } = round;
   const victim = rank === null ? servers.at(-1)! : leading[rank % leading.length]!;
-  const other = servers.filter((server) => server !== victim)[round.otherRank]!;
-  const alone = { lostZones: [victim.zone], affected: new Set(victim.leads) };
-  const both = {
-    lostZones: [victim.zone, other.zone],
-    affected: new Set([...victim.leads, ...other.leads]),
-  };
-  const { holdMs, betweenMs } = round;
-  const led = (server: Leading) => `${server.zone} (led ${server.leads.join(', ') || 'nothing'})`;
-  const between = (rules: readonly Cut[]) => cut(cluster, rules, holdMs, now);
+  const others = servers.filter((server) => server !== victim);
+  const other = others[round.otherRank]!;
+  const hit =
+    (lost: readonly Leading[], felt = lost) =>
+    (text: string, ...blows: Blow[]): Aimed => ({
+      text,
+      blows,
+      lostZones: lost.map(({ zone }) => zone),
+      affected: new Set(felt.flatMap(({ leads }) => leads)),
+    });
+  const [one, both, quorum] = [hit([victim]), hit([victim, other]), hit([victim, other], servers)];
+  const [a, b] = [victim, other].map(
+    ({ zone, leads }) => `${zone} (led ${leads.join(', ') || 'nothing'})`,
+  );
+  const held = (...faults: Fault[]): Blow => ({ faults, forMs: holdMs });
+  const killed = (...all: Leading[]): Blow => ({
+    faults: all.map(({ id }) => ({ kind: 'crash', at: { server: id } })),
+    forMs: 0,
+  });
+  const cut = (from: Leading, to: Leading, oneWay: boolean): Fault => ({
+    kind: 'cut',
+    from: { server: from.id },
+    to: { server: to.id },
+    oneWay,
+  });
+  const at = { server: victim.id };
+  const ms = `${holdMs} ms`;
   switch (round.kind) {
     case 'kill':
-    case 'stop': {
-      const signal = round.kind === 'kill' ? 'SIGKILL' : 'SIGTERM';
-      const happened = await end(cluster, victim.id, signal, now);
-      await sleep(holdMs);
-      await cluster.restart(victim.id);
-      return { ...alone, happened, text: `${signal} ${led(victim)}, back after ${holdMs} ms` };
-    }
+      return one(`SIGKILL ${a}, back after ${ms}`, held({ kind: 'crash', at }));
+    case 'stop':
+      return one(`SIGTERM ${a}, back after ${ms}`, held({ kind: 'stop', at }));
     case 'drain': {
-      now();
-      await operator.drainZone(victim.zone);
-      await untilLeadsNothing(operator, victim.id);
-      const happened = await end(cluster, victim.id, 'SIGTERM', () => {});
-      await sleep(holdMs);
-      await cluster.restart(victim.id);
-      await operator.restoreZone(victim.zone);
-      return { ...alone, happened, text: `drained ${led(victim)}, stopped for ${holdMs} ms` };
+      const drain: Blow = { faults: [{ kind: 'drain', zone: victim.zone }], forMs: null };
+      return one(`drained ${a}, stopped for ${ms}`, drain, held({ kind: 'stop', at }));
     }
-    case 'kill twice': {
-      const first = await end(cluster, victim.id, 'SIGKILL', now);
-      const starting = cluster.restart(victim.id);
-      await sleep(betweenMs);
-      const second = await end(cluster, victim.id, 'SIGKILL', () => {});
-      // A server that is killed while it starts is waited for once more by whoever started it.
-      await cluster.restart(victim.id);
-      await starting;
-      return { ...alone, happened: first && second, text: `SIGKILL twice ${led(victim)}` };
-    }
-    case 'kill two': {
-      const ended = Promise.all([
-        end(cluster, victim.id, 'SIGKILL', now),
-        end(cluster, other.id, 'SIGKILL', () => {}),
-      ]);
-      const happened = (await ended).every(Boolean);
-      await Promise.all([cluster.restart(victim.id), cluster.restart(other.id)]);
-      const text = `SIGKILL ${led(victim)} and ${led(other)}`;
-      return { ...both, affected: everyUnit(servers), happened, text };
-    }
+    case 'kill twice':
+      return one(`SIGKILL twice ${a}`, { ...killed(victim), thenMs: betweenMs }, killed(victim));
+    case 'kill two':
+      return quorum(`SIGKILL ${a} and ${b}`, killed(victim, other));
     case 'kill next': {
-      const first = await end(cluster, victim.id, 'SIGKILL', now);
-      const back = cluster.restart(victim.id);
-      await sleep(250 + betweenMs);
-      const second = await end(cluster, other.id, 'SIGKILL', () => {});
-      await Promise.all([back, cluster.restart(other.id)]);
-      const text = `SIGKILL ${led(victim)}, then ${led(other)} while it comes back`;
-      return { ...both, affected: everyUnit(servers), happened: first && second, text };
+      const first = { ...killed(victim), thenMs: 250 + betweenMs };
+      return quorum(`SIGKILL ${a}, then ${b} while it comes back`, first, killed(other));
     }
-    case 'pause': {
-      now();
-      const holding = sleep(holdMs);
-      const happened = await pauseProcess(cluster, victim.id);
-      await holding;
-      cluster.kill(victim.id, 'SIGCONT');
-      return { ...alone, happened, text: `SIGSTOP ${led(victim)} for ${holdMs} ms` };
-    }
+    case 'pause':
+      return one(`SIGSTOP ${a} for ${ms}`, held({ kind: 'pause', at }));
     case 'swallow': {
-      now();
-      await pauseProcess(cluster, victim.id);
-      const { isFull, release } = await fillQueue(cluster.server(victim.id).address);
-      restartClients();
-      const swallowMs = SWALLOW_MS_MIN + holdMs;
-      await sleep(swallowMs);
-      release();
-      cluster.kill(victim.id, 'SIGCONT');
-      const text = `connections to ${led(victim)} swallowed for ${swallowMs} ms, new clients`;
-      return { ...alone, happened: isFull, text };
+      const forMs = SWALLOW_MS_MIN + holdMs;
+      const text = `connections to ${a} swallowed for ${forMs} ms, new clients`;
+      return one(text, { faults: [{ kind: 'pause', at, swallows: true }], forMs });
     }
-    case 'isolate': {
-      const happened = await between([{ from: victim.zone, to: '*', bothWays: true }]);
-      return { ...alone, happened, text: `all links of ${led(victim)} cut for ${holdMs} ms` };
-    }
-    case 'cut out': {
-      const happened = await between([{ from: victim.zone, to: '*' }]);
-      return { ...alone, happened, text: `${led(victim)} not heard for ${holdMs} ms` };
-    }
-    case 'cut in': {
-      const happened = await between([{ from: '*', to: victim.zone }]);
-      return { ...alone, happened, text: `${led(victim)} hears nothing for ${holdMs} ms` };
-    }
-    case 'cut pair': {
-      const happened = await between([{ from: victim.zone, to: other.zone, bothWays: true }]);
-      return { ...both, happened, text: `${led(victim)} and ${led(other)} cut for ${holdMs} ms` };
-    }
-    case 'cut pair one way': {
-      const happened = await between([{ from: victim.zone, to: other.zone }]);
-      return { ...both, happened, text: `${led(victim)} not heard by ${led(other)}, ${holdMs} ms` };
-    }
+    case 'isolate':
+      return one(
+        `all links of ${a} cut for ${ms}`,
+        held(...others.map((to) => cut(victim, to, false))),
+      );
+    case 'cut out':
+      return one(`${a} not heard for ${ms}`, held(...others.map((to) => cut(victim, to, true))));
+    case 'cut in':
+      return one(
+        `${a} hears nothing for ${ms}`,
+        held(...others.map((from) => cut(from, victim, true))),
+      );
+    case 'cut pair':
+      return both(`${a} and ${b} cut for ${ms}`, held(cut(victim, other, false)));
+    case 'cut pair one way':
+      return both(`${a} not heard by ${b}, ${ms}`, held(cut(victim, other, true)));
   }
-}
-
-function untilLeadsNothing(operator: EvenkeelClient, server: number): Promise<number> {
-  return until(`server ${server} to lead nothing`, DRAIN_MS_MAX, async () => {
-    const { units, registryLeaderServerId } = await operator.topology();
-    const leaders = [registryLeaderServerId, ...units.map(({ leaderServerId }) => leaderServerId)];
-    return leaders.every((id) => id !== 0 && id !== server);
-  });
-}
-
-type Cut = Pick<LinkRule, 'from' | 'to' | 'bothWays'>;
-
-async function cut(
-  cluster: LocalCluster,
-  rules: readonly Cut[],
-  holdMs: number,
-  now: () => void,
-): Promise<boolean> {
-  const before = await vanished(cluster);
-  now();
-  await cluster.addLinks(rules.map((rule) => ({ ...rule, cut: true })));
-  await sleep(holdMs);
-  const after = await vanished(cluster);
-  await cluster.addLinks([]);
-  return after > before;
-}
-
-/** Counts the messages that cut links have swallowed so far, over all servers. */
-async function vanished(cluster: LocalCluster): Promise<number> {
-  return (await cluster.linkCounts()).reduce((sum, count) => sum + count.vanished, 0);
-}
-
-/**
- * Ends a server's process, after waiting for it if the server is just being started again. True if
- * the signal did it.
- */
-async function end(
-  cluster: LocalCluster,
-  id: number,
-  signal: 'SIGKILL' | 'SIGTERM',
-  now: () => void,
-): Promise<boolean> {
-  const hasProcess = () => cluster.server(id).pid !== null;
-  await until(`a process of server ${id}`, RETURN_MS_MAX, hasProcess);
-  now();
-  return endProcess(cluster, id, signal);
-}
-
-function everyUnit(servers: readonly Leading[]): ReadonlySet<number> {
-  return new Set(servers.flatMap(({ leads }) => leads));
 }

@@ -1,7 +1,6 @@
 import { msText, timeText } from '../../sim/report/html/figure-text.ts';
-import { quantile } from './gaps.ts';
 import { FAULT_KINDS } from './plan.ts';
-import { gapsOf, type RoundReport } from './report.ts';
+import { gapsOf, type RoundReport, spread } from './report.ts';
 
 export const CHART_STYLE = `
 svg { min-width: 44rem } svg .median { stroke: var(--ink); stroke-width: 1.6 }
@@ -68,8 +67,8 @@ function axisFor(gapsMs: readonly number[]): GapAxis {
 
 function row(rounds: readonly RoundReport[], { x }: GapAxis, top: number): string {
   const marks = CLIENTS.flatMap(({ lost, offsetY, mark }) => {
-    const medianMs = quantile(gapsOf(rounds, lost), 0.5);
-    if (medianMs === null) return [];
+    const medianMs = spread(gapsOf(rounds, lost))?.p50;
+    if (medianMs === undefined) return [];
     const y = top + offsetY;
     const gaps = rounds.flatMap((round) =>
       gapsOf([round], lost).map(

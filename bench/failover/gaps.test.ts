@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { histogram, longestGapMs, quantile, slowestMs } from './gaps.ts';
+import { histogram, longestGapMs, slowestMs } from './gaps.ts';
 
 const asked = (unit: number, dueMs: number, answeredMs: number | null) => ({
   units: [unit],
@@ -38,17 +38,6 @@ describe('a gap', () => {
 it('the slowest answer is counted from when it was due, over the units that were hit', () => {
   const view = [asked(1, 10, 30), asked(2, 10, 90), asked(1, 20, null)];
   expect(slowestMs(view, new Set([1]))).toBe(20);
-});
-
-describe('quantiles', () => {
-  it('are values that occur', () => {
-    const values = Array.from({ length: 100 }, (_, i) => 100 - i);
-    expect([0, 0.5, 0.99, 1].map((share) => quantile(values, share))).toEqual([1, 50, 99, 100]);
-  });
-
-  it('of nothing are nothing', () => {
-    expect(quantile([], 0.5)).toBeNull();
-  });
 });
 
 it('a histogram counts every value once, the open class included', () => {

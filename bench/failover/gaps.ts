@@ -1,6 +1,6 @@
 /** A transfer as its client saw it. All times are of one clock. */
 export interface Asked {
-  /** The units of its two accounts, or the one that both share. */
+  /** The units of its accounts. */
   readonly units: readonly number[];
   readonly dueMs: number;
   /** Null if the client has given up. */
@@ -40,13 +40,6 @@ export function slowestMs(asked: readonly Asked[], units: ReadonlySet<number>): 
     slowest = Math.max(slowest, answeredMs - dueMs);
   }
   return slowest;
-}
-
-/** Finds a quantile of values in any order. Null if there are none. */
-export function quantile(values: readonly number[], share: number): number | null {
-  const ascending = [...values].sort((a, b) => a - b);
-  const at = Math.min(ascending.length - 1, Math.ceil(ascending.length * share) - 1);
-  return ascending[Math.max(0, at)] ?? null;
 }
 
 /** Each class of the histogram ends below one of these values; one more has no end. */

@@ -3,7 +3,6 @@ import { escaped } from '../../sim/report/html/escape.ts';
 import { count, msText, timeText } from '../../sim/report/html/figure-text.ts';
 import { passed, section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, gapChart } from './gap-chart.ts';
-import { quantile } from './gaps.ts';
 import { FAULTS } from './plan.ts';
 import {
   type FailoverReport,
@@ -11,6 +10,7 @@ import {
   isOk,
   type RoundReport,
   type Spread,
+  spread,
   summarize,
 } from './report.ts';
 
@@ -66,8 +66,8 @@ function verdict(report: FailoverReport): string {
 function figures(report: FailoverReport, bitten: readonly RoundReport[]): string {
   const { rounds, acknowledged, refused, unknownResolved } = report;
   const gapTile = (name: string, lost: boolean) => {
-    const [p50, max] = [0.5, 1].map((share) => gapText(quantile(gapsOf(bitten, lost), share)));
-    return [name, p50, `median of the rounds; longest ${max}`];
+    const gaps = spread(gapsOf(bitten, lost));
+    return [name, gapText(gaps?.p50), `median of the rounds; longest ${gapText(gaps?.max)}`];
   };
   const tiles = [
     gapTile('gap, zone stood', false),
@@ -94,7 +94,7 @@ hit. Each mark is a round. The axis is logarithmic.</figcaption></figure>`,
 }
 
 function faultsSection(rounds: readonly RoundReport[]): string {
-  const cells = (spread: Spread | null) => [spread?.p50, spread?.p99, spread?.max].map(gapText);
+  const cells = (gaps: Spread | null) => [gaps?.p50, gaps?.p99, gaps?.max].map(gapText);
   const heads = ['zone stood', 'zone hit'].flatMap((whose) => [`${whose}, p50`, 'p99', 'max']);
   const rows = summarize(rounds).map(({ kind, rounds: all, bitten, others, own, failed }) => [
     { html: `<b>${kind}</b><br><span class="quiet">${escaped(FAULTS[kind])}</span>` },

@@ -1,4 +1,4 @@
-import { quantile } from './gaps.ts';
+import { quantile } from '../../sim/report/quantile.ts';
 import { FAULT_KINDS, type FaultKind, type Round } from './plan.ts';
 
 /** What one round did and what its clients saw. */
@@ -116,7 +116,9 @@ export function isOk(report: FailoverReport): boolean {
   );
 }
 
-function spread(values: readonly number[]): Spread | null {
-  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => quantile(values, share));
-  return p50 == null || p99 == null || max == null ? null : { p50, p99, max };
+/** Null if there are no values. */
+export function spread(values: readonly number[]): Spread | null {
+  if (values.length === 0) return null;
+  const ascending = values.toSorted((a, b) => a - b);
+  return { p50: quantile(ascending, 0.5), p99: quantile(ascending, 0.99), max: ascending.at(-1)! };
 }

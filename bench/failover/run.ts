@@ -1,22 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EvenkeelClient, Topology } from '../../client/index.ts';
-import { Views } from '../../live/checks/views.ts';
-import { clientsOf } from '../../live/cluster/clients.ts';
-import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { type WithClusterOptions, withCluster } from '../../live/cluster/with-cluster.ts';
+import type { Topology } from '../../client/index.ts';
+import { Told } from '../../live/checks/told.ts';
+import { Checks, named } from '../../live/checks/told-checks.ts';
+import { isAnswered } from '../../live/drill/answers.ts';
+import {
+  type Engine,
+  type EngineOptions,
+  type Setup,
+  withEngine,
+} from '../../live/drill/engine.ts';
+import { type Goal, settle } from '../../live/drill/settle.ts';
 import { until } from '../../live/until.ts';
-import { FailoverAccounts } from './accounts.ts';
-import { Checks, named } from './checks.ts';
+import { Outcome } from '../../sim/load/request-log.ts';
+import type { FaultSeen } from '../../sim/plan/plan.ts';
 import { Draw } from './draw.ts';
-import { type Struck, strike } from './faults.ts';
-import { longestGapMs, slowestMs } from './gaps.ts';
-import { Load, type ZoneView } from './load.ts';
+import { aim, type Blow } from './faults.ts';
+import { type Asked, longestGapMs, slowestMs } from './gaps.ts';
 import { type FaultKind, planRound, type Round } from './plan.ts';
 import type { FailoverReport, RoundReport } from './report.ts';
-import { Told } from './told.ts';
+import { ACCOUNTS_PER_UNIT, Transfers } from './transfers.ts';
 
-export interface FailoverOptions
-  extends Pick<WithClusterOptions, 'dataDir' | 'units' | 'command' | 'onWait' | 'signal'> {
+export interface FailoverOptions extends EngineOptions {
+  readonly units: number;
   readonly rounds: number;
   readonly seed: number;
   /** The first round's number: a round alone is the same as among all others. */
@@ -30,57 +35,41 @@ export interface FailoverOptions
 
 /** The load goes on for so long after a fault is healed, for coming back must not hurt either. */
 const AFTER_MS = 500;
+/** Clients give up soon, so that some outcomes stay unknown and must be fetched later. */
+const PATIENCE_MS = 2_500;
 const FLOWING_MS_MAX = 30_000;
 const WELL_MS_MAX = 6_000;
 const POLL_MS = 10;
 
 /** Does rounds of faults to real processes under load, and checks each round before the next. */
 export function benchFailover(options: FailoverOptions): Promise<FailoverReport> {
+  const { seed, units } = options;
+  const load = { accounts: units * ACCOUNTS_PER_UNIT, patienceMs: PATIENCE_MS };
+  const setup: Setup = { seed, units, load, topology: '1-1-1', weights: '1:1:0' };
   options.progress('starting three zones');
-  return withCluster({ ...options, zones: 3, drill: true }, async (cluster) => {
-    await cluster.start();
-    const operator = clientsOf(cluster)[0]!;
-    const accounts = await FailoverAccounts.create(operator);
-    return new Rounds(options, cluster, operator, accounts).run();
-  });
+  return withEngine(setup, options, (engine) => new Rounds(options, engine).run());
 }
 
 class Rounds {
   readonly #options: FailoverOptions;
-  readonly #cluster: LocalCluster;
-  readonly #operator: EvenkeelClient;
-  readonly #accounts: FailoverAccounts;
-  readonly #views: Views;
+  readonly #engine: Engine;
+  readonly #transfers: Transfers;
   readonly #told = new Told();
   readonly #checks: Checks;
-  readonly #load: Load;
-  #wrong: string[] = [];
+  #unknownResolved = 0;
 
-  constructor(
-    options: FailoverOptions,
-    cluster: LocalCluster,
-    operator: EvenkeelClient,
-    accounts: FailoverAccounts,
-  ) {
+  constructor(options: FailoverOptions, engine: Engine) {
     this.#options = options;
-    this.#cluster = cluster;
-    this.#operator = operator;
-    this.#accounts = accounts;
-    this.#views = new Views(cluster);
-    this.#checks = new Checks(cluster, this.#told);
-    this.#load = new Load({
-      cluster,
-      accounts,
-      perSecond: options.perSecond,
-      told: this.#told,
-      onWrong: (what) => this.#wrong.push(what),
-    });
-    cluster.once('stopping', () => this.#load.close());
+    this.#engine = engine;
+    this.#transfers = new Transfers(engine.load.accounts);
+    this.#checks = new Checks(engine.cluster, this.#told);
   }
 
   async run(): Promise<FailoverReport> {
     const { rounds: count, from, seed, kinds, units, perSecond, progress } = this.#options;
-    const startMs = performance.now();
+    const { acknowledged, refused } = this.#told;
+    await this.#engine.load.createAccounts();
+    this.#engine.resetClock();
     const rounds: RoundReport[] = [];
     for (let number = from; number < from + count; number += 1) {
       const round = await this.#round(planRound(seed, number, kinds));
@@ -90,77 +79,137 @@ class Rounds {
       if (round.wrong.length > 0) break;
     }
     progress('comparing everything that was acknowledged, and the books of all zones');
-    const ids = [...this.#told.acknowledged.keys(), ...this.#told.refused];
-    const wrong = await this.#checks.compare(ids);
-    wrong.push(...(await this.#checks.compareSums(this.#accounts.ids)));
-    await this.#cluster.stop();
-    wrong.push(...this.#checks.checkFiles());
+    const wrong = await this.#checks.compare([...acknowledged.keys(), ...refused]);
+    wrong.push(...(await this.#checks.compareSums(this.#transfers.accountIds)));
+    this.#engine.checkSeen();
+    await this.#engine.cluster.stop();
+    wrong.push(...this.#checks.checkFiles(), ...this.#takeFindings());
     return {
       seed,
       units,
       perSecond,
-      seconds: Math.round((performance.now() - startMs) / 1_000),
-      acknowledged: this.#told.acknowledged.size,
-      refused: this.#told.refused.size,
-      unknownResolved: this.#told.unknownResolved,
+      seconds: Math.round(this.#engine.nowMs() / 1_000),
+      acknowledged: acknowledged.size,
+      refused: refused.size,
+      unknownResolved: this.#unknownResolved,
       rounds,
       wrong: named(wrong),
     };
   }
 
   async #round(round: Round): Promise<RoundReport> {
-    const { seed } = this.#options;
+    const engine = this.#engine;
+    const { load, views } = engine;
+    const firstRow = load.requests.count;
     const knownBefore = this.#told.acknowledged.size;
-    const refusedBefore = this.#told.refused.size;
-    this.#load.start(new Draw(seed, `load ${round.number}`));
-    await until('answers from all units', FLOWING_MS_MAX, () => this.#load.flowing);
-    await this.#untilWell();
-    await sleep(round.leadMs);
-    const before = await this.#views.look();
-    let struckMs = performance.now();
-    const struck = await strike(
-      this.#cluster,
-      this.#operator,
-      round,
-      this.#views.leading,
-      () => {
-        struckMs = performance.now();
-      },
-      () => this.#load.restartClients(),
-    );
+    await this.#startLoad(round);
+    const before = views.all;
+    const { text, blows, lostZones, affected } = aim(round, views.leading);
+    const seen = await this.#strike(blows);
     await sleep(AFTER_MS);
-    const endMs = performance.now();
-    const zones = await this.#load.stop();
-    const levelMs = await this.#views.untilLevel();
-    const after = this.#views.all;
-
-    const acknowledged = [...this.#told.acknowledged.keys()].slice(knownBefore);
-    const refused = [...this.#told.refused].slice(refusedBefore);
-    this.#wrong.push(...(await this.#checks.compare([...acknowledged, ...refused])));
-    const again = new Draw(seed, `again ${round.number}`);
-    this.#wrong.push(...(await this.#checks.askAgain(acknowledged, again)));
-    const wrong = named(this.#wrong.splice(0));
-    const elections = electionsBetween(before, after, struck.affected);
+    const window = { fromMs: seen[0]![0]!.atMs, toMs: engine.nowMs() };
+    load.stop();
+    await this.#settle('answered');
+    const zones = engine.cluster.servers.map(({ zone }, client) => {
+      const asked = this.#askedBy(client, firstRow);
+      return {
+        zone,
+        lost: lostZones.includes(zone),
+        gapMs: Math.round(longestGapMs(asked, affected, window)),
+        slowestMs: Math.round(slowestMs(asked, affected)),
+      };
+    });
+    const { resolved, errors } = await load.resolve(firstRow);
+    this.#unknownResolved += resolved;
+    const levelMs = Math.round(await views.untilLevel());
+    const elections = electionsBetween(before, views.all, affected);
+    const wrong = [...this.#takeFindings(), ...errors, ...(await this.#check(firstRow))];
+    // `strike` has waited for a drain to take effect.
+    const happened = seen.every((all, i) => blows[i]!.forMs === null || all.some(({ bit }) => bit));
     return {
-      ...gapsOf(zones, struck, { fromMs: struckMs, toMs: endMs }),
+      text,
+      bitten: happened && affected.size > 0,
+      affected: affected.size,
+      failed: resolved + errors.length,
+      zones,
       ...round,
       elections,
-      acknowledged: acknowledged.length,
-      levelMs: Math.round(levelMs),
-      wrong,
+      acknowledged: this.#told.acknowledged.size - knownBefore,
+      levelMs,
+      wrong: named(wrong),
     };
   }
 
-  /**
-   * Waits until no server finds itself sick, as it does for 3 s after a pause, for the next fault
-   * would be a double one. Gives up waiting on a machine that stalls.
-   */
-  async #untilWell(): Promise<void> {
-    const untilMs = performance.now() + WELL_MS_MAX;
-    while ((await this.#views.look()).some(({ ailment }) => ailment !== '')) {
-      if (performance.now() > untilMs) return;
-      await sleep(POLL_MS);
+  /** Comes back when the round's fault is due, at a moment at which every unit has a leader. */
+  async #startLoad({ number, leadMs }: Round): Promise<void> {
+    const { seed, units, perSecond } = this.#options;
+    const { cluster, load, views } = this.#engine;
+    const firstRow = load.requests.count;
+    // A client stays at the server that it has turned to, and each is to start at its own.
+    load.replaceClients();
+    const draw = new Draw(seed, `load ${number}`);
+    load.start(this.#transfers.traffic(this.#engine.nowMs(), perSecond, draw));
+    await until('answers from all units', FLOWING_MS_MAX, () =>
+      cluster.servers.every((_, client) => {
+        const answered = this.#askedBy(client, firstRow).filter((one) => one.answeredMs !== null);
+        return new Set(answered.flatMap((one) => one.units)).size === units;
+      }),
+    );
+    // A server is unhealthy for 3 s after a pause, and a fault meanwhile would be a double one. On a
+    // machine that stalls it may stay so.
+    const untilMs = this.#engine.nowMs() + WELL_MS_MAX;
+    const isUnwell = async () => (await views.look()).some(({ ailment }) => ailment !== '');
+    while ((await isUnwell()) && this.#engine.nowMs() < untilMs) await sleep(POLL_MS);
+    await sleep(leadMs);
+    await until('a leader of every unit', FLOWING_MS_MAX, async () => {
+      await views.look();
+      return views.leading.flatMap(({ leads }) => leads).length === units;
+    });
+  }
+
+  /** Comes back when all is healed and all servers are ready. */
+  async #strike(blows: readonly Blow[]): Promise<FaultSeen[][]> {
+    const seen: FaultSeen[][] = [];
+    for (const { faults, forMs, thenMs = 0 } of blows) {
+      seen.push(await this.#engine.faults.strike(faults, forMs));
+      await sleep(thenMs);
     }
+    await this.#settle('ready');
+    await this.#engine.faults.heal();
+    await this.#settle('restored');
+    return seen;
+  }
+
+  /** Checks the answers from this row on against the rules, and against what every zone shows. */
+  async #check(firstRow: number): Promise<string[]> {
+    const { load } = this.#engine;
+    const { debit } = load.requests;
+    const wrong = load.rows(firstRow).flatMap((row) => {
+      const mustFail = this.#transfers.mustFail(debit[row]!);
+      if (load.requests.outcome[row] !== (mustFail ? Outcome.ok : Outcome.refused)) return [];
+      return [`${load.answerText(row)}, and had to be ${mustFail ? 'refused' : 'booked'}`];
+    });
+    const ids = load.tell(this.#told, firstRow);
+    return [...wrong, ...(await this.#checks.compare(ids)), ...(await this.#checks.askAgain(ids))];
+  }
+
+  #askedBy(client: number, firstRow: number): Asked[] {
+    const { load } = this.#engine;
+    const { requests, accounts } = load;
+    const rows = load.rows(firstRow).filter((row) => requests.client[row] === client);
+    return rows.map((row) => ({
+      units: [requests.unit[row]!, accounts.unitOf[requests.credit[row]!]!],
+      dueMs: requests.dueMs[row]!,
+      answeredMs: isAnswered(requests.outcome[row]!) ? requests.answeredMs[row]! : null,
+    }));
+  }
+
+  async #settle(goal: Goal): Promise<void> {
+    this.#engine.findings.push(...(await settle(this.#engine, [goal])).findings);
+  }
+
+  #takeFindings(): string[] {
+    return this.#engine.findings.splice(0).map(({ check, text }) => `${check}: ${text}`);
   }
 }
 
@@ -173,24 +222,4 @@ function electionsBetween(
   const termOf = (views: readonly Topology[], unit: number) =>
     Math.max(...views.map((view) => view.units.find(({ id }) => id === unit)?.term ?? 0));
   return [...units].filter((unit) => termOf(after, unit) > termOf(before, unit)).length;
-}
-
-function gapsOf(
-  zones: readonly ZoneView[],
-  struck: Struck,
-  window: { readonly fromMs: number; readonly toMs: number },
-): Pick<RoundReport, 'text' | 'bitten' | 'affected' | 'failed' | 'zones'> {
-  const { text, affected, happened } = struck;
-  return {
-    text,
-    bitten: happened && affected.size > 0,
-    affected: affected.size,
-    failed: zones.reduce((sum, { failed }) => sum + failed, 0),
-    zones: zones.map(({ zone, asked }) => ({
-      zone,
-      lost: struck.lostZones.includes(zone),
-      gapMs: Math.round(longestGapMs(asked, affected, window)),
-      slowestMs: Math.round(slowestMs(asked, affected)),
-    })),
-  };
 }

@@ -1,9 +1,9 @@
 import type { EvenkeelClient } from '../../client/index.ts';
-import type { FailoverAccounts, Offer } from '../failover/accounts.ts';
+import { Told } from '../../live/checks/told.ts';
 import { Draw } from '../failover/draw.ts';
 import type { Asked } from '../failover/gaps.ts';
-import { Told } from '../failover/told.ts';
 import { openLoop } from '../open-loop.ts';
+import type { FailoverAccounts, Offer } from './accounts.ts';
 
 interface LoadOptions {
   readonly clients: readonly EvenkeelClient[];

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
+import { Checks, named } from '../../live/checks/told-checks.ts';
 import { isSettled, registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import { Views } from '../../live/checks/views.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
@@ -7,9 +8,8 @@ import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
-import { FailoverAccounts } from '../failover/accounts.ts';
-import { Checks, named } from '../failover/checks.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { FailoverAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';
 import { phaseOf, type RoomsReport, type Span, timelineOf } from './report.ts';
 import { Stays } from './stays.ts';

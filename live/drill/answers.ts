@@ -26,6 +26,6 @@ export function sameAnswers(requests: Requests): CheckResult {
   return resultOf(SAME_ANSWER, made, wrong);
 }
 
-function isAnswered(outcome: number): boolean {
+export function isAnswered(outcome: number): boolean {
   return outcome === Outcome.ok || outcome === Outcome.refused;
 }

@@ -37,10 +37,14 @@ export class LiveBooks {
     this.world = { topology: { units }, hosts };
   }
 
-  /** True if all books stand where they stood when they were opened. */
+  /** True if all copies stood at the same entry when they were opened, and still do. */
   get isQuiet(): boolean {
+    const first = this.world.hosts[0]!.server!.units;
     return this.world.hosts.every(({ server }) =>
-      server!.units.every(({ machine, books }) => books.index() === machine.index),
+      server!.units.every(
+        ({ machine, books }, i) =>
+          books.index() === machine.index && machine.index === first[i]!.machine.index,
+      ),
     );
   }
 

@@ -7,6 +7,7 @@ import { linksOf, serversOf, unitsLedBy } from '../../sim/plan/targets.ts';
 import { faultText } from '../../sim/plan/text.ts';
 import type { Views } from '../checks/views.ts';
 import type { LinkCount, LocalCluster } from '../cluster/local-cluster.ts';
+import { until } from '../until.ts';
 import { metBetween, rulesOf } from './links.ts';
 import type { Operator } from './operator.ts';
 import { Processes } from './processes.ts';
@@ -19,6 +20,8 @@ const TOGETHER_MS = 5;
  * in its time.
  */
 const LOOK_MS = 50;
+/** A drained zone must have given its leaders away by then. */
+const DRAIN_MS_MAX = 30_000;
 
 interface Begun extends ActiveFault {
   /** When the fault began. A process gets its signal after the links were set. */
@@ -41,7 +44,6 @@ export interface LiveFaultsOptions {
   readonly cluster: LocalCluster;
   readonly views: Views;
   readonly operator: Operator;
-  readonly faults: readonly TimedFault[];
   /** The time since the start of the load. */
   nowMs(): number;
   onFailure(text: string): void;
@@ -58,7 +60,6 @@ export class LiveFaults {
   readonly #options: LiveFaultsOptions;
   readonly #processes: Processes;
   readonly #begun: Begun[] = [];
-  readonly #byFault = new Map<TimedFault, Begun>();
   #active: readonly Begun[] = [];
   #rules = '[]';
 
@@ -67,40 +68,75 @@ export class LiveFaults {
     this.#processes = new Processes(options.cluster, (text) => options.onFailure(text));
   }
 
-  /** Comes back when the last fault has begun or ended, or when the signal is aborted. */
-  async run(signal: AbortSignal): Promise<void> {
-    const steps = stepsOf(this.#options.faults);
+  /**
+   * Begins and ends faults at their times. Comes back when the last one has begun or ended, or when
+   * the signal is aborted.
+   */
+  async run(faults: readonly TimedFault[], signal: AbortSignal): Promise<void> {
+    const steps = stepsOf(faults);
+    const begun = new Map<TimedFault, Begun>();
     for (let at = 0; at < steps.length && !signal.aborted; ) {
       const { atMs } = steps[at]!;
       const together = steps.slice(at).filter((step) => step.atMs <= atMs + TOGETHER_MS);
       at += together.length;
       await this.#until(atMs - LOOK_MS, signal);
-      const [counts] = await Promise.all([this.#counts(), this.#options.views.look()]);
+      const [counts] = await Promise.all([this.#counts(faults), this.#options.views.look()]);
       await this.#until(atMs, signal);
-      if (!signal.aborted) await this.#step(together, counts);
+      if (signal.aborted) return;
+      const beginning = together.filter(({ begins }) => begins).map(({ fault }) => fault);
+      for (const fault of beginning) begun.set(fault, this.#begin(fault.what, counts));
+      for (const { fault, begins } of together) if (!begins) this.#end(begun.get(fault)!, counts);
+      // Links are set first, so that nobody is told of the end of a process whose lines have gone.
+      await this.#derive();
+      for (const fault of beginning) void this.#act(begun.get(fault)!);
     }
   }
 
-  /** Ends all faults that still go on, so that every server is started and every link is whole. */
-  async heal(): Promise<void> {
-    const counts = await this.#counts();
-    for (const fault of this.#active) {
-      this.#count(fault, counts);
-      fault.endedMs = this.#options.nowMs();
-    }
-    this.#active = [];
+  /**
+   * Begins faults now, waits until they are in force, and ends them `forMs` later. With null they
+   * last until `heal`. A server that they ended has a new process at once, which is not yet ready.
+   */
+  async strike(faults: readonly Fault[], forMs: number | null): Promise<FaultSeen[]> {
+    const before = await this.#counts(faults.map((what) => ({ what })));
+    const begun = faults.map((what) => this.#begin(what, before));
     await this.#derive();
+    await Promise.all(begun.map((fault) => this.#act(fault)));
+    for (const { what, servers } of begun) if (what.kind === 'drain') await this.#drained(servers);
+    if (forMs !== null) {
+      await sleep(forMs);
+      await this.#endAll(begun);
+    }
+    return begun.map(seenOf);
+  }
+
+  /** Ends all faults that still go on, so that every server is started and every link is whole. */
+  heal(): Promise<void> {
+    return this.#endAll(this.#active);
   }
 
   /** The faults that have begun so far, in that order. */
   get seen(): FaultSeen[] {
-    return this.#begun.map((fault) => ({
-      atMs: fault.atMs,
-      endedMs: fault.endedMs,
-      text: faultText(fault.what, fault.servers),
-      bit: fault.met > 0,
-      unitsHit: fault.unitsHit,
-    }));
+    return this.#begun.map(seenOf);
+  }
+
+  async #endAll(faults: readonly Begun[]): Promise<void> {
+    const counts = await this.#counts(faults);
+    for (const fault of faults) this.#end(fault, counts);
+    await this.#derive();
+  }
+
+  /** Waits until other servers than these lead all units and the registry. */
+  async #drained(servers: readonly number[]): Promise<void> {
+    const { views } = this.#options;
+    await until(`server ${servers.join(', ')} to lead nothing`, DRAIN_MS_MAX, async () => {
+      const [view] = await views.look();
+      if (view === undefined) return false;
+      const leaders = [
+        view.registryLeaderServerId,
+        ...view.units.map(({ id }) => views.leaderOf(id)),
+      ];
+      return leaders.every((id) => id !== 0 && !servers.includes(id));
+    });
   }
 
   async #until(atMs: number, signal: AbortSignal): Promise<void> {
@@ -108,21 +144,7 @@ export class LiveFaults {
     if (waitMs > 0) await sleep(waitMs, null, { signal }).catch(() => {});
   }
 
-  /**
-   * Takes steps that come together. Links are set first, so that nobody is told of the end of a
-   * process whose lines have gone before.
-   */
-  async #step(steps: readonly Step[], counts: readonly LinkCount[]): Promise<void> {
-    const begun = steps
-      .filter(({ begins }) => begins)
-      .map(({ fault }) => this.#begin(fault, counts));
-    for (const { fault } of steps.filter(({ begins }) => !begins)) this.#end(fault, counts);
-    await this.#derive();
-    for (const fault of begun) this.#act(fault);
-  }
-
-  #begin(timed: TimedFault, countsBefore: readonly LinkCount[]): Begun {
-    const { what } = timed;
+  #begin(what: Fault, countsBefore: readonly LinkCount[]): Begun {
     const standing = standingOf(this.#options.cluster, this.#options.views);
     const servers = serversAt(what, (target) => serversOf(standing, target));
     const fault: Begun = {
@@ -137,14 +159,11 @@ export class LiveFaults {
       met: 0,
     };
     this.#begun.push(fault);
-    this.#byFault.set(timed, fault);
     this.#active = [...this.#active, fault];
     return fault;
   }
 
-  #end(timed: TimedFault, counts: readonly LinkCount[]): void {
-    const fault = this.#byFault.get(timed);
-    if (fault === undefined) return;
+  #end(fault: Begun, counts: readonly LinkCount[]): void {
     this.#count(fault, counts);
     fault.endedMs = this.#options.nowMs();
     this.#active = this.#active.filter((other) => other !== fault);
@@ -161,24 +180,23 @@ export class LiveFaults {
     return what.kind === 'drain' ? (this.#options.operator.drains.get(what.zone) ?? 0) : 0;
   }
 
-  #act(fault: Begun): void {
+  /** Sends a fault's signals. Comes back when its processes have ended or stand still. */
+  async #act(fault: Begun): Promise<void> {
     const { what, servers } = fault;
-    const met = () => {
-      fault.met += 1;
+    if (!('at' in what)) return;
+    fault.atMs = this.#options.nowMs();
+    const hit = async (id: number): Promise<boolean> => {
+      if (what.kind !== 'pause')
+        return this.#processes.end(id, what.kind === 'crash' ? 'SIGKILL' : 'SIGTERM');
+      const paused = await this.#processes.pause(id);
+      return what.swallows === true ? this.#processes.swallow(id) : paused;
     };
-    if ('at' in what) fault.atMs = this.#options.nowMs();
-    if (what.kind === 'crash') this.#processes.end(servers, 'SIGKILL', met);
-    if (what.kind === 'stop') this.#processes.end(servers, 'SIGTERM', met);
-    if (what.kind !== 'pause') return;
-    if (what.swallows !== true) this.#processes.pause(servers, met);
-    else void this.#swallow(servers, met);
-  }
-
-  /** Lets the servers' machines swallow connections, and starts their clients anew after that. */
-  async #swallow(servers: readonly number[], met: () => void): Promise<void> {
-    this.#processes.pause(servers, () => {});
-    for (const id of servers) if (await this.#processes.swallow(id)) met();
-    this.#options.restartClients(servers);
+    await Promise.all(
+      servers.map(async (id) => {
+        if (await hit(id)) fault.met += 1;
+      }),
+    );
+    if ('swallows' in what) this.#options.restartClients(servers);
   }
 
   async #derive(): Promise<void> {
@@ -195,10 +213,13 @@ export class LiveFaults {
    * Asks for the counts of all links. None if no fault is one of links, for each look costs the
    * servers a moment.
    */
-  async #counts(): Promise<readonly LinkCount[]> {
-    const { cluster, faults } = this.#options;
-    return faults.some(({ what }) => 'from' in what) ? cluster.linkCounts() : [];
+  async #counts(faults: readonly { readonly what: Fault }[]): Promise<readonly LinkCount[]> {
+    return faults.some(({ what }) => 'from' in what) ? this.#options.cluster.linkCounts() : [];
   }
+}
+
+function seenOf({ atMs, endedMs, what, servers, met, unitsHit }: Begun): FaultSeen {
+  return { atMs, endedMs, text: faultText(what, servers), bit: met > 0, unitsHit };
 }
 
 function stepsOf(faults: readonly TimedFault[]): Step[] {

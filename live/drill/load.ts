@@ -8,18 +8,20 @@ import {
 } from '../../client/index.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import { Accounts, CODE, LEDGER } from '../../sim/load/accounts.ts';
-import { SteadyArrivals } from '../../sim/load/arrivals.ts';
+import type { Arrivals } from '../../sim/load/arrivals.ts';
 import { STATEMENT_ROWS } from '../../sim/load/calls.ts';
 import { nearestFirst } from '../../sim/load/load.ts';
-import { Mix } from '../../sim/load/mix.ts';
+import type { Mix } from '../../sim/load/mix.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
 import { NO_STATUS, RequestKind, Requests } from '../../sim/load/requests.ts';
 import { Wire } from '../../sim/load/wire.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { LoadPlan, Plan } from '../../sim/plan/plan.ts';
 import { Random } from '../../sim/world/random.ts';
 import { ZONES } from '../../sim/world/topologies.ts';
+import type { Told } from '../checks/told.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { isAnswered } from './answers.ts';
 import { accountsOf, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
@@ -27,6 +29,16 @@ const ACCOUNTS_AT_ONCE = 4_096;
 /** The servers' code is compiled after so many transfers. */
 const WARM_UP_TRANSFERS = 10_000;
 const WARM_UP_IN_FLIGHT = 32;
+
+export interface LoadSetup extends Pick<Plan, 'seed' | 'units'> {
+  readonly load: Pick<LoadPlan, 'accounts' | 'patienceMs'>;
+}
+
+/** Says when requests fall due, and which. */
+export interface Traffic {
+  readonly arrivals: Arrivals;
+  readonly mix: Pick<Mix, 'next' | 'booked'>;
+}
 
 interface LoadClient {
   /** The zone's place in the list of all zones. */
@@ -36,43 +48,45 @@ interface LoadClient {
 }
 
 /**
- * Sends the simulator's load through real clients: the same requests with the same ids for the same
- * seed, each when it falls due. Every server has a client beside it, which goes on through the next
- * one when that server is away.
+ * Sends requests in the simulator's form through real clients, each when it falls due. Every server
+ * has a client beside it, which goes on through the next one when that server is away.
  */
 export class LiveLoad {
   readonly requests = new Requests();
   readonly accounts: Accounts;
   readonly wire: Wire;
   readonly #cluster: LocalCluster;
-  readonly #clients: readonly LoadClient[];
-  readonly #arrivals: SteadyArrivals;
-  readonly #mix: Mix;
-  /** This generator draws the client of each request. */
+  readonly #patienceMs: number | undefined;
+  /** This client has the default retry window, whatever that of the others is. */
+  readonly #patient: EvenkeelClient;
+  /** This generator draws the client of each request that names none. */
   readonly #random: Random;
-  #nextDueMs: number;
-  #nowMs: () => number = () => 0;
+  readonly #nowMs: () => number;
+  #clients: readonly LoadClient[] = [];
   #timer: NodeJS.Timeout | null = null;
   #unanswered = 0;
 
-  constructor(cluster: LocalCluster, plan: Plan) {
-    const { load, seed, units, durationMs } = plan;
+  constructor(
+    cluster: LocalCluster,
+    { load, seed, units }: LoadSetup,
+    patient: EvenkeelClient,
+    nowMs: () => number,
+  ) {
     this.accounts = new Accounts(load.accounts, units);
     this.wire = new Wire(this.requests, this.accounts, 0, seed);
-    this.#arrivals = new SteadyArrivals(new Random(seed, 'arrivals'), load.perSecond, durationMs);
-    this.#mix = new Mix(plan, this.accounts, this.requests);
     this.#random = new Random(seed, 'clients');
     this.#cluster = cluster;
-    this.#clients = clientsOf(cluster);
-    this.#nextDueMs = this.#arrivals.next();
+    this.#patienceMs = load.patienceMs;
+    this.#patient = patient;
+    this.#nowMs = nowMs;
+    this.replaceClients();
   }
 
   async createAccounts(): Promise<void> {
     const { count } = this.accounts;
-    const client = this.#clients[0]!.client.current;
     for (let from = 0; from < count; from += ACCOUNTS_AT_ONCE) {
       const accounts = accountsOf(this.accounts, from, Math.min(count, from + ACCOUNTS_AT_ONCE));
-      const refused = (await client.createAccounts(accounts)).find(({ ok }) => !ok);
+      const refused = (await this.#patient.createAccounts(accounts)).find(({ ok }) => !ok);
       if (refused !== undefined) throw new Error(`an account was refused: ${refused.status}`);
     }
   }
@@ -97,10 +111,21 @@ export class LiveLoad {
     await Promise.all(all.map(({ client }) => ask(client.current)));
   }
 
-  /** Starts the load, whose times are those of `nowMs`. */
-  start(nowMs: () => number): void {
-    this.#nowMs = nowMs;
-    this.#tick();
+  /** Sends the traffic until it ends or `stop` is called. */
+  start({ arrivals, mix }: Traffic): void {
+    let dueMs = arrivals.next();
+    const tick = () => {
+      for (; dueMs <= this.#nowMs(); dueMs = arrivals.next()) this.#add(mix, dueMs);
+      if (dueMs === Number.POSITIVE_INFINITY) return;
+      this.#timer = setTimeout(tick, Math.max(0, dueMs - this.#nowMs()));
+    };
+    tick();
+  }
+
+  /** Closes all clients and makes new ones, each of which starts at its own server. */
+  replaceClients(): void {
+    this.close();
+    this.#clients = clientsOf(this.#cluster, this.#patienceMs);
   }
 
   /**
@@ -129,25 +154,63 @@ export class LiveLoad {
     for (const { client } of this.#clients) client.close();
   }
 
-  #tick(): void {
-    while (this.#nextDueMs <= this.#nowMs()) {
-      this.#add(this.#nextDueMs);
-      this.#nextDueMs = this.#arrivals.next();
-    }
-    if (this.#nextDueMs === Number.POSITIVE_INFINITY) return;
-    const waitMs = Math.max(0, this.#nextDueMs - this.#nowMs());
-    this.#timer = setTimeout(() => this.#tick(), waitMs);
+  /**
+   * Sends the requests from row `from` on again that their clients gave up, to learn their outcome.
+   * Gives how many were answered, and the errors of the others.
+   */
+  async resolve(from: number): Promise<{ resolved: number; errors: string[] }> {
+    const { requests } = this;
+    const rows = this.rows(from).filter((row) => !isAnswered(requests.outcome[row]!));
+    const errors: string[] = [];
+    const ask = async (row: number): Promise<void> => {
+      try {
+        const outcome = await this.#ask(row, this.#patient);
+        requests.outcome[row] = outcome;
+      } catch (error) {
+        errors.push(`${this.#transfers(row)[0]?.id} can't be settled: ${(error as Error).message}`);
+      }
+    };
+    await Promise.all(rows.map(ask));
+    return { resolved: rows.length - errors.length, errors };
   }
 
-  #add(dueMs: number): void {
-    const request = this.#mix.next(dueMs);
-    const number = this.#random.below(this.#clients.length);
+  /** Names a transfer and the status that its client was told. */
+  answerText(row: number): string {
+    const status = Object.keys(STATUSES).find(
+      (name) => STATUSES[name] === this.requests.status[row],
+    );
+    return `${this.#transfers(row)[0]?.id} was ${status}`;
+  }
+
+  /** Lists the rows of the requests from row `from` on. */
+  rows(from: number): number[] {
+    return Array.from({ length: this.requests.count - from }, (_, i) => from + i);
+  }
+
+  /** Notes the answers from row `from` on, which must be to plain transfers, and gives their ids. */
+  tell(told: Told, from: number): bigint[] {
+    const { outcome, timestampLo, timestampHi } = this.requests;
+    const answered = this.rows(from).filter((row) => isAnswered(outcome[row]!));
+    return answered.map((row) => {
+      const transfer = this.#transfers(row)[0]!;
+      const timestamp = (BigInt(timestampHi[row]!) << 32n) | BigInt(timestampLo[row]!);
+      told.note(transfer, { ok: outcome[row] === Outcome.ok, timestamp });
+      return transfer.id;
+    });
+  }
+
+  #add(mix: Traffic['mix'], dueMs: number): void {
+    const request = mix.next(dueMs);
+    const number = request.client ?? this.#random.below(this.#clients.length);
     const { zone, client } = this.#clients[number]!;
     const unit = this.accounts.unitOf[request.debit]!;
     const row = this.requests.add(request, dueMs, unit, number, zone);
     this.#unanswered += 1;
     this.#ask(row, client.current).then(
-      (outcome) => this.#settle(row, outcome),
+      (outcome) => {
+        this.#settle(row, outcome);
+        if (outcome === Outcome.ok) mix.booked(row);
+      },
       (error: ClientError) => {
         // A request that was under way when the run ended stays open.
         if (error.code === 'closed') return;
@@ -203,12 +266,12 @@ export class LiveLoad {
   #settle(row: number, outcome: number): void {
     this.requests.outcome[row] = outcome;
     this.requests.answeredMs[row] = this.#nowMs();
-    if (outcome === Outcome.ok) this.#mix.booked(row);
     this.#unanswered -= 1;
   }
 }
 
-function clientsOf({ servers }: LocalCluster): LoadClient[] {
+function clientsOf({ servers }: LocalCluster, retryWindowMs: number | undefined): LoadClient[] {
+  const settings = retryWindowMs === undefined ? {} : { retryWindowMs };
   const zones = ZONES.map((zone) => ({ ...zone, leaderWeight: 0 }));
   return servers.map(({ id, zone: name }) => {
     const zone = zones.findIndex((candidate) => candidate.name === name);
@@ -216,6 +279,6 @@ function clientsOf({ servers }: LocalCluster): LoadClient[] {
     const addresses = nearestFirst({ zones, servers }, zone, place).map(
       (near) => servers.find((server) => server.id === near)!.address,
     );
-    return { zone, client: new RestartableClient(addresses) };
+    return { zone, client: new RestartableClient(addresses, settings) };
   });
 }

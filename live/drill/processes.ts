@@ -19,25 +19,17 @@ export class Processes {
     this.#onFailure = onFailure;
   }
 
-  /** Ends processes, and tells `done` of each that the signal has ended. */
-  end(servers: readonly number[], signal: 'SIGKILL' | 'SIGTERM', done: () => void): void {
-    for (const id of servers) {
-      const ending = endProcess(this.#cluster, id, signal).then((ended) => {
-        if (ended) done();
-      });
-      this.#ending.set(id, ending);
-    }
+  /** Ends a server's process. True if the signal ended it. */
+  end(id: number, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
+    const ending = endProcess(this.#cluster, id, signal);
+    this.#ending.set(id, ending);
+    return ending;
   }
 
-  /** Pauses processes, and tells `done` of each that the kernel shows as stopped. */
-  pause(servers: readonly number[], done: () => void): void {
-    for (const id of servers) {
-      if (this.#cluster.server(id).pid === null) continue;
-      this.#paused.add(id);
-      void pauseProcess(this.#cluster, id).then((paused) => {
-        if (paused) done();
-      });
-    }
+  /** Pauses a server's process. True once the kernel shows it as stopped. */
+  pause(id: number): Promise<boolean> {
+    if (this.#cluster.server(id).pid !== null) this.#paused.add(id);
+    return pauseProcess(this.#cluster, id);
   }
 
   /**

@@ -1,12 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { preferredLeader } from '../../server/core/topology.ts';
 import { type CheckResult, LIVENESS } from '../../sim/check/index.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
 import { TOPOLOGIES, WEIGHTS, ZONES } from '../../sim/world/topologies.ts';
 import { areLevel, type Views } from '../checks/views.ts';
-import type { LocalCluster } from '../cluster/local-cluster.ts';
-import type { LiveLoad } from './load.ts';
-import type { Operator } from './operator.ts';
+import type { Engine, Setup } from './engine.ts';
 
 const POLL_MS = 50;
 /**
@@ -14,7 +11,6 @@ const POLL_MS = 50;
  * themselves.
  */
 const EXPIRED_MS = 9_000;
-const ANSWERED = 'all requests answered';
 const READY_SECONDS = 60;
 /** These bounds are those of sim/check/settle.ts. */
 const LED_SECONDS = 10;
@@ -23,52 +19,46 @@ const SETTLED_SECONDS = 60;
 const HOME_SECONDS = 20;
 const HOME_SECONDS_A_UNIT = 0.5;
 
-export interface Settling {
-  readonly plan: Plan;
-  readonly cluster: LocalCluster;
-  readonly load: LiveLoad;
-  readonly views: Views;
-  readonly operator: Operator;
-  nowMs(): number;
-}
+const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const;
+export type Goal = (typeof GOALS)[number];
 
 /**
  * Waits until a cluster whose load has ended and whose faults are healed is as it should be; names
  * what was not within its bound.
  */
-export async function settle(run: Settling): Promise<CheckResult> {
-  const { plan, cluster, load, views } = run;
+export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promise<CheckResult> {
+  const { setup: plan, cluster, load, views } = run;
   const units = Array.from({ length: plan.units }, (_, i) => i + 1);
   const { length: servers } = cluster.servers;
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * plan.units;
   let answeredMs = Number.POSITIVE_INFINITY;
-  const steps = [
-    {
+  const steps: Record<Goal, { what: string; seconds: number; done: () => boolean }> = {
+    ready: {
       what: 'all servers ready',
       seconds: READY_SECONDS,
       done: () => cluster.servers.every(({ state }) => state === 'ready'),
     },
-    {
+    restored: {
       what: 'no zone drained any more',
       seconds: ANSWERED_SECONDS,
       done: () => run.operator.isDone,
     },
-    {
+    led: {
       what: 'all units led',
       seconds: LED_SECONDS,
       done: () => units.every((unit) => views.leaderOf(unit) !== 0),
     },
-    {
-      what: ANSWERED,
+    answered: {
+      what: 'all requests answered',
       seconds: ANSWERED_SECONDS,
       done: () => load.unanswered === 0,
     },
-    {
+    home: {
       what: 'all leaders home',
       seconds: homeSeconds,
-      done: () => leadersAreHome(plan, views),
+      done: () => unitsAway(plan, views).length === 0,
     },
-    {
+    equal: {
       what: 'all books equal',
       seconds: SETTLED_SECONDS,
       done: () =>
@@ -76,27 +66,23 @@ export async function settle(run: Settling): Promise<CheckResult> {
         views.all.length === servers &&
         areLevel(views.all),
     },
-  ];
+  };
   const findings: { check: string; text: string }[] = [];
-  for (const { what, seconds, done } of steps) {
+  for (const goal of goals) {
+    const { what, seconds, done } = steps[goal];
     const endMs = run.nowMs() + seconds * 1_000;
     while (!done() && run.nowMs() < endMs) {
       await sleep(POLL_MS);
       await views.look();
     }
     if (!done()) findings.push({ check: LIVENESS, text: `not within ${seconds} s: ${what}` });
-    if (what === ANSWERED) answeredMs = run.nowMs();
+    if (goal === 'answered') answeredMs = run.nowMs();
   }
-  return { findings, made: steps.length };
-}
-
-/** True if every unit is led by the server that should lead it. */
-export function leadersAreHome(plan: Plan, views: Views): boolean {
-  return unitsAway(plan, views).length === 0;
+  return { findings, made: goals.length };
 }
 
 /** Lists the units that no server leads, or another one than should. */
-export function unitsAway(plan: Plan, views: Views): number[] {
+export function unitsAway(plan: Setup, views: Views): number[] {
   const weights = WEIGHTS[plan.weights];
   const zones = ZONES.map((zone, i) => ({ ...zone, leaderWeight: weights[i]! }));
   const servers = TOPOLOGIES[plan.topology];

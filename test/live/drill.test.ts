@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { serversIn } from './support/processes.ts';
 
-const BUDGET_MS = 150_000;
+/** A busy machine takes minutes to start the servers and warm them up. */
+const BUDGET_MS = 360_000;
 /** How fast they are depends on the machine; all else must hold on any. */
 const TIMED = ['availability', 'answered within 2 s', 'recovery time'];
 
@@ -15,10 +17,10 @@ test(
     const dataDir = tempFolder(onTestFinished);
     const page = join(dataDir, 'page.html');
     const flags = ['--duration', '8s', '--rate', '200', '--json', '--report', page];
-    const { code, stdout, stderr } = await run(onTestFinished, [
-      ...['drill', 'live', 'server-crash', '--keep', join(dataDir, 'servers')],
-      ...flags,
-    ]);
+    const args = ['drill', 'live', 'server-crash', '--keep', join(dataDir, 'servers'), ...flags];
+    // Leaders go home only to servers that have not stalled lately.
+    const env = { EVENKEEL_CONSENSUS_STALL_MS: String(TOLERANT.stallMs) };
+    const { code, stdout, stderr } = await run(onTestFinished, args, env);
     expect(stdout.trimEnd().split('\n'), stderr).toHaveLength(1);
     const line = JSON.parse(stdout) as {
       checks: { check: string; measured: string; pass: boolean }[];

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { FailoverAccounts } from '../../bench/failover/accounts.ts';
-import { Checks } from '../../bench/failover/checks.ts';
+import { FailoverAccounts } from '../../bench/rooms/accounts.ts';
 import { SteadyLoad } from '../../bench/rooms/load.ts';
 import { accountId } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
+import { Checks } from '../../live/checks/told-checks.ts';
 import { unitPlaces } from '../../live/checks/unit-places.ts';
 import { Views } from '../../live/checks/views.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';

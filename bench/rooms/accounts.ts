@@ -1,6 +1,6 @@
 import { AccountFlag, type EvenkeelClient, id, type NewTransfer } from '../../client/index.ts';
 import { accountsByUnit, LEDGER, refuseNone } from '../accounts.ts';
-import type { Draw } from './draw.ts';
+import type { Draw } from '../failover/draw.ts';
 
 const CODE = 1;
 const ACCOUNTS_PER_UNIT = 8;

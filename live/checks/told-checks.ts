@@ -1,13 +1,12 @@
 import type { EvenkeelClient, Transfer } from '../../client/index.ts';
-import { verifyFiles } from '../../live/checks/books-files.ts';
-import { checkBooks } from '../../live/checks/check-books.ts';
-import { loneClientsOf } from '../../live/cluster/clients.ts';
-import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import type { Draw } from './draw.ts';
+import { loneClientsOf } from '../cluster/clients.ts';
+import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { verifyFiles } from './books-files.ts';
+import { checkBooks } from './check-books.ts';
 import type { Told } from './told.ts';
 
 const IDS_AT_ONCE = 4_000;
-/** Each round asks once more for so many acknowledged transfers. */
+/** About this many acknowledged transfers are asked for once more. */
 const ASKED_AGAIN = 20;
 /** This many faults are named; the others are counted. */
 const NAMED_MAX = 5;
@@ -39,18 +38,19 @@ export class Checks {
   }
 
   /** Checks that some transfers get the same answer when they are asked for once more. */
-  async askAgain(ids: readonly bigint[], draw: Draw): Promise<string[]> {
+  async askAgain(ids: readonly bigint[]): Promise<string[]> {
     const { acknowledged } = this.#told;
     const known = ids.filter((id) => acknowledged.has(id));
-    if (known.length === 0) return [];
+    const every = Math.ceil(known.length / ASKED_AGAIN);
     const wrong: string[] = [];
-    const ask = async (id: bigint): Promise<void> => {
+    const ask = async (id: bigint, i: number): Promise<void> => {
       const { transfer, timestamp } = acknowledged.get(id)!;
-      const { status, timestamp: again } = await draw.pick(this.#clients).transfer(transfer);
+      const client = this.#clients[i % this.#clients.length]!;
+      const { status, timestamp: again } = await client.transfer(transfer);
       if (status === 'exists' && again === timestamp) return;
       wrong.push(`${id}, asked again, was ${status} at ${again}, first booked at ${timestamp}`);
     };
-    await Promise.all(Array.from({ length: ASKED_AGAIN }, () => ask(draw.pick(known))));
+    await Promise.all(known.filter((_, i) => i % every === 0).map(ask));
     return wrong;
   }
 

@@ -6,7 +6,7 @@ export interface Acknowledged {
   readonly timestamp: bigint;
 }
 
-/** Keeps what the clients were told over all rounds, to compare it with what the ledger holds. */
+/** Keeps what the clients were told, to compare it with what the ledger holds. */
 export class Told {
   /** The acknowledged transfers by id, in the order of their answers. */
   readonly acknowledged = new Map<bigint, Acknowledged>();
@@ -14,10 +14,8 @@ export class Told {
   readonly refused = new Set<bigint>();
   /** The debits and credits of every account by its acknowledged transfers. */
   readonly sums = new Map<bigint, { debits: bigint; credits: bigint }>();
-  /** Counts transfers that a client gave up and whose answer was fetched afterwards. */
-  unknownResolved = 0;
 
-  note(transfer: NewTransfer, result: TransferResult): void {
+  note(transfer: NewTransfer, result: Pick<TransferResult, 'ok' | 'timestamp'>): void {
     if (!result.ok) {
       this.refused.add(transfer.id);
       return;

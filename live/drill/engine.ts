@@ -1,0 +1,122 @@
+import type { Finding } from '../../sim/check/checker.ts';
+import {
+  type CheckResult,
+  LIVENESS,
+  noGoingBack,
+  oneLeader,
+  Watch,
+} from '../../sim/check/index.ts';
+import type { Plan } from '../../sim/plan/plan.ts';
+import { TOPOLOGIES, WEIGHTS, ZONES } from '../../sim/world/topologies.ts';
+import { Views } from '../checks/views.ts';
+import { clientsOf } from '../cluster/clients.ts';
+import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { type WithClusterOptions, withCluster } from '../cluster/with-cluster.ts';
+import { LiveFaults } from './faults.ts';
+import { LiveLoad, type LoadSetup } from './load.ts';
+import { Operator } from './operator.ts';
+import { watchView } from './standing.ts';
+
+/** Each server is asked so often how it stands. */
+const LOOK_MS = 100;
+/** A server that does not say by then how it stands is left out. */
+const ANSWER_MS_MAX = 400;
+const IMPATIENT = {
+  retryWindowMs: ANSWER_MS_MAX,
+  stallTimeoutMs: ANSWER_MS_MAX,
+  silenceTimeoutMs: ANSWER_MS_MAX,
+};
+export const NO_SERVER_BREAKS = 'no server breaks';
+
+/** The part of a plan that describes the cluster, the accounts and the clients. */
+export type Setup = LoadSetup & Pick<Plan, 'topology' | 'weights'>;
+
+export type EngineOptions = Pick<WithClusterOptions, 'dataDir' | 'command' | 'signal' | 'onWait'>;
+
+/** Starts real servers for `work`, and stops them however it ends. */
+export function withEngine<T>(
+  setup: Setup,
+  options: EngineOptions,
+  work: (engine: Engine) => Promise<T>,
+): Promise<T> {
+  const servers = TOPOLOGIES[setup.topology];
+  const cluster: WithClusterOptions = {
+    ...options,
+    units: setup.units,
+    zones: 3,
+    serversPerZone: ZONES.map(({ name }) => servers.filter(({ zone }) => zone === name).length),
+    leaderWeights: WEIGHTS[setup.weights],
+    // The plans are about units in which all servers vote.
+    ...(servers.length >= 5 && { overrides: { copies: 5 } }),
+    drill: true,
+  };
+  return withCluster(cluster, async (created) => {
+    const engine = new Engine(setup, created);
+    await created.start();
+    engine.views.poll(LOOK_MS);
+    return work(engine);
+  });
+}
+
+/**
+ * Holds the load, the faults and the findings of a run on real processes. `drill live` plays one
+ * timed plan on it, `bench failover` one round after another.
+ */
+export class Engine {
+  readonly setup: Setup;
+  readonly cluster: LocalCluster;
+  readonly views: Views;
+  readonly load: LiveLoad;
+  readonly operator: Operator;
+  readonly faults: LiveFaults;
+  readonly findings: Finding[] = [];
+  readonly checksMade: Record<string, number> = {};
+  readonly #watch = new Watch();
+  #startMs = performance.now();
+
+  constructor(setup: Setup, cluster: LocalCluster) {
+    const client = clientsOf(cluster)[0]!;
+    const nowMs = () => this.nowMs();
+    this.setup = setup;
+    this.cluster = cluster;
+    this.views = new Views(cluster, IMPATIENT, (view, pid) => watchView(this.#watch, view, pid));
+    this.load = new LiveLoad(cluster, setup, client, nowMs);
+    this.operator = new Operator(client);
+    this.faults = new LiveFaults({
+      cluster,
+      views: this.views,
+      operator: this.operator,
+      nowMs,
+      onFailure: (text) => this.findings.push({ check: LIVENESS, text }),
+      restartClients: (servers) => this.load.restartClients(servers),
+    });
+    cluster.once('stopping', () => {
+      this.operator.close();
+      this.load.close();
+    });
+    cluster.on('exit', ({ id, asked, code, signal }) => {
+      const how = signal ?? `code ${code}`;
+      if (!asked) this.findings.push({ check: NO_SERVER_BREAKS, text: `server ${id}: ${how}` });
+    });
+  }
+
+  /** Requests and faults are timed by this clock. */
+  nowMs(): number {
+    return performance.now() - this.#startMs;
+  }
+
+  resetClock(): void {
+    this.#startMs = performance.now();
+  }
+
+  /** Checks what the servers have said of themselves so far. */
+  checkSeen(): void {
+    for (const checker of [oneLeader, noGoingBack])
+      this.made(checker.name, checker.check({ watch: this.#watch }));
+  }
+
+  made(name: string, { findings, made }: CheckResult): void {
+    this.findings.push(...findings);
+    this.checksMade[name] = made;
+  }
+}
