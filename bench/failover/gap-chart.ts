@@ -1,4 +1,6 @@
 import { msText, timeText } from '../../sim/report/html/figure-text.ts';
+import { logScale, type Scale } from '../../sim/report/html/scales.ts';
+import { element, line, path, svg, text, titled, xAxis } from '../../sim/report/html/svg.ts';
 import { FAULT_KINDS } from './plan.ts';
 import { gapsOf, type RoundReport, spread } from './report.ts';
 
@@ -21,74 +23,60 @@ const CLIENTS = [
     lost: false,
     name: 'worst client whose zone stood',
     offsetY: 11,
-    mark: (x: number, y: number) => `<circle class="stood" cx="${x}" cy="${y}" r="4"/>`,
+    mark: (x: number, y: number) => element('circle', { class: 'stood', cx: x, cy: y, r: 4 }),
   },
   {
     lost: true,
     name: 'worst client of a zone that was hit',
     offsetY: 27,
-    mark: (x: number, y: number) => `<path class="hit" d="M${x} ${y - 5}l5 5-5 5-5-5z"/>`,
+    mark: (x: number, y: number) => path('hit', `M${x} ${y - 5}l5 5-5 5-5-5z`),
   },
 ] as const;
 
-interface GapAxis {
-  readonly ticksMs: readonly number[];
-  readonly x: (ms: number) => number;
-}
-
 /** Draws a row for each kind of fault, and in it the gaps of each of these rounds. */
 export function gapChart(rounds: readonly RoundReport[]): string {
-  const axis = axisFor(CLIENTS.flatMap(({ lost }) => gapsOf(rounds, lost)));
+  const scale = scaleFor(CLIENTS.flatMap(({ lost }) => gapsOf(rounds, lost)));
   const rows = FAULT_KINDS.map((kind) => rounds.filter((round) => round.kind === kind))
     .filter((ofKind) => ofKind.length > 0)
-    .map((ofKind, i) => row(ofKind, axis, LEGEND_HEIGHT + i * ROW_HEIGHT));
+    .map((ofKind, i) => row(ofKind, scale, LEGEND_HEIGHT + i * ROW_HEIGHT));
   const bottom = LEGEND_HEIGHT + rows.length * ROW_HEIGHT;
-  const grid = axis.ticksMs.map((ms) => {
-    const x = axis.x(ms);
-    return `<path class="grid" d="M${x} ${LEGEND_HEIGHT}V${bottom}"/>
-<text x="${x}" y="${bottom + 15}" text-anchor="middle">${timeText(ms)}</text>`;
-  });
-  return `<svg viewBox="0 0 ${WIDTH} ${bottom + 20}" role="img"
-aria-label="The gaps of each round, by fault. The tables of this page hold the figures.">
-${legend()}${grid.join('')}${rows.join('\n')}</svg>`;
+  const label = 'The gaps of each round, by fault. The tables of this page hold the figures.';
+  const grid = xAxis(scale, timeText, LEGEND_HEIGHT, bottom);
+  return svg(WIDTH, bottom + 20, { 'aria-label': label }, [legend(), grid, ...rows]);
 }
 
-/** The axis is logarithmic, and has as many decades as the gaps need. */
-function axisFor(gapsMs: readonly number[]): GapAxis {
-  const decade = (ms: number) => Math.log10(Math.max(ms, 1));
-  const low = Math.floor(decade(Math.min(100, ...gapsMs)));
-  const high = Math.ceil(decade(Math.max(1_000, ...gapsMs)));
-  const powers = Array.from({ length: high - low }, (_, i) => 10 ** (low + i));
-  return {
-    ticksMs: [...powers.flatMap((ms) => [ms, 2 * ms, 5 * ms]), 10 ** high],
-    x: (ms) => Math.round(LEFT + ((decade(ms) - low) / (high - low)) * (WIDTH - LEFT - RIGHT)),
-  };
+/** The scale has as many decades as the gaps need, with ticks at 1, 2 and 5. */
+function scaleFor(gapsMs: readonly number[]): Scale {
+  const [min, max] = [Math.max(1, Math.min(100, ...gapsMs)), Math.max(1_000, ...gapsMs)];
+  const { at, ticks } = logScale(min, max, LEFT, WIDTH - RIGHT);
+  return { at, ticks: ticks.flatMap((ms) => [ms, 2 * ms, 5 * ms]).slice(0, -2) };
 }
 
-function row(rounds: readonly RoundReport[], { x }: GapAxis, top: number): string {
+function row(rounds: readonly RoundReport[], { at }: Scale, top: number): string {
   const marks = CLIENTS.flatMap(({ lost, offsetY, mark }) => {
     const medianMs = spread(gapsOf(rounds, lost))?.p50;
     if (medianMs === undefined) return [];
     const y = top + offsetY;
     const gaps = rounds.flatMap((round) =>
-      gapsOf([round], lost).map(
-        (ms) => `<g><title>round ${round.number}: ${msText(ms)}</title>${mark(x(ms), y)}</g>`,
+      gapsOf([round], lost).map((ms) =>
+        titled(`round ${round.number}: ${msText(ms)}`, mark(at(ms), y)),
       ),
     );
-    return [medianMark(x(medianMs), y), ...gaps];
+    return [medianMark(at(medianMs), y), ...gaps];
   });
-  return `<text class="panel" x="0" y="${top + ROW_HEIGHT / 2 + 4}">${rounds[0]!.kind}</text>
-<path class="grid" d="M0 ${top + ROW_HEIGHT}H${WIDTH - RIGHT}"/>${marks.join('')}`;
+  const name = text('panel', 0, top + ROW_HEIGHT / 2 + 4, rounds[0]!.kind);
+  const bottom = top + ROW_HEIGHT;
+  return name + line('grid', 0, bottom, WIDTH - RIGHT, bottom) + marks.join('');
 }
 
 function legend(): string {
   const entries = [...CLIENTS, { name: 'median', mark: medianMark }].map(({ name, mark }, i) => {
     const x = LEFT + 5 + i * LEGEND_STEP;
-    return `${mark(x, 12)}<text x="${x + 11}" y="16">${name}</text>`;
+    return mark(x, 12) + text('', x + 11, 16, name);
   });
   return entries.join('');
 }
 
 function medianMark(x: number, y: number): string {
-  return `<path class="median" d="M${x} ${y - 7}v14"/>`;
+  return line('median', x, y - 7, x, y + 7);
 }

@@ -1,4 +1,6 @@
 import { escaped } from '../../sim/report/html/escape.ts';
+import { linear } from '../../sim/report/html/scales.ts';
+import { path, rect, svg, text } from '../../sim/report/html/svg.ts';
 import { figure } from './tables.ts';
 
 export const CHART_STYLE = `
@@ -25,21 +27,22 @@ export interface Bar {
 export function barChart(caption: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
   const endOf = ({ whole, range }: Bar) => range?.max ?? whole;
-  const scale = (WIDTH - LEFT - RIGHT) / (Math.max(...bars.map(endOf)) || 1);
-  const x = (value: number) => LEFT + Math.ceil(value * scale);
+  const at = linear(0, Math.max(...bars.map(endOf)) || 1, LEFT, WIDTH - RIGHT);
+  // The smallest bar can still be seen.
+  const x = (value: number) => (value > 0 ? Math.max(LEFT + 1, at(value)) : LEFT);
   const rows = bars.map((bar, i) => {
     const { name, part, whole, range } = bar;
     const y = (i + 0.5) * ROW_HEIGHT;
     const kind = bar.isOwn ? 'own' : 'peer';
-    const box = (value: number) => `d="M${LEFT} ${y - 8}H${x(value)}v16H${LEFT}z"`;
-    const whisker = range
-      ? `<path class="range" d="M${x(range.min)} ${y - 4}v8m0-4H${x(range.max)}m0-4v8"/>`
-      : '';
-    return `<text class="panel" y="${y + 4}">${escaped(name)}</text>
-<path class="${kind} pale" ${box(whole)}/><path class="${kind}" ${box(part)}/>${whisker}
-<text x="${x(endOf(bar)) + 6}" y="${y + 4}">${figure(part)} / ${figure(whole)}</text>`;
+    return [
+      text('panel', 0, y + 4, name),
+      rect(`${kind} pale`, LEFT, y - 8, x(whole) - LEFT, 16),
+      rect(kind, LEFT, y - 8, x(part) - LEFT, 16),
+      range ? path('range', `M${x(range.min)} ${y - 4}v8m0-4H${x(range.max)}m0-4v8`) : '',
+      text('', x(endOf(bar)) + 6, y + 4, `${figure(part)} / ${figure(whole)}`),
+    ].join('');
   });
+  const label = { 'aria-label': `${caption}. The table holds the figures.` };
   return `<figure><figcaption>${escaped(caption)}</figcaption>
-<svg viewBox="0 0 ${WIDTH} ${bars.length * ROW_HEIGHT}" role="img"
-aria-label="${escaped(caption)}. The table holds the figures.">${rows.join('\n')}</svg></figure>`;
+${svg(WIDTH, bars.length * ROW_HEIGHT, label, rows)}</figure>`;
 }

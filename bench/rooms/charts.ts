@@ -1,5 +1,6 @@
-import { escaped } from '../../sim/report/html/escape.ts';
 import { timeText } from '../../sim/report/html/figure-text.ts';
+import { logScale, type TimeScale, timeScale } from '../../sim/report/html/scales.ts';
+import { element, line, rect, svg, text, titled, yAxis } from '../../sim/report/html/svg.ts';
 import type { Figures, RoomsReport, Span } from './report.ts';
 
 export const CHART_STYLE = `
@@ -24,37 +25,34 @@ const LATENCY_HEIGHT = 220;
 /** Both charts have the same axis of time, with the phases behind it. */
 class Frame {
   readonly #phases: RoomsReport['phases'];
-  readonly span: Span;
+  /** Its labels count from the start of the first phase. */
+  readonly #time: TimeScale;
+  readonly fromMs: number;
 
   constructor({ phases }: RoomsReport) {
     this.#phases = phases;
-    this.span = { fromMs: phases[0]!.fromMs, toMs: phases.at(-1)!.toMs };
+    this.fromMs = phases[0]!.fromMs;
+    this.#time = timeScale(0, phases.at(-1)!.toMs - this.fromMs, LEFT, WIDTH - RIGHT);
   }
 
   x(atMs: number): number {
-    const { fromMs, toMs } = this.span;
-    const share = Math.min(1, Math.max(0, (atMs - fromMs) / (toMs - fromMs)));
-    return Math.round((LEFT + share * (WIDTH - LEFT - RIGHT)) * 10) / 10;
+    return this.#time.at(atMs - this.fromMs);
   }
 
-  box(kind: string, { fromMs, toMs }: Span, y: number, height: number, title = ''): string {
-    const width = (this.x(toMs) - this.x(fromMs)).toFixed(1);
-    return `<rect class="${kind}" x="${this.x(fromMs)}" y="${y}" width="${width}" height="${height}"><title>${escaped(title)}</title></rect>`;
+  box(kind: string, { fromMs, toMs }: Span, y: number, height: number, title: string): string {
+    return titled(title, rect(kind, this.x(fromMs), y, this.x(toMs) - this.x(fromMs), height));
   }
 
-  svg(label: string, height: number, parts: readonly string[]): string {
+  svg(name: string, height: number, parts: readonly string[]): string {
     const phases = this.#phases.map((phase, i) => {
-      const middle = this.x((phase.fromMs + phase.toMs) / 2);
       const shade = i % 2 === 1 ? this.box('moving', phase, 0, TOP + height, phase.name) : '';
-      return `${shade}<text class="panel" x="${middle}" y="14" text-anchor="middle">${escaped(phase.name)}</text>`;
+      return (
+        shade + text('panel', this.x((phase.fromMs + phase.toMs) / 2), 14, phase.name, 'middle')
+      );
     });
-    const seconds = (this.span.toMs - this.span.fromMs) / 1_000;
-    const step = [1, 2, 5, 10, 30, 60, 300].find((one) => seconds / one <= 14) ?? 1_800;
-    const ticks = Array.from({ length: Math.floor(seconds / step) + 1 }, (_, i) => {
-      const x = this.x(this.span.fromMs + i * step * 1_000);
-      return `<text x="${x}" y="${TOP + height + 15}" text-anchor="middle">${i * step} s</text>`;
-    });
-    return `<svg viewBox="0 0 ${WIDTH} ${TOP + height + AXIS}" role="img" aria-label="${label}">${[...phases, ...ticks, ...parts].join('')}</svg>`;
+    const { ticks, at, label } = this.#time;
+    const times = ticks.map((ms) => text('', at(ms), TOP + height + 15, label(ms), 'middle'));
+    return svg(WIDTH, TOP + height + AXIS, { 'aria-label': name }, [...phases, ...times, ...parts]);
   }
 }
 
@@ -66,11 +64,11 @@ export function staysChart(report: RoomsReport): string {
   const top = (unit: number) => TOP + (unit - 1) * block;
   const labels = Array.from({ length: units }, (_, i) => {
     const y = top(i + 1);
-    const lanes = servers.map(
-      ({ zone }, lane) =>
-        `<text class="lane" x="${LEFT - 5}" y="${y + lane * LANE + 8}" text-anchor="end">${escaped(zone)}</text>`,
+    const lanes = servers.map(({ zone }, lane) =>
+      text('lane', LEFT - 5, y + lane * LANE + 8, zone, 'end'),
     );
-    return `${gridLine(y - UNIT_GAP / 2, 0)}<text class="panel" x="0" y="${y + block / 2}">unit ${i + 1}</text>${lanes.join('')}`;
+    const rule = line('grid', 0, y - UNIT_GAP / 2, WIDTH - RIGHT, y - UNIT_GAP / 2);
+    return rule + text('panel', 0, y + block / 2, `unit ${i + 1}`) + lanes.join('');
   });
   const bars = stays.map((stay) => {
     const lane = servers.findIndex(({ id }) => id === stay.serverId);
@@ -84,23 +82,15 @@ export function staysChart(report: RoomsReport): string {
 export function latencyChart(report: RoomsReport): string {
   const frame = new Frame(report);
   const steps = report.timeline.filter(
-    ({ fromMs, transfers, failed }) => fromMs >= frame.span.fromMs && transfers > failed,
+    ({ fromMs, transfers, failed }) => fromMs >= frame.fromMs && transfers > failed,
   );
-  const decades = Math.ceil(Math.log10(Math.max(100, ...steps.map(({ slowestMs }) => slowestMs))));
-  const y = (ms: number) =>
-    Math.round(TOP + LATENCY_HEIGHT * (1 - Math.log10(Math.max(1, ms)) / decades));
-  const grid = Array.from({ length: decades + 1 }, (_, i) => {
-    const ms = 10 ** i;
-    return `${gridLine(y(ms), LEFT)}<text x="${LEFT - 5}" y="${y(ms) + 3}" text-anchor="end">${timeText(ms)}</text>`;
+  const maxMs = Math.max(100, ...steps.map(({ slowestMs }) => slowestMs));
+  const scale = logScale(1, maxMs, TOP + LATENCY_HEIGHT, TOP);
+  const lines = (['slowestMs', 'p99Ms', 'p50Ms'] as const).map((figure) => {
+    const point = (step: Figures) =>
+      `${frame.x((step.fromMs + step.toMs) / 2)},${scale.at(step[figure])}`;
+    return element('polyline', { class: figure, points: steps.map(point).join(' ') });
   });
-  const point = (step: Figures, ms: number) => `${frame.x((step.fromMs + step.toMs) / 2)},${y(ms)}`;
-  const lines = (['slowestMs', 'p99Ms', 'p50Ms'] as const).map(
-    (figure) =>
-      `<polyline class="${figure}" points="${steps.map((step) => point(step, step[figure])).join(' ')}"/>`,
-  );
-  return frame.svg('Time to an answer', LATENCY_HEIGHT, [...grid, ...lines]);
-}
-
-function gridLine(y: number, fromX: number): string {
-  return `<line class="grid" x1="${fromX}" x2="${WIDTH - RIGHT}" y1="${y}" y2="${y}"/>`;
+  const grid = yAxis(scale, timeText, LEFT, WIDTH - RIGHT);
+  return frame.svg('Time to an answer', LATENCY_HEIGHT, [grid, ...lines]);
 }

@@ -1,10 +1,10 @@
 import type { FaultSeen } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
-import { escaped } from '../html/escape.ts';
 import { timeText } from '../html/figure-text.ts';
+import type { TimeScale } from '../html/scales.ts';
+import { rect, text, titled } from '../html/svg.ts';
 import { Leaders } from '../leaders.ts';
-import { LEFT, place, RIGHT, type TimeAxis, WIDTH } from './axis.ts';
-import type { Panel } from './panels.ts';
+import { LEFT, type Panel, RIGHT, WIDTH } from './panels.ts';
 
 /** Strips of bars show what was done to the cluster, and who led which unit. */
 
@@ -25,16 +25,16 @@ interface Bar {
   readonly lane: number;
 }
 
-export function faultPanel({ faults, endedMs }: RunRecord, time: TimeAxis): Panel {
+export function faultPanel({ faults, endedMs }: RunRecord, time: TimeScale): Panel {
   const bars = layOut(faults, endedMs, time);
   const lanes = Math.max(1, ...bars.map(({ lane }) => lane + 1));
   const draw = (top: number) =>
-    `<text class="panel" x="0" y="${top + 12}">faults</text>${bars.map((bar) => drawBar(bar, top)).join('')}`;
+    text('panel', 0, top + 12, 'faults') + bars.map((bar) => drawBar(bar, top)).join('');
   return { height: lanes * LANE, draw, legend: () => '' };
 }
 
 /** Each bar goes into the first lane in which neither it nor its label meets another. */
-function layOut(faults: readonly FaultSeen[], runEndedMs: number, time: TimeAxis): Bar[] {
+function layOut(faults: readonly FaultSeen[], runEndedMs: number, time: TimeScale): Bar[] {
   const taken: number[] = [];
   const seen = faults.map((fault, i) => ({
     fault,
@@ -43,8 +43,8 @@ function layOut(faults: readonly FaultSeen[], runEndedMs: number, time: TimeAxis
   }));
   const inside = seen.filter(({ fault, endMs }) => fault.atMs <= time.toMs && endMs >= time.fromMs);
   return inside.map(({ fault, number, endMs }) => {
-    const startX = time.x(fault.atMs);
-    const endX = Math.max(time.x(endMs), startX + 3);
+    const startX = time.at(fault.atMs);
+    const endX = Math.max(time.at(endMs), startX + 3);
     const words = `${number} ${fault.text}`;
     const label = inside.length > FAULTS_IN_WORDS_MAX ? `${number}` : shortened(words);
     const length = label.length * CHARACTER;
@@ -65,19 +65,16 @@ function firstFree(taken: readonly number[], x: number): number {
   return lane < 0 ? taken.length : lane;
 }
 
-function shortened(text: string): string {
-  return text.length <= WORDS_MAX ? text : `${text.slice(0, WORDS_MAX - 1)}…`;
+function shortened(words: string): string {
+  return words.length <= WORDS_MAX ? words : `${words.slice(0, WORDS_MAX - 1)}…`;
 }
 
 function drawBar({ fault, startX, endX, label, labelX, anchor, lane }: Bar, top: number): string {
   const y = top + lane * LANE;
   const onColour = fault.bit && anchor === 'start' && labelX < endX;
-  const width = place(endX - startX);
   const title = `${fault.text}: from ${timeText(fault.atMs)} ${fault.endedMs === null ? 'to the end' : `to ${timeText(fault.endedMs)}`}`;
-  return (
-    `<g><title>${escaped(title)}</title><rect class="fault${fault.bit ? '' : ' idle'}" x="${startX}" y="${y}" width="${width}" height="${LANE - 3}"/>` +
-    `<text class="${onColour ? 'on-bar' : ''}" x="${place(labelX)}" y="${y + 11}" text-anchor="${anchor}">${escaped(label)}</text></g>`
-  );
+  const bar = rect(fault.bit ? 'fault' : 'fault idle', startX, y, endX - startX, LANE - 3);
+  return titled(title, bar + text(onColour ? 'on-bar' : '', labelX, y + 11, label, anchor));
 }
 
 /** Rows get lower the more units there are. */
@@ -94,7 +91,7 @@ const LEADERLESS_WIDTH_MIN = 1.6;
  * Each unit has a row with the zone of its leader, the server's number where it fits, and a bar
  * through it where nobody leads.
  */
-export function leaderPanel(record: RunRecord, zones: readonly string[], time: TimeAxis): Panel {
+export function leaderPanel(record: RunRecord, zones: readonly string[], time: TimeScale): Panel {
   const { units } = record.plan;
   const leaders = new Leaders(record);
   const { height } = ROW_HEIGHTS.find((row) => units <= row.units) ?? ROW_HEIGHTS.at(-1)!;
@@ -102,13 +99,11 @@ export function leaderPanel(record: RunRecord, zones: readonly string[], time: T
   const row = (unit: number, top: number) => {
     const y = top + (unit - 1) * height;
     const labelled = units <= 20 || unit === 1 || unit % Math.max(8, labelEvery) === 0;
-    const label = labelled
-      ? `<text x="${LEFT - 6}" y="${place(y + height / 2 + 4)}" text-anchor="end">unit ${unit}</text>`
-      : '';
+    const label = labelled ? text('', LEFT - 6, y + height / 2 + 4, `unit ${unit}`, 'end') : '';
     return label + leaderRow(leaders, unit, zones, time, y, height);
   };
   const draw = (top: number) =>
-    `<text class="panel" x="0" y="${top + 12}">leaders</text>` +
+    text('panel', 0, top + 12, 'leaders') +
     Array.from({ length: units }, (_, i) => row(i + 1, top)).join('');
   return { height: units * height, draw, legend: (top) => zoneLegend(zones, top - 7) };
 }
@@ -117,7 +112,7 @@ function leaderRow(
   leaders: Leaders,
   unit: number,
   zones: readonly string[],
-  time: TimeAxis,
+  time: TimeScale,
   y: number,
   height: number,
 ): string {
@@ -125,30 +120,28 @@ function leaderRow(
   const bars = changes.map(({ atMs, server }, i) => {
     const endMs = changes[i + 1]?.atMs ?? Number.POSITIVE_INFINITY;
     if (endMs <= time.fromMs || atMs >= time.toMs) return '';
-    const x = time.x(atMs);
-    const width = place(time.x(endMs) - x);
+    const x = time.at(atMs);
+    const width = time.at(endMs) - x;
     if (server === 0) {
-      return `<rect class="leaderless" x="${x}" y="${y}" width="${Math.max(LEADERLESS_WIDTH_MIN, width)}" height="${height - 1}"><title>unit ${unit}: nobody leads from ${timeText(atMs)}</title></rect>`;
+      const gap = rect('leaderless', x, y, Math.max(LEADERLESS_WIDTH_MIN, width), height - 1);
+      return titled(`unit ${unit}: nobody leads from ${timeText(atMs)}`, gap);
     }
     const zone = leaders.zoneOf(server) ?? '';
-    const text = `${zone} · ${server}`;
-    const fits = height >= 13 && width > text.length * CHARACTER + 8;
-    return (
-      `<rect class="zone zone-${zones.indexOf(zone)}" x="${x}" y="${y}" width="${width}" height="${height - 1}"><title>unit ${unit}: server ${server} in ${escaped(zone)} from ${timeText(Math.max(0, atMs))}</title></rect>` +
-      (fits
-        ? `<text class="on-bar" x="${x + 5}" y="${place(y + height / 2 + 3.5)}">${escaped(text)}</text>`
-        : '')
-    );
+    const label = `${zone} · ${server}`;
+    const fits = height >= 13 && width > label.length * CHARACTER + 8;
+    const title = `unit ${unit}: server ${server} in ${zone} from ${timeText(Math.max(0, atMs))}`;
+    const bar = rect(`zone zone-${zones.indexOf(zone)}`, x, y, width, height - 1);
+    return titled(title, bar + (fits ? text('on-bar', x + 5, y + height / 2 + 3.5, label) : ''));
   });
   return bars.join('');
 }
 
 /** A colour and a hatching each tell zones apart, so that either alone is enough. */
 function zoneLegend(zones: readonly string[], y: number): string {
-  const entries = zones.map(
-    (zone, i) =>
-      `<rect class="zone zone-${i}" x="${LEFT + i * 110}" y="${y - 9}" width="22" height="10"/><text class="legend" x="${LEFT + i * 110 + 27}" y="${y}">led from ${escaped(zone)}</text>`,
-  );
-  const x = LEFT + zones.length * 110;
-  return `${entries.join('')}<rect class="leaderless" x="${x}" y="${y - 9}" width="8" height="10"/><text class="legend" x="${x + 13}" y="${y}">nobody leads</text>`;
+  const entry = (i: number, kind: string, width: number, words: string): string => {
+    const x = LEFT + i * 110;
+    return rect(kind, x, y - 9, width, 10) + text('legend', x + width + 5, y, words);
+  };
+  const entries = zones.map((zone, i) => entry(i, `zone zone-${i}`, 22, `led from ${zone}`));
+  return entries.join('') + entry(zones.length, 'leaderless', 8, 'nobody leads');
 }

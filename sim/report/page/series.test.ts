@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { timeScale } from '../html/scales.ts';
 import { logOf, steady } from '../testing/records.ts';
-import { TimeAxis } from './axis.ts';
 import { errorPanel } from './panels.ts';
 import { seriesOf } from './series.ts';
 
@@ -30,10 +30,10 @@ describe('a series', () => {
   });
 
   it('is drawn with no error before the first one, though its bucket begins earlier', () => {
-    const time = new TimeAxis(0, 1_000);
+    const time = timeScale(0, 1_000, 0, 900);
     const svg = errorPanel(seriesOf(logOf(rows), 0, 1_000), time).draw(0);
     const edges = [...svg.matchAll(/H([\d.]+)V/g)].map(([, x]) => Number(x));
-    expect(edges).toEqual([time.x(405), time.x(420)]);
+    expect(edges).toEqual([time.at(405), time.at(420)]);
   });
 
   it('knows what was waiting when it begins', () => {

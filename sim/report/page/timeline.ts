@@ -1,9 +1,19 @@
 import { timeText } from '../html/figure-text.ts';
+import { type TimeScale, timeScale } from '../html/scales.ts';
+import { element, line, svg, text, xAxis } from '../html/svg.ts';
 import { MARK_NAMES, type MarkId, type Marks } from '../marks.ts';
 import type { Report } from '../report.ts';
-import { LEFT, place, RIGHT, TimeAxis, WIDTH } from './axis.ts';
 import { faultPanel, leaderPanel } from './lanes.ts';
-import { errorPanel, latencyPanel, openPanel, type Panel, throughputPanel } from './panels.ts';
+import {
+  errorPanel,
+  LEFT,
+  latencyPanel,
+  openPanel,
+  type Panel,
+  RIGHT,
+  throughputPanel,
+  WIDTH,
+} from './panels.ts';
 import { type Series, seriesOf } from './series.ts';
 
 /** All panels share one time axis, with the marks through all. */
@@ -25,7 +35,7 @@ export function timelineOf(
   id: string,
   title: string,
 ): Timeline {
-  const time = new TimeAxis(fromMs, toMs);
+  const time = timeScale(fromMs, toMs, LEFT, WIDTH - RIGHT);
   const series = seriesOf(record.requests, fromMs, toMs);
   const zones = [...new Set(record.servers.map(({ zone }) => zone))];
   const panels: readonly Panel[] = [
@@ -39,40 +49,42 @@ export function timelineOf(
   let top = MARKS_HEIGHT + 6;
   const legends: string[] = [];
   const drawn = panels.map((panel) => {
-    const text = panel.draw(top);
+    const shapes = panel.draw(top);
     legends.push(panel.legend(top));
     top += panel.height + BETWEEN;
-    return text;
+    return shapes;
   });
   const bottom = top - BETWEEN + 4;
-  const height = bottom + 18;
-  const svg = `<svg viewBox="0 0 ${WIDTH} ${height}" role="img" aria-labelledby="${id}-title ${id}-about" data-from="${fromMs}" data-to="${toMs}" data-left="${LEFT}" data-right="${WIDTH - RIGHT}">
-<title id="${id}-title">${title}</title><desc id="${id}-about">Faults, the leader of each unit, requests a second, latency percentiles, errors and open requests from ${timeText(fromMs)} to ${timeText(toMs)}. The tables of this page hold the figures.</desc>
-${timeAxis(time, bottom)}${drawn.join('\n')}
-${markLines(marks, time, bottom)}${legends.join('')}<line class="cursor" y1="${MARKS_HEIGHT}" y2="${bottom}" visibility="hidden"/></svg>`;
-  return { svg, series };
-}
-
-function timeAxis(time: TimeAxis, bottom: number): string {
-  const ticks = time.ticks().map(({ ms, text }) => {
-    const x = time.x(ms);
-    const anchor = x > WIDTH - 2 * RIGHT ? 'end' : 'middle';
-    return `<line class="grid" x1="${x}" x2="${x}" y1="${MARKS_HEIGHT}" y2="${bottom}"/><text x="${x}" y="${bottom + 14}" text-anchor="${anchor}">${text}</text>`;
-  });
-  return ticks.join('');
+  const about = `Faults, the leader of each unit, requests a second, latency percentiles, errors and open requests from ${timeText(fromMs)} to ${timeText(toMs)}. The tables of this page hold the figures.`;
+  const attributes = {
+    'aria-labelledby': `${id}-title ${id}-about`,
+    'data-from': fromMs,
+    'data-to': toMs,
+    'data-left': LEFT,
+    'data-right': WIDTH - RIGHT,
+  };
+  const parts = [
+    element('title', { id: `${id}-title` }, title),
+    element('desc', { id: `${id}-about` }, about),
+    xAxis(time, time.label, MARKS_HEIGHT, bottom, WIDTH - 2 * RIGHT),
+    ...drawn,
+    markLines(marks, time, bottom),
+    ...legends,
+    element('line', { class: 'cursor', y1: MARKS_HEIGHT, y2: bottom, visibility: 'hidden' }),
+  ];
+  return { svg: svg(WIDTH, bottom + 18, attributes, parts), series };
 }
 
 /** Each mark has a line, and labels that would meet are one label. */
-function markLines(marks: Marks, time: TimeAxis, bottom: number): string {
+function markLines(marks: Marks, time: TimeScale, bottom: number): string {
   const placed = (Object.keys(MARK_NAMES) as MarkId[])
     .flatMap((id) => {
       const { atMs } = marks[id];
-      return atMs === null || !time.has(atMs) ? [] : [{ ids: [id], x: time.x(atMs) }];
+      const isInside = atMs !== null && atMs >= time.fromMs && atMs <= time.toMs;
+      return isInside ? [{ ids: [id], x: time.at(atMs) }] : [];
     })
     .sort((a, b) => a.x - b.x);
-  const lines = placed.map(
-    ({ x }) => `<line class="mark" x1="${x}" x2="${x}" y1="${MARKS_HEIGHT - 4}" y2="${bottom}"/>`,
-  );
+  const lines = placed.map(({ x }) => line('mark', x, MARKS_HEIGHT - 4, x, bottom));
   const labels: Label[] = [];
   for (const { ids, x } of placed) {
     let next: Label = { ids, fromX: x, toX: x };
@@ -83,9 +95,8 @@ function markLines(marks: Marks, time: TimeAxis, bottom: number): string {
     }
     labels.push(next);
   }
-  const texts = labels.map(
-    (label) =>
-      `<text class="mark" x="${centre(label)}" y="${MARKS_HEIGHT - 9}" text-anchor="middle">${span(label.ids)}</text>`,
+  const texts = labels.map((label) =>
+    text('mark', centre(label), MARKS_HEIGHT - 9, span(label.ids), 'middle'),
   );
   return lines.join('') + texts.join('');
 }
@@ -107,7 +118,7 @@ function half({ ids }: Label): number {
 }
 
 function centre(label: Label): number {
-  return place(Math.min((label.fromX + label.toX) / 2, WIDTH - half(label)));
+  return Math.min((label.fromX + label.toX) / 2, WIDTH - half(label));
 }
 
 /** T2 T3 T4 is told as T2-T4. */
