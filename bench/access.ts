@@ -5,9 +5,11 @@ import { ClientError, type EvenkeelClient } from '../client/index.ts';
 import { certsFolderOf, SUPERVISOR, tlsFilesIn } from '../live/cluster/certificates.ts';
 import { loneClientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { BenchAccounts, LEDGER } from './accounts.ts';
-import { loadFully } from './load.ts';
-import { type OnClusterOptions, onCluster } from './on-cluster.ts';
+import { LEDGER } from './accounts.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
+import { loadFully, openLoad } from './runner/load.ts';
+import { mean, round, timed } from './runner/timings.ts';
+import { inTurns } from './runner/turns.ts';
 
 export interface AccessBenchOptions extends OnClusterOptions {
   readonly accounts: number;
@@ -33,7 +35,6 @@ export interface AccessBenchReport {
 }
 
 const WARM_UP_SECONDS = 12;
-const SEALED_MS_MAX = 120_000;
 const REVOKES = 10;
 /** Being named administrators is how the callers of the clusters with rights get certificates. */
 const [FREE, LIMITED] = ['free', 'limited'];
@@ -59,53 +60,47 @@ export function benchAccess(options: AccessBenchOptions): Promise<AccessBenchRep
   );
 }
 
-async function measure(
-  options: AccessBenchOptions,
-  ...steps: [plain: Step, tls: Step, free: Step, limited: Step]
-): Promise<AccessBenchReport> {
-  const [, , free, limited] = steps;
-  await free.clients[0]!.grant({ name: `cert:${FREE}`, role: 'writer' });
-  const codes = [4_000, 2_000, 1].map((first) => ({ first, last: first + 99 }));
-  const administrator = limited.clients[0]!;
-  await administrator.grant({ name: `cert:${LIMITED}`, role: 'writer', ledgers: [LEDGER], codes });
-  const rates = await takeTurns(options, steps);
-  options.progress('revoking');
-  return {
-    plaintext_per_second: Math.round(meanOf(rates[0]!)),
-    lost_by_tls: lossOf(rates[0]!, rates[1]!),
-    lost_by_rights: lossOf(rates[1]!, rates[2]!),
-    lost_by_codes: lossOf(rates[2]!, rates[3]!),
-    revoke_ms_max: await longestRevokeMs(administrator, limited.clients),
-  };
-}
-
 interface Step {
   readonly cluster: LocalCluster;
   readonly clients: readonly EvenkeelClient[];
 }
 
-/** Gives each step's rate in each round. Books and audit log catch up between the turns. */
-async function takeTurns(options: AccessBenchOptions, steps: readonly Step[]): Promise<number[][]> {
-  const { batch, rounds, progress } = options;
-  const turns: ((seconds: number) => Promise<number>)[] = [];
-  progress('opening accounts, and warming up');
-  for (const { cluster, clients } of steps) {
-    const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
-    turns.push(async (seconds) => {
-      const load = await loadFully({ clients, accounts, batch, seconds, crossings: 0.1 });
-      await cluster.seal(SEALED_MS_MAX);
-      return load.answered / load.seconds;
-    });
-    await turns.at(-1)!(WARM_UP_SECONDS);
-  }
-  const rates = steps.map((): number[] => []);
-  const order = [...steps.keys()];
-  for (let round = 1; round <= rounds; round += 1) {
-    progress(`round ${round} of ${rounds}`);
-    for (const step of order) rates[step]!.push(await turns[step]!(options.seconds));
-    order.reverse();
-  }
-  return rates;
+async function measure(
+  options: AccessBenchOptions,
+  ...[plain, tls, free, limited]: [Step, Step, Step, Step]
+): Promise<AccessBenchReport> {
+  await free.clients[0]!.grant({ name: `cert:${FREE}`, role: 'writer' });
+  const codes = [4_000, 2_000, 1].map((first) => ({ first, last: first + 99 }));
+  const administrator = limited.clients[0]!;
+  await administrator.grant({ name: `cert:${LIMITED}`, role: 'writer', ledgers: [LEDGER], codes });
+  options.progress('opening accounts, and warming up');
+  const cases = {
+    plaintext: await warmedUp(options, plain),
+    tls: await warmedUp(options, tls),
+    rights: await warmedUp(options, free),
+    codes: await warmedUp(options, limited),
+  };
+  const rates = await inTurns({ ...options, alternates: true }, cases);
+  options.progress('revoking');
+  return {
+    plaintext_per_second: Math.round(mean(rates.plaintext)),
+    lost_by_tls: lossOf(rates.plaintext, rates.tls),
+    lost_by_rights: lossOf(rates.tls, rates.rights),
+    lost_by_codes: lossOf(rates.rights, rates.codes),
+    revoke_ms_max: await longestRevokeMs(administrator, limited.clients),
+  };
+}
+
+/** Returns what measures the step's rate once. Books and audit log catch up after each turn. */
+async function warmedUp(options: AccessBenchOptions, step: Step): Promise<() => Promise<number>> {
+  const load = await openLoad(step.clients, options);
+  const rate = async (seconds: number): Promise<number> => {
+    const { perSecond } = await loadFully(load, seconds);
+    await step.cluster.seal(SETTLE_MS_MAX);
+    return perSecond;
+  };
+  await rate(WARM_UP_SECONDS);
+  return () => rate(options.seconds);
 }
 
 /** Idle streams are the last to notice, for nothing but a timer looks at them. */
@@ -117,10 +112,8 @@ async function longestRevokeMs(administrator: EvenkeelClient, readers: readonly 
     await Promise.all(readers.map((reader) => reader.grants()));
     const ends = Promise.all(readers.map(watchUntilRefused));
     await sleep(100 + 20 * i);
-    const startMs = performance.now();
-    await administrator.revoke(role);
-    await ends;
-    longestMs = Math.max(longestMs, performance.now() - startMs);
+    const { ms } = await timed(() => administrator.revoke(role).then(() => ends));
+    longestMs = Math.max(longestMs, ms);
   }
   return Math.round(longestMs);
 }
@@ -136,12 +129,8 @@ async function watchUntilRefused(reader: EvenkeelClient): Promise<void> {
 }
 
 function lossOf(before: readonly number[], after: readonly number[]): Loss {
-  const losses = before.map((rate, round) => (100 * (rate - after[round]!)) / meanOf(before));
-  const mean = meanOf(losses);
-  const error = Math.sqrt(meanOf(losses.map((loss) => (loss - mean) ** 2)) / (losses.length - 1));
-  return { mean: Math.round(10 * mean) / 10, standard_error: Math.round(10 * error) / 10 };
-}
-
-function meanOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value) / values.length;
+  const losses = before.map((rate, i) => (100 * (rate - after[i]!)) / mean(before));
+  const average = mean(losses);
+  const error = Math.sqrt(mean(losses.map((loss) => (loss - average) ** 2)) / (losses.length - 1));
+  return { mean: round(average, 1), standard_error: round(error, 1) };
 }

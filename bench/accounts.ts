@@ -115,9 +115,19 @@ function pieces<T>(all: readonly T[]): T[][] {
   );
 }
 
+/** The ledger has refused a request of a bench. The code is the status that it gave. */
+export class RefusedError extends Error {
+  readonly code: string;
+
+  constructor(code: string) {
+    super(`a request of the bench was refused: ${code}`);
+    this.code = code;
+  }
+}
+
 export function refuseNone(results: readonly { ok: boolean; status: string }[]): void {
   const refused = results.find((result) => !result.ok);
-  if (refused !== undefined) throw new Error(`the bench's set-up was refused: ${refused.status}`);
+  if (refused !== undefined) throw new RefusedError(refused.status);
 }
 
 function below(bound: number): number {

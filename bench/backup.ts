@@ -1,20 +1,20 @@
-import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { EvenkeelClient } from '../client/index.ts';
 import { verifyFiles } from '../live/checks/books-files.ts';
 import { checkBooks } from '../live/checks/check-books.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
-import { BenchAccounts } from './accounts.ts';
-import { type Latency, latencyOf } from './latency.ts';
-import { loadCount } from './load.ts';
-import { type OnClusterOptions, onCluster } from './on-cluster.ts';
-import { openLoop } from './open-loop.ts';
+import { refuseNone } from './accounts.ts';
+import { startTimed } from './command.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
+import { loadCount, openLoad } from './runner/load.ts';
+import { afterSeconds, sendDuring } from './runner/loops.ts';
+import { type Latency, latencyOf, round } from './runner/timings.ts';
+import { inTurns } from './runner/turns.ts';
 
 export interface BackupBenchOptions extends OnClusterOptions {
   /** The books have so many transfers before the first backup. */
@@ -54,9 +54,7 @@ export interface BackupBenchReport {
   readonly wrong: readonly string[];
 }
 
-const BATCH = 8_190;
 const CROSSINGS = 0.3;
-const SETTLE_MS_MAX = 120_000;
 /** The command would run on another machine. Here it takes only what the servers leave. */
 const NICENESS = 19;
 
@@ -107,101 +105,59 @@ async function backUp(
   cluster: LocalCluster,
   clients: readonly EvenkeelClient[],
 ) {
-  const { progress, transfers, rounds, dataDir } = options;
+  const { progress, transfers, seconds, signal } = options;
   progress(`${transfers} transfers`);
-  const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
-  await loadCount({ clients, accounts, batch: BATCH, crossings: CROSSINGS, seconds: 0 }, transfers);
+  const load = await openLoad(clients, { accounts: options.accounts, crossings: CROSSINGS });
+  await loadCount(load, transfers);
   await cluster.seal(SETTLE_MS_MAX);
-  const customers = new Customers(options, clients.slice(0, 2), accounts);
-  const place = join(dataDir, 'backup');
+  const booked: bigint[] = [];
+  // The customers are in the two zones of the city.
+  const pay = async (number: number): Promise<void> => {
+    const transfer = load.accounts.transfer(CROSSINGS);
+    refuseNone([await clients[number % 2]!.transfer(transfer)]);
+    booked.push(transfer.id);
+  };
+  const withCustomers = <T>(work: () => Promise<T>) => sendDuring(options.perSecond, pay, work);
+  const place = join(options.dataDir, 'backup');
   // The far zone leads nothing, so an operator would ask its server.
   const flags = ['--servers', cluster.addresses.at(-1)!];
   if (options.recordsPerSecondMax !== null)
     flags.push('--max-rate', `${options.recordsPerSecondMax}`);
   const backup = () => run(options, ['backup', place, ...flags]);
-  const pause = () => sleep(options.seconds * 1_000, null, { signal: options.signal });
+  const wholeBackups = async (): Promise<Run> => {
+    for (const isOver = afterSeconds(seconds); ; ) {
+      await rm(place, { recursive: true, force: true });
+      const whole = await backup();
+      if (isOver()) return whole;
+    }
+  };
+  const leaveAlone = () => withCustomers(() => sleep(seconds * 1_000, null, { signal }));
   progress('warming up');
-  await customers.during(pause);
-  const [alone, beside]: [number[][], number[][]] = [[], []];
-  let whole!: Run;
-  for (let round = 1; round <= rounds; round += 1) {
-    progress(`round ${round} of ${rounds}`);
-    alone.push(await customers.during(pause));
-    beside.push(
-      await customers.during(async () => {
-        const untilMs = performance.now() + options.seconds * 1_000;
-        do {
-          await rm(place, { recursive: true, force: true });
-          whole = await backup();
-        } while (performance.now() < untilMs);
-      }),
-    );
-  }
-  await customers.during(pause);
-  const acknowledged = [...customers.acknowledged];
-  let added!: Run;
-  await customers.during(async () => {
-    added = await backup();
+  await leaveAlone();
+  const turns = await inTurns(options, {
+    alone: leaveAlone,
+    beside: () => withCustomers(wholeBackups),
   });
-  const all = (runs: number[][]) => latencyOf(runs.flat().sort((a, b) => a - b));
-  const ratio = (i: number) => latencyOf(beside[i]!).p99 / latencyOf(alone[i]!).p99;
+  await leaveAlone();
+  const acknowledged = [...booked];
+  const [added] = await withCustomers(backup);
+  const alone = turns.alone.map(([, { tookMs }]) => tookMs);
+  const beside = turns.beside.map(([, { tookMs }]) => tookMs);
   return {
-    ...{ place, acknowledged, whole, added },
-    alone_ms: all(alone),
-    beside_backup_ms: all(beside),
-    p99_ratios: alone.map((_, i) => Math.round(ratio(i) * 100) / 100),
+    place,
+    acknowledged,
+    whole: turns.beside.at(-1)![0],
+    added,
+    alone_ms: latencyOf(alone.flat()),
+    beside_backup_ms: latencyOf(beside.flat()),
+    p99_ratios: alone.map((own, i) => round(latencyOf(beside[i]!).p99 / latencyOf(own).p99)),
   };
 }
 
-class Customers {
-  readonly acknowledged: bigint[] = [];
-  readonly #perSecond: number;
-  readonly #clients: readonly EvenkeelClient[];
-  readonly #accounts: BenchAccounts;
-
-  constructor(
-    { perSecond }: BackupBenchOptions,
-    clients: readonly EvenkeelClient[],
-    accounts: BenchAccounts,
-  ) {
-    this.#perSecond = perSecond;
-    this.#clients = clients;
-    this.#accounts = accounts;
-  }
-
-  /** Books for as long as `work` takes, and gives the latencies in ascending order, ms. */
-  async during(work: () => Promise<unknown>): Promise<number[]> {
-    const over = new AbortController();
-    const answers: Promise<number>[] = [];
-    const load = openLoop(
-      this.#perSecond,
-      { count: Infinity, signal: over.signal },
-      (number, dueMs) => {
-        const answer = this.#book(number).then(() => performance.now() - dueMs);
-        answer.catch(() => over.abort()); // The wait for all answers throws the error.
-        answers.push(answer);
-      },
-    );
-    await Promise.all([work().finally(() => over.abort()), load]);
-    return (await Promise.all(answers)).sort((a, b) => a - b);
-  }
-
-  async #book(number: number): Promise<void> {
-    const transfer = this.#accounts.transfer(CROSSINGS);
-    const { ok, status } = await this.#clients[number % this.#clients.length]!.transfer(transfer);
-    if (!ok) throw new Error(`a transfer was refused: ${status}`);
-    this.acknowledged.push(transfer.id);
-  }
-}
-
-async function run(
-  { evenkeel, signal }: BackupBenchOptions,
-  args: readonly string[],
-): Promise<Run> {
-  const [command, ...before] = evenkeel;
-  const startMs = performance.now();
-  const running = promisify(execFile)(command!, [...before, ...args, '--json'], { signal });
-  setPriority(running.child.pid!, NICENESS);
-  const { records, bytes } = JSON.parse((await running).stdout) as Run;
-  return { seconds: Math.round((performance.now() - startMs) / 10) / 100, records, bytes };
+async function run({ evenkeel, signal }: BackupBenchOptions, args: string[]): Promise<Run> {
+  const { pid, ended } = startTimed([...evenkeel, ...args, '--json'], signal);
+  setPriority(pid, NICENESS);
+  const { stdout, seconds } = await ended;
+  const { records, bytes } = JSON.parse(stdout) as Run;
+  return { seconds, records, bytes };
 }

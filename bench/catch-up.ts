@@ -5,10 +5,9 @@ import type { EvenkeelClient, Topology } from '../client/index.ts';
 import { loneClientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
-import { BenchAccounts } from './accounts.ts';
-import { latencyOf } from './latency.ts';
-import { type LoadOptions, loadAtRate, loadCount } from './load.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
+import { loadAtRate, loadCount, openLoad } from './runner/load.ts';
+import { latencyOf, round, type Timings, timed } from './runner/timings.ts';
 
 export interface CatchUpOptions extends OnClusterOptions {
   /** This many transfers are booked while the server is down. */
@@ -35,8 +34,6 @@ export interface CatchUpReport {
 }
 
 const LATE = 3;
-/** Transfers are booked in requests of this size while the server is down. */
-const BATCH = 8_190;
 const SETTLE_MS = 10_000;
 const CAUGHT_UP_MS_MAX = 300_000;
 /**
@@ -62,42 +59,39 @@ async function measure(
   clients: readonly EvenkeelClient[],
 ): Promise<CatchUpReport> {
   const { progress, transfers, perSecond, units, signal } = options;
-  const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
   const others = clients.filter((_, i) => i + 1 !== LATE);
+  const load = await openLoad(others, options);
   cluster.kill(LATE, 'SIGKILL', { hold: true });
   progress(`${transfers} transfers without server ${LATE}`);
-  const load: LoadOptions = { clients: others, accounts, batch: BATCH, crossings: 0.1, seconds: 0 };
   await loadCount(load, transfers);
   // The books take the transfers in, and the log lets go of what nobody needs.
   await sleep(SETTLE_MS);
   signal.throwIfAborted();
 
   progress(`server ${LATE} comes back, under ${perSecond} transfers a second`);
-  const single = { ...load, batch: 1, seconds: LOAD_SECONDS };
-  let loading = true;
-  const latencies: number[] = [];
-  const loaded = (async () => {
-    while (loading) latencies.push(...(await loadAtRate(single, perSecond)));
-  })();
-  const startMs = performance.now();
-  let readyMs = 0;
-  const ready = cluster.restart(LATE).then(() => {
-    readyMs = performance.now() - startMs;
-  });
   const late = loneClientsOf(cluster, { retryWindowMs: 500 })[LATE - 1]!;
-  await caughtUp(others[0]!, late);
-  const seconds = (performance.now() - startMs) / 1_000;
-  await ready;
-  loading = false;
-  await loaded;
-  const { p50, p99 } = latencyOf(latencies.sort((a, b) => a - b));
+  let isLoading = true;
+  const loading = async (): Promise<number[]> => {
+    const all: Timings[] = [];
+    while (isLoading) all.push(await loadAtRate({ ...load, batch: 1 }, perSecond, LOAD_SECONDS));
+    return all.flatMap(({ tookMs }) => tookMs);
+  };
+  const comingBack = () =>
+    Promise.all([
+      timed(() => cluster.restart(LATE)),
+      timed(() => caughtUp(others[0]!, late)),
+    ]).finally(() => {
+      isLoading = false;
+    });
+  const [tookMs, [ready, level]] = await Promise.all([loading(), comingBack()]);
+  const { p50, p99 } = latencyOf(tookMs);
   return {
     transfers,
     units,
     log_keep_mib: options.logKeepMib,
     copied_units: copiedUnits(cluster.server(LATE).folder),
-    seconds: round(seconds),
-    seconds_until_ready: round(readyMs / 1_000),
+    seconds: round((level.toMs - ready.fromMs) / 1_000),
+    seconds_until_ready: round(ready.seconds),
     load_per_second: perSecond,
     latency_ms: { p50, p99 },
   };
@@ -127,8 +121,4 @@ function isCaughtUp(ahead: Topology, behind: Topology): boolean {
 /** Counts the units whose books the server has copied, as its log tells. */
 function copiedUnits(folder: string): number {
   return readFileSync(join(folder, 'server.log'), 'utf8').split('books installed').length - 1;
-}
-
-function round(value: number): number {
-  return Math.round(value * 100) / 100;
 }

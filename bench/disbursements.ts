@@ -11,9 +11,9 @@ import { Views } from '../live/checks/views.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { endProcess } from '../live/faults/processes.ts';
 import { accountsByUnit, LEDGER, refuseNone } from './accounts.ts';
-import { type Latency, latencyOf } from './latency.ts';
-import { sendAtRate } from './load.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
+import { sendAtRate } from './runner/loops.ts';
+import { type Latency, latencyOf, type Timings } from './runner/timings.ts';
 
 /** There must be 3 units at least, for each loan touches three. */
 export interface DisbursementOptions extends OnClusterOptions {
@@ -68,7 +68,7 @@ interface Disbursement {
  */
 export function benchDisbursements(options: DisbursementOptions): Promise<DisbursementReport> {
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
-    const load = new Load(clients, await openAccounts(clients[0]!));
+    const load = new Loans(clients, await openAccounts(clients[0]!));
     options.progress(`warming up for ${WARM_UP_SECONDS} s`);
     await load.run(options.perSecond, WARM_UP_SECONDS);
     return measure(options, cluster, load, clients[0]!);
@@ -78,14 +78,14 @@ export function benchDisbursements(options: DisbursementOptions): Promise<Disbur
 async function measure(
   options: DisbursementOptions,
   cluster: LocalCluster,
-  load: Load,
+  load: Loans,
   client: EvenkeelClient,
 ): Promise<DisbursementReport> {
   const { perSecond, seconds, units, progress } = options;
   progress(`${perSecond} loans a second for ${seconds} s; a zone is lost meanwhile`);
   const views = new Views(cluster);
   const loading = load.run(perSecond, seconds);
-  const [latencies, lostZone] = await Promise.all([
+  const [{ tookMs }, lostZone] = await Promise.all([
     loading,
     loseZone(cluster, views, seconds * LOST_AFTER * 1_000, options.signal),
   ]);
@@ -100,7 +100,7 @@ async function measure(
     ...(await halfBooked(client, load.all)),
     wrong,
     lost_zone: lostZone,
-    latency_ms: latencyOf(latencies),
+    latency_ms: latencyOf(tookMs),
   };
 }
 
@@ -123,7 +123,7 @@ async function loseZone(
   return victim.zone;
 }
 
-class Load {
+class Loans {
   readonly all: Disbursement[] = [];
   readonly #clients: readonly EvenkeelClient[];
   readonly #accounts: Accounts;
@@ -133,8 +133,8 @@ class Load {
     this.#accounts = accounts;
   }
 
-  run(perSecond: number, seconds: number): Promise<number[]> {
-    return sendAtRate(perSecond, seconds, (number) => this.#disburse(number));
+  run(perSecond: number, seconds: number): Promise<Timings> {
+    return sendAtRate({ perSecond, seconds }, (number) => this.#disburse(number));
   }
 
   async #disburse(number: number): Promise<void> {

@@ -1,12 +1,11 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import type { EvenkeelClient } from '../client/index.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { BenchAccounts, TREASURY_ID } from './accounts.ts';
-import { loadCount } from './load.ts';
+import { TREASURY_ID } from './accounts.ts';
+import { startTimed } from './command.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
-import { diskBytes, residentMib } from './usage.ts';
+import { loadCount, openLoad } from './runner/load.ts';
+import { diskBytes, residentMib, withPeakMib } from './usage.ts';
 
 export interface ExportBenchOptions extends OnClusterOptions {
   readonly transfers: number;
@@ -40,7 +39,6 @@ interface StepReport {
   readonly mib_max: number;
 }
 
-const BATCH = 8_190;
 const LOOK_MS = 50;
 
 /** Measures how long it takes to export books, and to check them. */
@@ -55,8 +53,7 @@ async function measure(
 ): Promise<ExportBenchReport> {
   const { progress, transfers, dataDir, evenkeel, signal } = options;
   progress(`${transfers} transfers`);
-  const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
-  await loadCount({ clients, accounts, batch: BATCH, crossings: 0.1, seconds: 0 }, transfers);
+  await loadCount(await openLoad(clients, options), transfers);
   const [server] = cluster.servers;
   const asking = (...args: string[]) =>
     run([...evenkeel, 'audit', ...args, '--servers', server!.address], signal);
@@ -69,11 +66,7 @@ async function measure(
   const [all, statement] = [join(dataDir, 'all'), join(dataDir, 'statement')];
   progress('exporting all');
   const before = residentMib(server!.pid!);
-  let most = before;
-  const timer = setInterval(() => {
-    most = Math.max(most, residentMib(server!.pid!));
-  }, LOOK_MS);
-  const exported = await asking('export', all).finally(() => clearInterval(timer));
+  const [exported, most] = await withPeakMib([server!.pid!], LOOK_MS, asking('export', all));
   progress('exporting a statement');
   const statementExported = await asking('export', statement, '--account', `${TREASURY_ID}`);
   progress('verifying');
@@ -81,7 +74,7 @@ async function measure(
     transfers,
     accounts: options.accounts,
     export: exported,
-    server_mib_more: Math.round(most - before),
+    server_mib_more: Math.round(Math.max(0, most - before)),
     verify: await verifying(all),
     statement_export: statementExported,
     statement_verify: await verifying(statement),
@@ -89,23 +82,8 @@ async function measure(
   };
 }
 
-/** Runs a command to its end. Throws if it does not leave with 0. */
-async function run(
-  [command, ...args]: readonly string[],
-  signal: AbortSignal,
-): Promise<StepReport> {
-  const startMs = performance.now();
-  const child = spawn(command!, args, { stdio: ['ignore', 'ignore', 'pipe'], signal });
-  let said = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said += text;
-  });
-  let most = 0;
-  const timer = setInterval(() => {
-    most = Math.max(most, residentMib(child.pid!));
-  }, LOOK_MS);
-  const [code] = (await once(child, 'close').finally(() => clearInterval(timer))) as [number];
-  if (code !== 0) throw new Error(`${args.join(' ')} left with ${code}:\n${said}`);
-  const seconds = Math.round((performance.now() - startMs) / 10) / 100;
+async function run(words: readonly string[], signal: AbortSignal): Promise<StepReport> {
+  const { pid, ended } = startTimed(words, signal);
+  const [{ seconds }, most] = await withPeakMib([pid], LOOK_MS, ended);
   return { seconds, mib_max: Math.round(most) };
 }

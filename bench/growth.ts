@@ -3,16 +3,18 @@ import { join } from 'node:path';
 import type { EvenkeelClient, NewTransfer } from '../client/index.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { median } from '../sim/report/quantile.ts';
-import { BenchAccounts, refuseNone } from './accounts.ts';
-import { type LoadOptions, loadCount, loadFully } from './load.ts';
-import { type OnClusterOptions, onCluster } from './on-cluster.ts';
-import { cpuSeconds, diskBytes } from './usage.ts';
+import { refuseNone } from './accounts.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
+import { CROSSINGS, type Load, loadCount, loadFully, openLoad } from './runner/load.ts';
+import { round, timed } from './runner/timings.ts';
+import { inTurns } from './runner/turns.ts';
+import { diskBytes, serversCpuSeconds } from './usage.ts';
 
 export interface GrowthOptions extends OnClusterOptions {
   /** The grown books hold this many transfers before they are measured. */
   readonly transfers: number;
   readonly accounts: number;
-  readonly turns: number;
+  readonly rounds: number;
   /** The rate is measured for so long in each turn. */
   readonly seconds: number;
 }
@@ -43,19 +45,16 @@ export interface GrowthReport {
 export const EMPTY_TRANSFERS = 100_000;
 export const STATEMENT_ROWS = 10;
 const SERVER = 1;
-const BATCH = 8_190;
-const CROSSINGS = 0.1;
 const FILL_STEP_TRANSFERS = 250_000;
 const DUPLICATES = 1_000;
 const STATEMENTS = 100;
 const WARM_UP_SECONDS = 2;
-const SEALED_MS_MAX = 120_000;
 
 /** A server whose books are filled. */
 interface Filled {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
-  readonly load: LoadOptions;
+  readonly load: Load;
   /** These were booked at even steps while the books grew. */
   readonly samples: readonly NewTransfer[];
 }
@@ -65,22 +64,18 @@ interface Filled {
  * that what else the machine does slows both alike.
  */
 export function benchGrowth(options: GrowthOptions): Promise<GrowthReport> {
-  const { transfers, turns, progress } = options;
+  const { transfers, seconds } = options;
   const startMs = performance.now();
   return onFilled(options, transfers, async (large) => {
     const fillSeconds = (performance.now() - startMs) / 1_000;
     // A server that stops takes the WAL of its books in, so that only what stays is counted.
     await timedStart(large.cluster);
     const bytes = diskBytes(join(large.cluster.server(SERVER).folder, 'data', 'books'));
-    const empty: GrowthFigures[] = [];
-    const grown: GrowthFigures[] = [];
     const quiet = { ...options, progress: () => {} };
-    for (let turn = 1; turn <= turns; turn++) {
-      progress(`turn ${turn} of ${turns}: empty books`);
-      empty.push(await onFilled(quiet, EMPTY_TRANSFERS, measure));
-      progress(`turn ${turn} of ${turns}: grown books`);
-      grown.push(await measure(large));
-    }
+    const { empty, grown } = await inTurns(options, {
+      empty: () => onFilled(quiet, EMPTY_TRANSFERS, (small) => measure(small, seconds)),
+      grown: () => measure(large, seconds),
+    });
     return {
       transfers,
       fill_seconds: Math.round(fillSeconds),
@@ -104,19 +99,11 @@ async function onFilled<T>(
     { ...options, dataDir },
     { zones: 1 },
     async (cluster, clients) => {
-      const client = clients[0]!;
-      const accounts = await BenchAccounts.create(client, options.accounts);
-      const load = {
-        clients,
-        accounts,
-        batch: BATCH,
-        crossings: CROSSINGS,
-        seconds: options.seconds,
-      };
+      const load = await openLoad(clients, options);
       options.progress(`booking ${transfers} transfers`);
       const samples = await fill(options, load, transfers);
-      await cluster.seal(SEALED_MS_MAX);
-      return work({ cluster, client, load, samples });
+      await cluster.seal(SETTLE_MS_MAX);
+      return work({ cluster, client: clients[0]!, load, samples });
     },
   );
   rmSync(dataDir, { recursive: true, force: true });
@@ -124,11 +111,7 @@ async function onFilled<T>(
 }
 
 /** Books so many transfers, and gives samples of them. */
-async function fill(
-  options: GrowthOptions,
-  load: LoadOptions,
-  transfers: number,
-): Promise<NewTransfer[]> {
+async function fill(options: GrowthOptions, load: Load, transfers: number): Promise<NewTransfer[]> {
   const samples: NewTransfer[] = [];
   for (let done = 0; done < transfers; done += FILL_STEP_TRANSFERS) {
     options.signal.throwIfAborted();
@@ -144,21 +127,19 @@ async function fill(
 }
 
 /** The start comes first, so that the server has no transfer in memory and must read its books. */
-async function measure(filled: Filled): Promise<GrowthFigures> {
+async function measure(filled: Filled, seconds: number): Promise<GrowthFigures> {
   const { cluster, load } = filled;
   const startMs = await timedStart(cluster);
   const statementMs = await timedStatement(filled);
   const duplicateMs = await timedDuplicate(filled);
-  await loadFully({ ...load, seconds: WARM_UP_SECONDS });
-  await cluster.seal(SEALED_MS_MAX);
-  const { pid } = cluster.server(SERVER);
-  if (pid === null) throw new Error('the server died under load');
-  const cpuBefore = cpuSeconds(pid);
-  const { answered, seconds } = await loadFully(load);
-  await cluster.seal(SEALED_MS_MAX);
+  await loadFully(load, WARM_UP_SECONDS);
+  await cluster.seal(SETTLE_MS_MAX);
+  const cpuBefore = serversCpuSeconds(cluster);
+  const { answered, perSecond } = await loadFully(load, seconds);
+  await cluster.seal(SETTLE_MS_MAX);
   return {
-    transfers_per_second: answered / seconds,
-    cpu_us_per_transfer: ((cpuSeconds(pid) - cpuBefore) * 1e6) / answered,
+    transfers_per_second: perSecond,
+    cpu_us_per_transfer: ((serversCpuSeconds(cluster) - cpuBefore) * 1e6) / answered,
     duplicate_us: duplicateMs * 1_000,
     statement_ms: statementMs,
     start_ms: startMs,
@@ -167,9 +148,7 @@ async function measure(filled: Filled): Promise<GrowthFigures> {
 
 async function timedStart(cluster: LocalCluster): Promise<number> {
   await cluster.server(SERVER).end();
-  const startMs = performance.now();
-  await cluster.restart(SERVER);
-  return performance.now() - startMs;
+  return (await timed(() => cluster.restart(SERVER))).ms;
 }
 
 /** The median leaves out that the first call has to connect again. */
@@ -177,21 +156,19 @@ async function timedStatement({ client, samples }: Filled): Promise<number> {
   const query = { balances: true, reversed: true, limit: STATEMENT_ROWS };
   const timesMs: number[] = [];
   for (const { debitAccountId } of samples.slice(0, STATEMENTS)) {
-    const startMs = performance.now();
-    const rows = await Array.fromAsync(client.statement(debitAccountId!, query));
-    timesMs.push(performance.now() - startMs);
+    const read = () => Array.fromAsync(client.statement(debitAccountId!, query));
+    const { result: rows, ms } = await timed(read);
+    timesMs.push(ms);
     if (rows.length === 0) throw new Error(`the statement of account ${debitAccountId} is empty`);
   }
   return median(timesMs);
 }
 
 async function timedDuplicate({ client, samples }: Filled): Promise<number> {
-  const startMs = performance.now();
-  const results = await client.createTransfers(samples);
-  const tookMs = performance.now() - startMs;
-  const missed = results.find(({ status }) => status !== 'exists');
+  const { result, ms } = await timed(() => client.createTransfers(samples));
+  const missed = result.find(({ status }) => status !== 'exists');
   if (missed !== undefined) throw new Error(`a duplicate was answered with ${missed.status}`);
-  return tookMs / samples.length;
+  return ms / samples.length;
 }
 
 function medians(turns: readonly GrowthFigures[]): GrowthFigures {
@@ -203,8 +180,4 @@ function medians(turns: readonly GrowthFigures[]): GrowthFigures {
     statement_ms: round(of('statement_ms')),
     start_ms: Math.round(of('start_ms')),
   };
-}
-
-function round(value: number): number {
-  return Math.round(value * 100) / 100;
 }

@@ -10,6 +10,9 @@ export interface OnClusterOptions
   readonly progress: (text: string) => void;
 }
 
+/** Servers get this long to take a load into their books and audit logs. */
+export const SETTLE_MS_MAX = 120_000;
+
 /** Runs `work` on new servers with a client beside each, and ends them afterwards. */
 export function onCluster<T>(
   options: OnClusterOptions,

@@ -1,19 +1,28 @@
-import { setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../client/index.ts';
 import { certsFolderOf, tlsFilesIn } from '../live/cluster/certificates.ts';
-import { BenchAccounts } from './accounts.ts';
-import { type Latency, latencyOf } from './latency.ts';
-import { loadFully } from './load.ts';
+import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
-import { type Asked, SmallClient } from './overload/small-client.ts';
+import { loadFully, openLoad } from './runner/load.ts';
+import { withSmallClient } from './runner/small-client.ts';
+import {
+  type Latency,
+  latencyOf,
+  mean,
+  round,
+  type Span,
+  type Timings,
+  timed,
+  tookWithin,
+} from './runner/timings.ts';
+import { inTurns } from './runner/turns.ts';
 
 export interface SharesOptions extends OnClusterOptions {
   readonly accounts: number;
   /** Each request of the greedy client has so many transfers. */
   readonly batch: number;
-  /** The greedy client's grant allows so many transfers a second; 0 is no limit. */
-  readonly rate: number;
+  /** The greedy client's grant allows so many transfers a second; null is no limit. */
+  readonly rate: number | null;
   readonly rounds: number;
   /** Each half of a round takes this long. */
   readonly seconds: number;
@@ -38,22 +47,15 @@ export interface SharesReport {
   readonly greedy_beside_per_second: number;
 }
 
-/** Times are in ms since 1970. */
-interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
 const GREEDY = 'greedy';
 const GREEDY_GRANT = { name: `cert:${GREEDY}`, role: 'writer' } as const;
 const GREEDY_IN_FLIGHT = 24;
 /** Under a low limit the last of the greedy client's requests waits for minutes. */
 const GREEDY_PATIENCE_MS = 3_600_000;
-const SMALL_PER_SECOND = 20;
+/** Half of the small client's requests are transfers, and half are look-ups. */
+const SMALL_PER_SECOND = 40;
 /** Servers get this long to write into their books what the greedy client has left. */
 const SETTLE_MS = 3_000;
-/** The greedy client's thread yields by this much, as if it had a machine of its own. */
-const NICENESS = 10;
 
 /** Measures a small client alone and beside a greedy one, in turns. Both ask the same server. */
 export function benchShares(options: SharesOptions): Promise<SharesReport> {
@@ -65,87 +67,63 @@ export function benchShares(options: SharesOptions): Promise<SharesReport> {
     await greedy.grant(GREEDY_GRANT);
     await greedy.grant({ name: 'local', role: 'reader' });
     await greedy.grant({ name: 'local', role: 'writer' });
-    return measure(options, greedy, addresses);
+    return measure(options, cluster, greedy, addresses);
   });
 }
 
 async function measure(
   options: SharesOptions,
+  cluster: LocalCluster,
   greedy: EvenkeelClient,
   addresses: readonly string[],
 ): Promise<SharesReport> {
-  const { batch, seconds, progress } = options;
-  progress(`opening ${options.accounts} accounts`);
-  const accounts = await BenchAccounts.create(greedy, options.accounts);
-  await greedy.grant({ ...GREEDY_GRANT, transfersPerSecond: options.rate });
-  const load = async () => {
-    const asked = { clients: [greedy], accounts, batch, seconds, crossings: 0.1 };
-    const result = await loadFully(asked, GREEDY_IN_FLIGHT);
-    return result.answered / result.seconds;
-  };
+  const { accounts, seconds, progress, signal } = options;
+  progress(`opening ${accounts} accounts`);
+  const load = await openLoad([greedy], options);
+  await greedy.grant({ ...GREEDY_GRANT, transfersPerSecond: options.rate ?? 0 });
+  const greedyRate = async () => (await loadFully(load, seconds, GREEDY_IN_FLIGHT)).perSecond;
+  const pause = (ms: number) => sleep(ms, null, { signal });
   progress('the greedy client alone');
-  const before = await load();
-  const task = { addresses, accounts: options.accounts, perSecond: SMALL_PER_SECOND };
-  const small = new SmallClient({ ...task, looksUp: true });
-  // Linux sets the priority of this thread alone, and of those that it starts later.
-  if (process.platform === 'linux') setPriority(NICENESS);
-  try {
-    const { alone, beside, rates } = await takeTurns(options, load);
-    const all = await small.stop();
-    progress('the greedy client alone again');
-    await sleep(SETTLE_MS);
-    const after = await load();
-    const of = (kind: Asked['kind']) => all.filter((asked) => asked.kind === kind);
-    return {
-      batch,
-      granted_per_second: options.rate || null,
-      lookups: compare(of('lookup'), alone, beside),
-      transfers: compare(of('transfer'), alone, beside),
-      greedy_alone_per_second: mean([before, after]),
-      greedy_beside_per_second: mean(rates),
-    };
-  } finally {
-    await small.end();
-  }
+  const before = await greedyRate();
+  const task = { addresses, accounts, perSecond: SMALL_PER_SECOND, looksUp: true };
+  const [{ alone, beside }, small] = await withSmallClient(cluster, task, () =>
+    inTurns(options, {
+      alone: () => pause(SETTLE_MS).then(() => timed(() => pause(seconds * 1_000))),
+      beside: () => timed(greedyRate),
+    }),
+  );
+  progress('the greedy client alone again');
+  await pause(SETTLE_MS);
+  const after = await greedyRate();
+  return {
+    batch: options.batch,
+    granted_per_second: options.rate,
+    lookups: compare(everySecond(small, 1), alone, beside),
+    transfers: compare(everySecond(small, 0), alone, beside),
+    greedy_alone_per_second: Math.round(mean([before, after])),
+    greedy_beside_per_second: Math.round(mean(beside.map(({ result }) => result))),
+  };
 }
 
-async function takeTurns(
-  { rounds, seconds, progress, signal }: SharesOptions,
-  load: () => Promise<number>,
-) {
-  const alone: Span[] = [];
-  const beside: Span[] = [];
-  const rates: number[] = [];
-  for (let round = 1; round <= rounds; round += 1) {
-    progress(`round ${round} of ${rounds}: the small client alone`);
-    await sleep(SETTLE_MS + seconds * 1_000, undefined, { signal });
-    const turnMs = Date.now();
-    alone.push({ fromMs: turnMs - seconds * 1_000, toMs: turnMs });
-    progress(`round ${round} of ${rounds}: beside the greedy one`);
-    rates.push(await load());
-    beside.push({ fromMs: turnMs, toMs: Date.now() });
-  }
-  return { alone, beside, rates };
+/** Keeps every second request, from the one with this number on. */
+function everySecond({ dueMs, tookMs, failures }: Timings, first: 0 | 1): Timings {
+  const isKept = (_: number, number: number) => number % 2 === first;
+  const failed = [...failures].filter(([number]) => number % 2 === first);
+  return {
+    dueMs: dueMs.filter(isKept),
+    tookMs: tookMs.filter(isKept),
+    failures: new Map(failed.map(([number, reason]) => [number >> 1, reason])),
+  };
 }
 
-function compare(all: readonly Asked[], alone: Span[], beside: Span[]): Comparison {
-  const [own, shared] = [latencyIn(all, alone), latencyIn(all, beside)];
+function compare(timings: Timings, alone: readonly Span[], beside: readonly Span[]): Comparison {
+  const own = latencyOf(tookWithin(timings, alone));
+  const shared = latencyOf(tookWithin(timings, beside));
   return {
     alone_ms: own,
     beside_ms: shared,
-    p50_times: Math.round((10 * shared.p50) / own.p50) / 10,
-    p99_times: Math.round((10 * shared.p99) / own.p99) / 10,
-    failures: all.filter(({ failure }) => failure !== null).length,
+    p50_times: round(shared.p50 / own.p50, 1),
+    p99_times: round(shared.p99 / own.p99, 1),
+    failures: timings.failures.size,
   };
-}
-
-function latencyIn(all: readonly Asked[], spans: readonly Span[]): Latency {
-  const within = all.filter(({ dueMs }) =>
-    spans.some(({ fromMs, toMs }) => dueMs >= fromMs && dueMs < toMs),
-  );
-  return latencyOf(within.map(({ tookMs }) => tookMs).sort((a, b) => a - b));
-}
-
-function mean(rates: readonly number[]): number {
-  return Math.round(rates.reduce((sum, rate) => sum + rate) / rates.length);
 }

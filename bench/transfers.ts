@@ -1,12 +1,10 @@
-import type { EvenkeelClient } from '../client/index.ts';
 import { Views } from '../live/checks/views.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { BenchAccounts } from './accounts.ts';
-import { type Latency, latencyOf } from './latency.ts';
-import { type LoadOptions, loadAtRate, loadFully } from './load.ts';
-import { type OnClusterOptions, onCluster } from './on-cluster.ts';
-import { cpuSeconds, diskBytes } from './usage.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
+import { loadAtRate, loadFully, openLoad } from './runner/load.ts';
+import { type Latency, latencyOf, round, timed } from './runner/timings.ts';
+import { diskBytes, serversCpuSeconds } from './usage.ts';
 
 export interface BenchOptions extends OnClusterOptions {
   readonly zones: 1 | 3;
@@ -17,7 +15,7 @@ export interface BenchOptions extends OnClusterOptions {
   readonly audit: boolean;
   readonly bundles: boolean;
   /** The latency is measured at this rate, or else at 70 % of the highest. */
-  readonly latencyPerSecond?: number;
+  readonly latencyPerSecond: number | null;
 }
 
 /** The `--json` line holds exactly this. */
@@ -48,45 +46,35 @@ export interface BenchReport {
 
 const WARM_UP_SECONDS = 3;
 const LATENCY_LOAD = 0.7;
-const CAUGHT_UP_MS_MAX = 120_000;
 
 /** Measures durable transfers through gRPC on servers that it starts. */
 export function benchTransfers(options: BenchOptions): Promise<BenchReport> {
-  const { zones, audit, bundles } = options;
-  const overrides = { audit: { enabled: audit } };
-  return onCluster(options, { zones, overrides }, (cluster) =>
-    measure(options, cluster, clientsOf(cluster, { bundles })),
+  const overrides = { audit: { enabled: options.audit } };
+  return onCluster(options, { zones: options.zones, overrides }, (cluster) =>
+    measure(options, cluster),
   );
 }
 
-async function measure(
-  options: BenchOptions,
-  cluster: LocalCluster,
-  clients: readonly EvenkeelClient[],
-): Promise<BenchReport> {
-  const { zones, batch, units, accounts: accountCount, seconds, progress } = options;
-  progress(`opening ${accountCount} accounts`);
-  const accounts = await BenchAccounts.create(clients[0]!, accountCount);
+async function measure(options: BenchOptions, cluster: LocalCluster): Promise<BenchReport> {
+  const { zones, batch, units, accounts, bundles, seconds, progress } = options;
+  progress(`opening ${accounts} accounts`);
   // A single unit has no other to cross to.
   const crossings = units === 1 ? 0 : options.crossings;
-  const load: LoadOptions = { clients, accounts, batch, crossings, seconds };
+  const load = await openLoad(clientsOf(cluster, { bundles }), { accounts, batch, crossings });
   const views = new Views(cluster);
   progress(`warming up for ${WARM_UP_SECONDS} s`);
-  await loadFully({ ...load, seconds: WARM_UP_SECONDS });
-  await views.untilLevel(CAUGHT_UP_MS_MAX);
-  await cluster.seal(CAUGHT_UP_MS_MAX);
+  await loadFully(load, WARM_UP_SECONDS);
+  await views.untilLevel(SETTLE_MS_MAX);
+  await cluster.seal(SETTLE_MS_MAX);
 
   progress(`as many as it takes, for ${seconds} s`);
   const before = usage(cluster);
-  const { answered, seconds: tookSeconds } = await loadFully(load);
-  await views.untilLevel(CAUGHT_UP_MS_MAX);
-  const bookedMs = performance.now();
-  await cluster.seal(CAUGHT_UP_MS_MAX);
-  const auditBehindMs = performance.now() - bookedMs;
+  const { answered, perSecond } = await loadFully(load, seconds);
+  await views.untilLevel(SETTLE_MS_MAX);
+  const sealing = await timed(() => cluster.seal(SETTLE_MS_MAX));
   const after = usage(cluster);
-  const perSecond = answered / tookSeconds;
 
-  const { latencyPerSecond = Math.round(perSecond * LATENCY_LOAD) } = options;
+  const latencyPerSecond = options.latencyPerSecond ?? Math.round(perSecond * LATENCY_LOAD);
   // Requests that are not answered as fast as they fall due would fill the memory.
   if (latencyPerSecond > perSecond) {
     throw new RangeError(
@@ -94,36 +82,26 @@ async function measure(
     );
   }
   progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);
-  const latencies = await loadAtRate(load, latencyPerSecond);
-  await views.untilLevel(CAUGHT_UP_MS_MAX);
+  const { tookMs } = await loadAtRate(load, latencyPerSecond, seconds);
+  await views.untilLevel(SETTLE_MS_MAX);
   return {
     zones,
     batch,
     units,
-    accounts: accountCount,
+    accounts,
     crossings,
     audit: options.audit ? 'on' : 'off',
-    bundles: options.bundles,
+    bundles,
     transfers_per_second: Math.round(perSecond),
     latency_at_per_second: latencyPerSecond,
-    latency_ms: latencyOf(latencies),
+    latency_ms: latencyOf(tookMs),
     cpu_seconds_per_million: round(((after.cpu - before.cpu) / answered) * 1e6),
     bytes_on_disk_per_transfer: Math.round((after.disk - before.disk) / zones / answered),
-    audit_behind_ms: options.audit ? Math.round(auditBehindMs) : 0,
+    audit_behind_ms: options.audit ? Math.round(sealing.ms) : 0,
   };
 }
 
 function usage(cluster: LocalCluster): { cpu: number; disk: number } {
-  let cpu = 0;
-  let disk = 0;
-  for (const { pid, folder } of cluster.servers) {
-    if (pid === null) throw new Error('a server died under load');
-    cpu += cpuSeconds(pid);
-    disk += diskBytes(folder);
-  }
-  return { cpu, disk };
-}
-
-function round(value: number): number {
-  return Math.round(value * 100) / 100;
+  const cpu = serversCpuSeconds(cluster);
+  return { cpu, disk: cluster.servers.reduce((sum, { folder }) => sum + diskBytes(folder), 0) };
 }

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { procStat } from '../live/faults/proc-stat.ts';
 
 /** Linux counts a process's time in ticks of 10 ms. */
@@ -10,6 +11,13 @@ export function cpuSeconds(pid: number): number {
   // The process's state is field 3; 14 and 15 are user and system time.
   const fields = procStat(pid);
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+export function serversCpuSeconds({ servers }: LocalCluster): number {
+  return servers.reduce((sum, { pid }) => {
+    if (pid === null) throw new Error('a server died under load');
+    return sum + cpuSeconds(pid);
+  }, 0);
 }
 
 /**
@@ -29,6 +37,19 @@ export function residentMib(pid: number): number {
   } catch {
     return 0;
   }
+}
+
+/** Returns the result of `work`, and the most memory that one of the processes held meanwhile. */
+export async function withPeakMib<T>(
+  pids: readonly number[],
+  everyMs: number,
+  work: Promise<T>,
+): Promise<[T, number]> {
+  let most = 0;
+  const timer = setInterval(() => {
+    most = Math.max(most, ...pids.map(residentMib));
+  }, everyMs);
+  return [await work.finally(() => clearInterval(timer)), most];
 }
 
 /** Gives the bytes that the files of a folder take on disk. */

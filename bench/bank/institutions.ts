@@ -14,6 +14,7 @@ import { type EvenkeelClient, id, jsonReplacer } from '../../client/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { median } from '../../sim/report/quantile.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { round, timed } from '../runner/timings.ts';
 import { charterOf, contractOf, FIRST_DAY, LIMIT } from './plan.ts';
 
 export interface InstitutionsOptions extends OnClusterOptions {
@@ -54,11 +55,9 @@ export function benchInstitutions(options: InstitutionsOptions): Promise<Institu
 
 async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   const { institutions, progress } = options;
-  const timed = async <T>(step: string, work: () => Promise<T>) => {
-    progress(step);
-    const began = performance.now();
-    const result = await work();
-    return { result, seconds: Math.round((performance.now() - began) / 10) / 100 };
+  const step = <T>(name: string, work: () => Promise<T>) => {
+    progress(name);
+    return timed(work);
   };
   const { all, openMs } = await openAll(client, options);
   const [first, ...others] = all as [Institution, ...Institution[]];
@@ -68,7 +67,7 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   const closing = { day: FIRST_DAY, withMissed: false, nowMs: Date.now() };
   const work = async (one: Institution) => void (await Array.fromAsync(workDays(one)));
   const before = await digestsOf(client);
-  const closeOne = await timed('closing a day of one', async () => {
+  const closeOne = await step('closing a day of one', async () => {
     await closeDay([first], closing);
     await work(first);
   });
@@ -78,11 +77,11 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
   const wrong = others.filter(hasChanged).map(({ ledger }) => `${ledger.currency} has changed`);
   if (!hasChanged(first)) wrong.push('the close of the first left no trace in its own books');
 
-  const closeAll = await timed('closing that day of all', () => closeDay(others, closing));
+  const closeAll = await step('closing that day of all', () => closeDay(others, closing));
   const cuts = new Set(closeAll.result.map(({ closed }) => closed.epoch)).size;
   if (cuts !== 1) wrong.push(`the others were closed by ${cuts} cuts`);
-  const workAll = await timed("doing the day's work", () => inParallel(others, AT_ONCE, work));
-  const checkAll = await timed('checking the day', () =>
+  const workAll = await step("doing the day's work", () => inParallel(others, AT_ONCE, work));
+  const checkAll = await step('checking the day', () =>
     inParallel(all, AT_ONCE, async (one) => {
       const found = await checkDay(one, FIRST_DAY);
       wrong.push(...found.wrong.map((line) => `${one.ledger.currency}: ${line}`));
@@ -92,11 +91,11 @@ async function run(client: EvenkeelClient, options: InstitutionsOptions) {
     institutions,
     loans: institutions * LOANS_EACH,
     open_ms: { median: median(openMs, 'above'), max: Math.max(...openMs) },
-    close_one_seconds: closeOne.seconds,
+    close_one_seconds: round(closeOne.seconds),
     rows_compared: others.reduce((sum, { ledger }) => sum + before.get(ledger.number)!.rows, 0),
-    close_all_seconds: closeAll.seconds,
-    work_all_seconds: workAll.seconds,
-    check_all_seconds: checkAll.seconds,
+    close_all_seconds: round(closeAll.seconds),
+    work_all_seconds: round(workAll.seconds),
+    check_all_seconds: round(checkAll.seconds),
     wrong: wrong.slice(0, WRONG_SHOWN_MAX),
     ok: wrong.length === 0,
   };
@@ -116,11 +115,8 @@ async function openAll(
   const numbers = Array.from({ length: institutions }, (_, i) => i + 1);
   await inParallel(numbers.slice(0, -OPENINGS_TIMED), AT_ONCE, open);
   const openMs: number[] = [];
-  for (const n of numbers.slice(-OPENINGS_TIMED)) {
-    const began = performance.now();
-    await open(n);
-    openMs.push(Math.round(performance.now() - began));
-  }
+  for (const n of numbers.slice(-OPENINGS_TIMED))
+    openMs.push(Math.round((await timed(() => open(n))).ms));
   return { all, openMs };
 }
 

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../../ledger/layout.ts';
 import { Machine } from '../../ledger/machine/machine.ts';
 import { emptyFold } from '../../server/core/books/books.fixture.ts';
-import { StorageThread } from '../../server/node/books/storage/storage-thread.ts';
+import { timedCommit, UNIT, withScratchBooks } from './scratch-books.ts';
 
 // How long a start takes with many accounts: books written, then loaded into a machine.
 //   node bench/books/measure-accounts.ts --accounts 10000000
@@ -17,20 +15,14 @@ const { values } = parseArgs({
   },
 });
 
-const UNIT = 1;
 const ACCOUNTS_A_FOLD = 100_000;
-const folder = mkdtempSync(join(values.folder, 'evenkeel-measure-'));
-const thread = new StorageThread();
-try {
-  const books = thread.open(UNIT, folder, 'measure');
+
+await withScratchBooks(values.folder, async (books) => {
   const total = Number(values.accounts);
   const writeStart = performance.now();
   for (let made = 0, index = 0; made < total; made += ACCOUNTS_A_FOLD, index += 1) {
     const accounts = accountRows(made, Math.min(ACCOUNTS_A_FOLD, total - made));
-    const fold = { ...emptyFold(UNIT, index, index + 1), accounts };
-    await new Promise<void>((resolve, reject) => {
-      books.commit(fold, (error) => (error === null ? resolve() : reject(error)));
-    });
+    await timedCommit(books, { ...emptyFold(UNIT, index, index + 1), accounts });
   }
   console.log(`${total} accounts written in ${secondsSince(writeStart)} s`);
   const loadStart = performance.now();
@@ -47,10 +39,7 @@ try {
   console.log(
     `${machine.accountCount} accounts loaded in ${secondsSince(loadStart)} s, ${mib} MiB`,
   );
-} finally {
-  await thread.close();
-  rmSync(folder, { recursive: true });
-}
+});
 
 /** Makes rows of accounts with random ids. */
 function accountRows(firstHandle: number, count: number): Uint32Array {

@@ -1,16 +1,16 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
 import { booksFile } from '../../server/node/books/file/connection.ts';
 import { AuditReader } from '../../server/node/books/read/audit-reader.ts';
 import type { SqliteBooks } from '../../server/node/books/storage/sqlite-books.ts';
-import { StorageThread } from '../../server/node/books/storage/storage-thread.ts';
 import { verifyBooks } from '../../server/node/books/verify/verify.ts';
+import { timed } from '../runner/timings.ts';
 import { measureCopy } from './measure-copy.ts';
 import { measureFilter } from './measure-filter.ts';
+import { timedCommit, UNIT, withScratchBooks } from './scratch-books.ts';
 
 // How fast the books take transfers, from posting a fold to its `done`, and give accounts back:
 //   node bench/books/measure.ts --transfers 2000000 --fold 100000 --random-ids
@@ -39,24 +39,15 @@ const transfers = Number(values.transfers);
 const perFold = Number(values.fold);
 const accounts = Number(values.accounts);
 
-const UNIT = 1;
-
 const AUDIT_RECORDS = 8_192;
 const ACCOUNTS_A_FOLD = 200_000;
-const folder = mkdtempSync(join(values.folder, 'evenkeel-measure-'));
-const thread = new StorageThread();
-try {
-  await measure(thread.open(UNIT, folder, 'measure'));
-} finally {
-  await thread.close();
-  rmSync(folder, { recursive: true });
-}
 
-async function measure(books: SqliteBooks): Promise<void> {
-  const mix = values.mixed ? 'all' : 'plain';
-  const maker = new FoldMaker(UNIT, { randomIds: values['random-ids'], mix });
-  const createMs = await timedCommit(books, maker, { accounts });
-  const emptyBytes = fileBytes();
+await withScratchBooks(values.folder, measure);
+
+async function measure(books: SqliteBooks, folder: string): Promise<void> {
+  const maker = newMaker();
+  const createMs = await createAccounts(books, maker);
+  const emptyBytes = fileBytes(folder);
   let commitMs = 0;
   const cpuBefore = process.cpuUsage();
   let makeCpuUs = 0;
@@ -64,25 +55,32 @@ async function measure(books: SqliteBooks): Promise<void> {
     const cpu = process.cpuUsage();
     const fold = maker.next({ transfers: Math.min(perFold, transfers - made) });
     makeCpuUs += cpuUs(cpu);
-    commitMs += await timed(() => commit(books, fold));
+    commitMs += await timedCommit(books, fold);
   }
   const usPerRow = (cpuUs(cpuBefore) - makeCpuUs) / transfers;
   console.log(`${accounts} accounts created in ${createMs.toFixed(0)} ms`);
   console.log(
     `${Math.round(transfers / commitMs)} k transfer rows/s, ${usPerRow.toFixed(2)} us of CPU a row`,
   );
-  console.log(`load: ${(await timed(() => load(books))).toFixed(0)} ms`);
+  console.log(`load: ${(await timed(() => load(books))).ms.toFixed(0)} ms`);
   const filterMib = values['filter-mib'];
   if (filterMib !== undefined) measureFilter(books, Number(filterMib) * 2 ** 20);
-  if (values.copy) await measureCopyTo(books);
+  if (values.copy) {
+    await withScratchBooks(folder, async (target) => {
+      await createAccounts(target, newMaker());
+      await measureCopy(books, target);
+    });
+  }
   books.close();
   await books.closed;
-  console.log(`${((fileBytes() - emptyBytes) / transfers).toFixed(1)} bytes a transfer on disk`);
-  if (values.verify) await measureVerify();
-  if (values.audit) measureAudit();
+  console.log(
+    `${((fileBytes(folder) - emptyBytes) / transfers).toFixed(1)} bytes a transfer on disk`,
+  );
+  if (values.verify) await measureVerify(folder);
+  if (values.audit) measureAudit(folder);
 }
 
-function measureAudit(): void {
+function measureAudit(folder: string): void {
   const reader = new AuditReader(booksFile(folder, UNIT));
   const cpu = process.cpuUsage();
   let records = 0;
@@ -96,22 +94,9 @@ function measureAudit(): void {
   console.log(`audit records read with ${(cpuUs(cpu) / records).toFixed(2)} us of CPU each`);
 }
 
-async function measureCopyTo(books: SqliteBooks): Promise<void> {
-  const other = new StorageThread();
-  const target = other.open(UNIT, join(folder, 'target'), 'measure');
-  const maker = new FoldMaker(UNIT, {
-    randomIds: values['random-ids'],
-    mix: values.mixed ? 'all' : 'plain',
-  });
-  await timedCommit(target, maker, { accounts });
-  await measureCopy(books, target);
-  await other.close();
-}
-
-async function measureVerify(): Promise<void> {
-  const start = performance.now();
-  const { rows, difference } = verifyBooks(booksFile(folder, UNIT), () => {});
-  const seconds = (performance.now() - start) / 1_000;
+async function measureVerify(folder: string): Promise<void> {
+  const { result, seconds } = await timed(() => verifyBooks(booksFile(folder, UNIT), () => {}));
+  const { rows, difference } = result;
   const rate = (rows / seconds / 1_000).toFixed(0);
   const mib = process.memoryUsage().rss / 2 ** 20;
   console.log(
@@ -125,29 +110,21 @@ function load(books: SqliteBooks): void {
   if (rows === 0) throw new Error('no accounts');
 }
 
-async function timedCommit(
-  books: SqliteBooks,
-  maker: FoldMaker,
-  size: { accounts: number },
-): Promise<number> {
-  let ms = 0;
-  for (let made = 0; made < size.accounts; made += ACCOUNTS_A_FOLD) {
-    const fold = maker.next({ accounts: Math.min(ACCOUNTS_A_FOLD, size.accounts - made) });
-    ms += await timed(() => commit(books, fold));
-  }
-  return ms;
-}
-
-function commit(books: SqliteBooks, fold: ReturnType<FoldMaker['next']>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    books.commit(fold, (error) => (error === null ? resolve() : reject(error)));
+function newMaker(): FoldMaker {
+  return new FoldMaker(UNIT, {
+    randomIds: values['random-ids'],
+    mix: values.mixed ? 'all' : 'plain',
   });
 }
 
-async function timed(act: () => void | Promise<void>): Promise<number> {
-  const start = performance.now();
-  await act();
-  return performance.now() - start;
+/** Returns the time that the commits took, in ms. */
+async function createAccounts(books: SqliteBooks, maker: FoldMaker): Promise<number> {
+  let ms = 0;
+  for (let made = 0; made < accounts; made += ACCOUNTS_A_FOLD) {
+    const fold = maker.next({ accounts: Math.min(ACCOUNTS_A_FOLD, accounts - made) });
+    ms += await timedCommit(books, fold);
+  }
+  return ms;
 }
 
 function cpuUs(since: NodeJS.CpuUsage): number {
@@ -156,7 +133,7 @@ function cpuUs(since: NodeJS.CpuUsage): number {
 }
 
 /** Gives the size of the file and its WAL. */
-function fileBytes(): number {
+function fileBytes(folder: string): number {
   const file = booksFile(folder, UNIT);
   const wal = statSync(`${file}-wal`, { throwIfNoEntry: false });
   return statSync(file).size + (wal?.size ?? 0);

@@ -1,7 +1,8 @@
 import { cpus, loadavg } from 'node:os';
+import { round } from '../runner/timings.ts';
 import { type DiskTimes, measureDisk } from './disk-times.ts';
 import { measureRegimes, type RegimeOptions } from './regimes.ts';
-import { meanError, type Sample, solveCosts } from './solve.ts';
+import { meanError, solveCosts } from './solve.ts';
 
 interface Measured {
   readonly date: string;
@@ -52,7 +53,7 @@ const CLIENT = ['requestUs', 'transferUs'] as const;
 export async function calibrate(
   options: RegimeOptions & { readonly scale: number },
 ): Promise<Calibration> {
-  const loadAverage = round(loadavg()[0]!);
+  const loadAverage = round(loadavg()[0]!, 3);
   options.progress('writes and syncs');
   const disk = await measureDisk(options.dataDir);
   const samples = await measureRegimes(options);
@@ -75,29 +76,21 @@ export async function calibrate(
       client: scaled(client, options.scale),
       disk: {
         ...disk,
-        writeKibUs: round(disk.writeKibUs),
+        writeKibUs: round(disk.writeKibUs, 3),
       },
     },
     errors: {
-      logic: error(logic, samples.logic),
-      storage: error(storage, samples.storage),
-      client: error(client, samples.client),
+      logic: round(meanError(logic, samples.logic), 3),
+      storage: round(meanError(storage, samples.storage), 3),
+      client: round(meanError(client, samples.client), 3),
     },
   };
-}
-
-function error(costs: Record<string, number>, samples: readonly Sample[]): number {
-  return Math.round(meanError(costs, samples) * 1_000) / 1_000;
 }
 
 function scaled<Name extends string>(
   costs: Record<Name, number>,
   scale: number,
 ): Record<Name, number> {
-  const entries = Object.entries<number>(costs).map(([name, us]) => [name, round(us * scale)]);
+  const entries = Object.entries<number>(costs).map(([name, us]) => [name, round(us * scale, 3)]);
   return Object.fromEntries(entries) as Record<Name, number>;
-}
-
-function round(us: number): number {
-  return Math.round(us * 1_000) / 1_000;
 }

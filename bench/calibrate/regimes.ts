@@ -3,8 +3,7 @@ import { loneClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type WithClusterOptions, withCluster } from '../../live/cluster/with-cluster.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
-import { BenchAccounts } from '../accounts.ts';
-import { type LoadOptions, loadAtRate, loadFully } from '../load.ts';
+import { type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
 import type { Sample } from './solve.ts';
 import { type ThreadCpu, threadCpu } from './thread-cpu.ts';
 
@@ -77,19 +76,17 @@ function measureAll(
   const dataDir = `${options.dataDir}/units-${units}`;
   return withCluster({ ...options, dataDir, units, zones: 3, drill: true }, async (cluster) => {
     await cluster.start();
-    const clients = loneClientsOf(cluster);
-    const accounts = await BenchAccounts.create(clients[0]!, ACCOUNTS);
     // Crossings are no other work than their steps are, and those are counted worse.
-    const load: LoadOptions = { clients, accounts, batch: 1, crossings: 0, seconds };
+    const load = await openLoad(loneClientsOf(cluster), { accounts: ACCOUNTS, crossings: 0 });
     for (const batch of new Set(regimes.map((regime) => regime.batch))) {
       progress(`${units} units: warming up with ${batch} a request`);
-      await loadFully({ ...load, batch, seconds: WARM_UP_SECONDS });
+      await loadFully({ ...load, batch }, WARM_UP_SECONDS);
       await sleep(SETTLE_MS);
     }
     for (const regime of regimes) {
       signal.throwIfAborted();
       progress(`${units} units, ${regime.batch} a request, ${regime.rate} transfers/s`);
-      await measure(cluster, regime, { ...load, batch: regime.batch }, samples);
+      await measure(cluster, regime, () => book(regime, load, seconds), samples);
     }
   });
 }
@@ -115,11 +112,11 @@ async function snapshot(cluster: LocalCluster): Promise<Snapshot> {
 async function measure(
   cluster: LocalCluster,
   regime: Regime,
-  load: LoadOptions,
+  load: () => Promise<number>,
   samples: Samples,
 ): Promise<void> {
   const before = await snapshot(cluster);
-  const transfers = await book(regime, load);
+  const transfers = await load();
   const loaded = await snapshot(cluster);
   await sleep(SETTLE_MS);
   const after = await snapshot(cluster);
@@ -151,10 +148,11 @@ async function measure(
   }
 }
 
-async function book(regime: Regime, load: LoadOptions): Promise<number> {
-  if (regime.rate === 'most') return (await loadFully(load)).answered;
-  if (regime.rate > 0) return (await loadAtRate(load, regime.rate)).length * regime.batch;
-  await sleep(load.seconds * 1_000);
+/** Returns the number of transfers that were booked. */
+async function book({ rate, batch }: Regime, load: Load, seconds: number): Promise<number> {
+  if (rate === 'most') return (await loadFully({ ...load, batch }, seconds)).answered;
+  if (rate > 0) return (await loadAtRate({ ...load, batch }, rate, seconds)).tookMs.length * batch;
+  await sleep(seconds * 1_000);
   return 0;
 }
 

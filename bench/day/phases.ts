@@ -1,10 +1,11 @@
-import { type Latency, latencyOf } from '../latency.ts';
-import { type Requests, sharedNowMs } from './customers.ts';
-
-export interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
+import {
+  type Latency,
+  latencyOf,
+  round,
+  type Span,
+  type Timings,
+  tookWithin,
+} from '../runner/timings.ts';
 
 /** A phase has some spans of time in each round. */
 export type Rounds = readonly (readonly Span[])[];
@@ -23,32 +24,20 @@ export interface ComparedPhase extends Phase {
   readonly p99_ratios_by_round: readonly (number | null)[];
 }
 
-export async function spanOf(work: () => Promise<unknown>): Promise<Span> {
-  const fromMs = sharedNowMs();
-  await work();
-  return { fromMs, toMs: sharedNowMs() };
-}
-
 export function secondsOf(spans: readonly Span[]): number {
   return spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0) / 1_000;
 }
 
-/**
- * A request counts for the span in which it fell due. Taking all that overlap a short span would
- * favour the slow ones, whatever made them slow.
- */
-export function phaseOf({ dueMs, tookMs }: Requests, spans: readonly Span[]): Phase {
-  const within = tookMs.filter((_, i) =>
-    spans.some(({ fromMs, toMs }) => dueMs[i]! >= fromMs && dueMs[i]! < toMs),
-  );
+export function phaseOf(requests: Timings, spans: readonly Span[]): Phase {
+  const within = tookWithin(requests, spans);
   return {
-    seconds: hundredths(secondsOf(spans)),
+    seconds: round(secondsOf(spans)),
     requests: within.length,
-    latency_ms: latencyOf(within.sort((a, b) => a - b)),
+    latency_ms: latencyOf(within),
   };
 }
 
-export function comparedPhaseOf(requests: Requests, rounds: Rounds, alone: Rounds): ComparedPhase {
+export function comparedPhaseOf(requests: Timings, rounds: Rounds, alone: Rounds): ComparedPhase {
   const [phase, base] = [phaseOf(requests, rounds.flat()), phaseOf(requests, alone.flat())];
   return {
     ...phase,
@@ -62,9 +51,5 @@ export function comparedPhaseOf(requests: Requests, rounds: Rounds, alone: Round
 
 function ratioOf(quantile: keyof Latency, phase: Phase, base: Phase): number | null {
   if (phase.requests === 0 || base.requests === 0) return null;
-  return hundredths(phase.latency_ms[quantile] / base.latency_ms[quantile]);
-}
-
-export function hundredths(value: number): number {
-  return Math.round(value * 100) / 100;
+  return round(phase.latency_ms[quantile] / base.latency_ms[quantile]);
 }

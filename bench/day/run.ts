@@ -1,20 +1,15 @@
 import { loadavg } from 'node:os';
 import { dateIn } from '../../bank/basics/dates.ts';
 import { checkDay, type Day, Institution, openInstitution, type Rates } from '../../bank/index.ts';
-import { clientsOf } from '../../live/cluster/clients.ts';
+import { addressesFrom, clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { CUSTOMERS_WORKER } from '../../package/files.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { type CustomersTask, withCustomers } from './customers.ts';
+import { withLoadThread } from '../runner/thread.ts';
+import { failuresByReason, round, timed } from '../runner/timings.ts';
+import type { CustomersTask } from './customers-worker.ts';
 import { fill } from './fill.ts';
-import {
-  type ComparedPhase,
-  comparedPhaseOf,
-  hundredths,
-  type Phase,
-  phaseOf,
-  secondsOf,
-  spanOf,
-} from './phases.ts';
+import { type ComparedPhase, comparedPhaseOf, type Phase, phaseOf, secondsOf } from './phases.ts';
 import { charterOf } from './plan.ts';
 import { daysOf, type RunnerOptions, runRounds } from './runner.ts';
 import { startWork } from './work.ts';
@@ -22,7 +17,7 @@ import { startWork } from './work.ts';
 export interface DayBenchOptions
   extends OnClusterOptions,
     Pick<RunnerOptions, 'seconds'>,
-    Omit<CustomersTask, 'ledger'> {
+    Omit<CustomersTask, 'addresses' | 'ledger'> {
   readonly checks: boolean;
   readonly rates: Rates;
 }
@@ -67,16 +62,17 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
     const { ledger, fillSeconds } = await openBank(cluster, options);
     const runner = await Institution.load(client!, ledger);
     const work = startWork(cluster, ledger, rates);
-    const [timeline, requests] = await withCustomers(
-      cluster,
-      { ledger, plan, perSecond, crossings },
-      () => runRounds(runner, work, options),
+    // The customers are in the two zones of the city.
+    const addresses = cluster.servers.slice(0, 2).map(({ id }) => addressesFrom(cluster, id));
+    const task: CustomersTask = { addresses, ledger, plan, perSecond, crossings };
+    const [timeline, requests] = await withLoadThread(cluster, CUSTOMERS_WORKER, task, () =>
+      runRounds(runner, work, options),
     );
-    const loadAverage = hundredths(loadavg()[0]!);
+    const loadAverage = round(loadavg()[0]!);
     const checked = options.checks ? await check(runner, timeline.lastDay, options) : null;
     const { alone, reading, charging, aloneBeforeCuts, cuts, afterCuts, charges } = timeline;
     const [readSeconds, chargeSeconds] = [secondsOf(reading.flat()), secondsOf(charging.flat())];
-    const failures = Object.entries(requests.failures);
+    const failures = Object.entries(failuresByReason(requests));
     const wrong = [
       ...failures.map(([reason, count]) => `${count} requests of customers ended with ${reason}`),
       ...timeline.wrong,
@@ -87,9 +83,9 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
       borrowers: plan.borrowers,
       max_read_rate: rates.readsPerSecondMax,
       max_charge_rate: rates.chargesPerSecondMax,
-      fill_seconds: hundredths(fillSeconds),
+      fill_seconds: round(fillSeconds),
       requests: requests.tookMs.length,
-      refused_or_failed: failures.reduce((sum, [, count]) => sum + count, 0),
+      refused_or_failed: requests.failures.size,
       alone: phaseOf(requests, alone.flat()),
       reading: comparedPhaseOf(requests, reading, alone),
       charging: comparedPhaseOf(requests, charging, alone),
@@ -115,20 +111,18 @@ async function openBank(cluster: LocalCluster, options: DayBenchOptions) {
   const [client] = clientsOf(cluster, FILL_PATIENCE);
   const charter = charterOf(daysOf(options), dateIn('UTC', Date.now()));
   const { institution } = await openInstitution(client!, charter);
-  const span = await spanOf(() =>
+  const span = await timed(() =>
     fill(institution, plan, (loans) => onWait?.(`${loans} of ${plan.borrowers} loans are open`)),
   );
   progress('waiting for the audit log');
   await cluster.seal(SETTLE_MS_MAX);
-  return { ledger: charter.ledger, fillSeconds: secondsOf([span]) };
+  return { ledger: charter.ledger, fillSeconds: span.seconds };
 }
 
 async function check(runner: Institution, day: Day, { progress, onWait }: DayBenchOptions) {
   progress('checking the last day');
-  const startMs = performance.now();
-  const { accounts, wrong } = await checkDay(runner, day, (count) =>
-    onWait?.(`${count} accounts are checked`),
-  );
-  const perSecond = Math.round((accounts * 1_000) / (performance.now() - startMs));
-  return { figures: { accounts, accounts_per_second: perSecond }, wrong };
+  const tell = (count: number) => onWait?.(`${count} accounts are checked`);
+  const { result, seconds } = await timed(() => checkDay(runner, day, tell));
+  const { accounts, wrong } = result;
+  return { figures: { accounts, accounts_per_second: Math.round(accounts / seconds) }, wrong };
 }

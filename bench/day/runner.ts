@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
 import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
-import { type Rounds, type Span, spanOf } from './phases.ts';
+import { type Span, timed } from '../runner/timings.ts';
+import { inTurns } from '../runner/turns.ts';
+import type { Rounds } from './phases.ts';
 import type { Plan } from './plan.ts';
 import type { Work } from './work.ts';
 
@@ -54,7 +56,7 @@ export async function runRounds(
   const { plan, seconds, progress, onWait, signal } = options;
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
-  const leaveAlone = (ms: number) => spanOf(() => pause(ms));
+  const leaveAlone = (ms: number) => timed(() => pause(ms));
   const cut = () => {
     done.lastDay += 1;
     return closeDay([runner], { day: done.lastDay, withMissed: false, nowMs: Date.now() });
@@ -62,10 +64,7 @@ export async function runRounds(
   const tell = (loans: number) => onWait?.(`${formatDay(done.lastDay)}: ${loans} loans are done`);
   const closeAndWork = async (due: number) => {
     await cut();
-    let loans = 0;
-    const span = await spanOf(async () => {
-      loans = await work(tell, signal);
-    });
+    const { result: loans, ...span } = await timed(() => work(tell, signal));
     const charges = await chargesThrough(runner, done.lastDay);
     done.charges += charges;
     if (loans !== plan.borrowers || charges !== due)
@@ -77,14 +76,17 @@ export async function runRounds(
 
   progress('warming up');
   await pause(seconds * WARM_UP_TIMES * 1_000);
-  const [alone, reading, charging]: [Span[][], Span[][], Span[][]] = [[], [], []];
-  for (let round = 1; round <= plan.rounds; round += 1) {
-    progress(`reading and charging, round ${round} of ${plan.rounds}`);
-    await pause(seconds * REST_SHARE * 1_000);
-    alone.push([await leaveAlone(seconds * 1_000)]);
-    reading.push(await closeAndWork(0));
-    charging.push(await closeAndWork(plan.due));
-  }
+  const worked = await inTurns(
+    { rounds: plan.rounds, progress },
+    {
+      alone: async () => {
+        await pause(seconds * REST_SHARE * 1_000);
+        return [await leaveAlone(seconds * 1_000)];
+      },
+      reading: () => closeAndWork(0),
+      charging: () => closeAndWork(plan.due),
+    },
+  );
   // This cut seals the last charges, which would slow the customers alone before the next ones.
   await cut();
   await pause(Math.min(PACED_MS_MAX, seconds * 2_000));
@@ -94,14 +96,14 @@ export async function runRounds(
     const [before, during, after]: [Span[], Span[], Span[]] = [[], [], []];
     while (during.length < seconds * CUTS_A_SECOND) {
       before.push(await leaveAlone(BEFORE_CUT_MS));
-      during.push(await spanOf(cut));
+      during.push(await timed(cut));
       after.push(await leaveAlone(AFTER_CUT_MS));
     }
     aloneBeforeCuts.push(before);
     cuts.push(during);
     afterCuts.push(after);
   }
-  return { alone, reading, charging, aloneBeforeCuts, cuts, afterCuts, ...done };
+  return { ...worked, aloneBeforeCuts, cuts, afterCuts, ...done };
 }
 
 /** The books count, since a runner does not know a charge for its own if it had to send it again. */

@@ -4,10 +4,11 @@ import { EvenkeelClient } from '../../client/index.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { Feed } from '../../tools/feed/feed.ts';
 import type { Target } from '../../tools/feed/target.ts';
-import { BenchAccounts } from '../accounts.ts';
-import { type LoadOptions, loadAtRate, loadCount, loadFully } from '../load.ts';
-import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { cpuSeconds } from '../usage.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
+import { loadAtRate, loadCount, loadFully, openLoad } from '../runner/load.ts';
+import { round, timed } from '../runner/timings.ts';
+import { inTurns } from '../runner/turns.ts';
+import { serversCpuSeconds } from '../usage.ts';
 import { FeedCommand, type Scraped } from './command.ts';
 
 export interface FeedBenchOptions extends OnClusterOptions {
@@ -54,54 +55,49 @@ export interface FeedBenchReport {
 }
 
 const BATCH = 1_000;
-const CROSSINGS = 0.1;
 /** Each unit needs more events than a stream's buffers hold, or a stalled feed would read on. */
 const UNIT_TRANSFERS_MIN = 40_000;
 /** A feed that has received less than so many bytes in this time has stalled. */
 const STALLED_BYTES = 64 << 10;
 const STALLED_MS = 3_000;
 const SAMPLE_MS = 250;
-/** Servers have this long for their books and audit logs after a load. */
-const SETTLE_MS_MAX = 120_000;
 
 /** Measures what a feed into a real target achieves and costs, and what a stalled one costs. */
 export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
-  const { progress, rounds, seconds } = options;
+  const { progress, accounts, seconds } = options;
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
     const feedName = `bench_${Date.now()}`;
     const args = [...options.target, '--name', feedName, '--servers', cluster.addresses.join(',')];
     const command = new FeedCommand([...options.evenkeel, 'feed', ...args], options.signal);
     progress('trying the target');
     await command.catchUp();
-    const accounts = await BenchAccounts.create(clients[0]!, options.accounts);
-    const load = { clients, accounts, batch: BATCH, crossings: CROSSINGS, seconds };
-    const rate = async () => {
+    const load = await openLoad(clients, { accounts, batch: BATCH });
+    const rate = async (): Promise<Round> => {
       await cluster.seal(SETTLE_MS_MAX);
-      const before = serversCpu(cluster);
-      const { answered, seconds } = await loadFully(load);
+      const before = serversCpuSeconds(cluster);
+      const { answered, perSecond } = await loadFully(load, seconds);
       return {
-        transfers_per_second: Math.round(answered / seconds),
-        servers_cpu_seconds_per_million: perMillion(serversCpu(cluster) - before, answered),
+        transfers_per_second: Math.round(perSecond),
+        servers_cpu_seconds_per_million: perMillion(serversCpuSeconds(cluster) - before, answered),
       };
     };
     progress('warming up');
     await loadCount(load, UNIT_TRANSFERS_MIN * options.units);
-    const [alone, stalled]: [Round[], Round[]] = [[], []];
-    for (let round = 1; round <= rounds; round += 1) {
-      progress(`round ${round} of ${rounds}`);
-      // Books grow and get slower, so the two take turns at going first.
-      if (round % 2 === 1) alone.push(await rate());
-      stalled.push(await besideStalledFeed(cluster, rate));
-      if (round % 2 === 0) alone.push(await rate());
-    }
+    // Books grow and get slower, so the two take turns at going first.
+    const cases = { alone: rate, stalled: () => besideStalledFeed(cluster, rate) };
+    const { alone, stalled } = await inTurns({ ...options, alternates: true }, cases);
     await cluster.seal(SETTLE_MS_MAX);
     progress('the feed catches up');
     const caughtUp = await catchUp(cluster, command);
     const following = await command.following(async (scrape) => {
       progress(`the feed follows ${options.rate} transfers a second`);
-      const atRate = await follow(scrape, () => reachedRate(load, options.rate));
+      const atRate = await follow(scrape, async () => {
+        const sent = await timed(() => loadAtRate(load, options.rate, seconds));
+        return (sent.result.tookMs.length * BATCH) / sent.seconds;
+      });
       progress('the feed follows the ledger at full speed');
-      return { at_rate: atRate, at_full_speed: await follow(scrape, () => rateOf(load)) };
+      const fully = await follow(scrape, async () => (await loadFully(load, seconds)).perSecond);
+      return { at_rate: atRate, at_full_speed: fully };
     });
     return {
       feed_name: feedName,
@@ -111,17 +107,6 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
       following,
     };
   });
-}
-
-async function rateOf(load: LoadOptions): Promise<number> {
-  const { answered, seconds } = await loadFully(load);
-  return Math.round(answered / seconds);
-}
-
-async function reachedRate(load: LoadOptions, perSecond: number): Promise<number> {
-  const startMs = performance.now();
-  const { length: requests } = await loadAtRate(load, perSecond);
-  return Math.round((requests * load.batch) / ((performance.now() - startMs) / 1_000));
 }
 
 /** The feed's target takes no write until the work is done. */
@@ -160,34 +145,30 @@ async function untilStalled(): Promise<void> {
   } while (received() - before > STALLED_BYTES);
 }
 
-function serversCpu({ servers }: LocalCluster): number {
-  return servers.reduce((sum, { pid }) => sum + cpuSeconds(pid!), 0);
-}
-
 function perMillion(cpu: number, count: number): number {
-  return Math.round((cpu / count) * 1e7) / 10;
+  return round((cpu / count) * 1e6, 1);
 }
 
 async function catchUp(cluster: LocalCluster, command: FeedCommand) {
-  const before = serversCpu(cluster);
+  const before = serversCpuSeconds(cluster);
   const { events, seconds, cpuSeconds: feedCpu, residentMibMax } = await command.catchUp();
   return {
     events,
     events_per_second: Math.round(events / seconds),
     feed_cpu_seconds_per_million: perMillion(feedCpu, events),
-    servers_cpu_seconds_per_million: perMillion(serversCpu(cluster) - before, events),
+    servers_cpu_seconds_per_million: perMillion(serversCpuSeconds(cluster) - before, events),
     feed_resident_mib_max: residentMibMax,
   };
 }
 
-/** `book` loads the ledger, and gives the transfers a second that it has reached. */
+/** `load` loads the ledger, and gives the transfers a second that it has reached. */
 async function follow(
   scrape: () => Promise<Scraped>,
-  book: () => Promise<number>,
+  load: () => Promise<number>,
 ): Promise<Following> {
   const before = await scrape();
   const startMs = performance.now();
-  const booking = book();
+  const booking = load();
   const isDone = booking.then(() => true);
   let lagSecondsMax = 0;
   while (!(await Promise.race([isDone, sleep(SAMPLE_MS, false)])))
@@ -195,9 +176,9 @@ async function follow(
   const { events, lagSeconds } = await scrape();
   const seconds = (performance.now() - startMs) / 1_000;
   return {
-    transfers_per_second: await booking,
+    transfers_per_second: Math.round(await booking),
     events_per_second: Math.round((events - before.events) / seconds),
-    lag_seconds_max: Math.round(Math.max(lagSecondsMax, lagSeconds) * 10) / 10,
-    lag_seconds_at_end: Math.round(lagSeconds * 10) / 10,
+    lag_seconds_max: round(Math.max(lagSecondsMax, lagSeconds), 1),
+    lag_seconds_at_end: round(lagSeconds, 1),
   };
 }

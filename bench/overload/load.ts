@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientError, type EvenkeelClient } from '../../client/index.ts';
-import type { BenchAccounts } from '../accounts.ts';
+import { book, type Load } from '../runner/load.ts';
+import { afterSeconds, closedLoop, reasonOf } from '../runner/loops.ts';
 
 /** Half of the clients send batches of this size, the others single transfers. */
 const BATCH = 1_000;
@@ -22,13 +22,11 @@ export interface Count {
 
 /** Asks for transfers through large clients, one by one and in batches. */
 export class LargeClients {
-  readonly #clients: readonly EvenkeelClient[];
-  readonly #accounts: BenchAccounts;
+  readonly #load: Load;
   count: Count = newCount();
 
-  constructor(clients: readonly EvenkeelClient[], accounts: BenchAccounts) {
-    this.#clients = clients;
-    this.#accounts = accounts;
+  constructor(load: Load) {
+    this.#load = load;
   }
 
   /**
@@ -37,23 +35,16 @@ export class LargeClients {
    */
   async measurePeak(seconds: number): Promise<number> {
     this.count = newCount();
-    const startMs = performance.now();
-    const endMs = startMs + seconds * 1_000;
-    const ask = async (client: EvenkeelClient, size: number) => {
-      while (performance.now() < endMs) await this.#ask(client, size);
-    };
-    const askers = this.#clients.flatMap((client, i) =>
-      i % 2 === 0
-        ? [ask(client, BATCH)]
-        : Array.from({ length: SINGLES_IN_FLIGHT }, () => ask(client, 1)),
+    const callers = this.#load.clients.flatMap((_, client) =>
+      client % 2 === 0 ? [client] : Array.from({ length: SINGLES_IN_FLIGHT }, () => client),
     );
-    await Promise.all(askers);
-    return this.count.booked / ((performance.now() - startMs) / 1_000);
+    const ask = (i: number) => this.#ask(callers[i]!, callers[i]! % 2 === 0 ? BATCH : 1);
+    return (await closedLoop(callers.length, afterSeconds(seconds), ask)).perSecond;
   }
 
   /**
    * Asks for so many transfers a second, whether or not earlier ones are answered. Comes back when
-   * the last is asked for.
+   * the last is asked for. The requests differ in size, so the pace counts transfers.
    */
   async offer(perSecond: number, seconds: number): Promise<void> {
     this.count = newCount();
@@ -63,16 +54,15 @@ export class LargeClients {
       for (; dueMs(asked) <= performance.now() - startMs; number += 1) {
         // Batches bring as many transfers as single requests do.
         const size = number % (BATCH + 1) === 0 ? BATCH : 1;
-        const kind = size === 1 ? 1 : 0;
-        const client = this.#clients[(2 * number + kind) % this.#clients.length]!;
-        void this.#ask(client, size);
+        void this.#ask(2 * number + (size === 1 ? 1 : 0), size);
         asked += size;
       }
       await sleep(TICK_MS);
     }
   }
 
-  async #ask(client: EvenkeelClient, size: number): Promise<void> {
+  /** Returns the number of transfers that were booked. */
+  async #ask(client: number, size: number): Promise<number> {
     const { count } = this;
     let isSent = false;
     const onSent = () => {
@@ -82,19 +72,13 @@ export class LargeClients {
     };
     count.asked += size;
     try {
-      if (size === 1) {
-        const { ok, status } = await client.transfer(this.#accounts.transfer(0.1), { onSent });
-        if (!ok) throw new Error(status);
-      } else {
-        const batch = Array.from({ length: size }, () => this.#accounts.transfer(0.1));
-        const results = await client.createTransfers(batch, { onSent });
-        const refused = results.find(({ ok }) => !ok);
-        if (refused !== undefined) throw new Error(refused.status);
-      }
+      await book({ ...this.#load, batch: size }, client, { onSent });
       count.booked += size;
+      return size;
     } catch (error) {
-      const code = error instanceof ClientError ? error.code : (error as Error).message;
+      const code = reasonOf(error);
       count.failures[code] = (count.failures[code] ?? 0) + size;
+      return 0;
     }
   }
 }

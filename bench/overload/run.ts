@@ -1,14 +1,21 @@
-import { setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../../client/index.ts';
-import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { BenchAccounts } from '../accounts.ts';
-import { type Latency, latencyOf } from '../latency.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { residentMib } from '../usage.ts';
+import { type Load, openLoad } from '../runner/load.ts';
+import { withSmallClient } from '../runner/small-client.ts';
+import {
+  failuresByReason,
+  type Latency,
+  latencyOf,
+  round,
+  type Span,
+  type Timings,
+  timed,
+  tookWithin,
+} from '../runner/timings.ts';
+import { withPeakMib } from '../usage.ts';
 import { CpuQuota } from './cpu-quota.ts';
-import { LargeClients } from './load.ts';
-import { type Asked, SmallClient } from './small-client.ts';
+import { type Count, LargeClients } from './load.ts';
 
 export interface OverloadOptions extends OnClusterOptions {
   readonly accounts: number;
@@ -56,11 +63,6 @@ export interface OverloadReport {
  * fill the memory of this process, whose processors the servers share.
  */
 const PATIENCE_MS = 5_000;
-/**
- * The large clients' thread yields to the servers by this much, where 0 is everybody's niceness and
- * 19 the highest.
- */
-const NICENESS = 10;
 const WARM_UP_SECONDS = 8;
 const PEAK_SECONDS = 15;
 const CALM_SECONDS = 10;
@@ -73,139 +75,102 @@ export function benchOverload(options: OverloadOptions): Promise<OverloadReport>
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
     const pids = cluster.servers.map(({ pid }) => pid!);
     const quota = options.cores === null ? null : new CpuQuota(options.cores, pids);
-    const addresses = cluster.addresses;
-    const { accounts: count } = options;
-    options.progress(`opening ${count} accounts`);
-    const accounts = await BenchAccounts.create(clients[0]!, count);
+    const { addresses } = cluster;
     const large = Array.from(
       { length: options.clients },
       () => new EvenkeelClient({ addresses, retryWindowMs: PATIENCE_MS }),
     );
-    const small = new SmallClient({ addresses, accounts: count, perSecond: SMALL_PER_SECOND });
-    // Linux sets the priority of this thread alone. The servers would not share a processor with
-    // those who ask them.
-    if (process.platform === 'linux') setPriority(NICENESS);
     try {
-      return await measure(options, cluster, clients[0]!, new LargeClients(large, accounts), {
-        small,
-        endLarge: () => closeAll(large),
-      });
+      const { accounts } = options;
+      options.progress(`opening ${accounts} accounts`);
+      const load = { ...(await openLoad(clients, options)), clients: large };
+      const task = { addresses, accounts, perSecond: SMALL_PER_SECOND, looksUp: false };
+      const measuring = withSmallClient(cluster, task, () => overload(options, load, clients[0]!));
+      const [[seen, small], mib] = await withPeakMib(pids, MEMORY_LOOK_MS, measuring);
+      return { ...reportOf(options, seen, small), memory_mib: Math.round(mib) };
     } finally {
-      closeAll(large);
-      await small.end();
+      for (const client of large) client.close();
       quota?.remove();
     }
   });
 }
 
-function closeAll(clients: readonly EvenkeelClient[]): void {
-  for (const client of clients) client.close();
+/** What the large clients saw, and when. */
+interface Seen {
+  readonly peak: number;
+  readonly calm: Span;
+  readonly surge: Span;
+  readonly count: Count;
+  readonly leadersMoved: number;
 }
 
-async function measure(
-  options: OverloadOptions,
-  cluster: LocalCluster,
+async function overload(
+  { progress, seconds, times }: OverloadOptions,
+  load: Load,
   watcher: EvenkeelClient,
-  load: LargeClients,
-  { small, endLarge }: { readonly small: SmallClient; readonly endLarge: () => void },
-): Promise<OverloadReport> {
-  const { progress, seconds, times } = options;
-  const memory = watchMemory(cluster);
+): Promise<Seen> {
+  const large = new LargeClients(load);
   progress(`warming up for ${WARM_UP_SECONDS} s`);
-  await load.measurePeak(WARM_UP_SECONDS);
+  await large.measurePeak(WARM_UP_SECONDS);
   progress(`as many as it takes, for ${PEAK_SECONDS} s`);
-  const peak = await load.measurePeak(PEAK_SECONDS);
+  const peak = await large.measurePeak(PEAK_SECONDS);
   progress(`nearly nothing, for ${CALM_SECONDS} s`);
   await sleep(CALM_SECONDS * 500);
-  const calmMs = Date.now();
-  await sleep(CALM_SECONDS * 500);
+  const calm = await timed(() => sleep(CALM_SECONDS * 500));
 
   progress(`${times} times as many as it takes, for ${seconds} s`);
   const termsBefore = await terms(watcher);
-  const startMs = Date.now();
-  await load.offer(peak * times, seconds);
-  const endMs = Date.now();
-  const { asked, booked, sent, sentEachTime } = load.count;
-  const failures = { ...load.count.failures };
-  endLarge();
+  const surge = await timed(() => large.offer(peak * times, seconds));
+  const count = structuredClone(large.count);
+  for (const client of load.clients) client.close();
   progress(`nearly nothing again, for ${AFTER_SECONDS} s`);
   await sleep(AFTER_SECONDS * 1_000);
-  const termsAfter = await terms(watcher);
-  const all = await small.stop();
-  const tookSeconds = (endMs - startMs) / 1_000;
-  const before = during(all, calmMs, startMs);
-  return {
-    clients: options.clients,
-    cores: options.cores,
-    peak_per_second: Math.round(peak),
-    offered_per_second: Math.round(asked / tookSeconds),
-    booked_per_second: Math.round(booked / tookSeconds),
-    share_of_peak: round(booked / tookSeconds / peak),
-    sent_times: round(sentEachTime / sent),
-    failures,
-    small_client: {
-      before_ms: latencyOf(before),
-      overload_ms: latencyOf(during(all, startMs, endMs)),
-      failures: countFailures(all),
-    },
-    normal_after_seconds: normalAfter(all, endMs, latencyOf(before).p99),
-    leaders_moved: termsAfter - termsBefore,
-    memory_mib: memory.stop(),
-  };
+  return { peak, calm, surge, count, leadersMoved: (await terms(watcher)) - termsBefore };
 }
 
-/** Gives the latencies of what fell due within this time, in ascending order. */
-function during(all: readonly Asked[], fromMs: number, toMs: number): number[] {
-  return all
-    .filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs)
-    .map(({ tookMs }) => tookMs)
-    .sort((a, b) => a - b);
+function reportOf(
+  { clients, cores }: OverloadOptions,
+  { peak, calm, surge, count, leadersMoved }: Seen,
+  small: Timings,
+): Omit<OverloadReport, 'memory_mib'> {
+  const seconds = (surge.toMs - surge.fromMs) / 1_000;
+  const before = latencyOf(tookWithin(small, [calm]));
+  return {
+    clients,
+    cores,
+    peak_per_second: Math.round(peak),
+    offered_per_second: Math.round(count.asked / seconds),
+    booked_per_second: Math.round(count.booked / seconds),
+    share_of_peak: round(count.booked / seconds / peak),
+    sent_times: round(count.sentEachTime / count.sent),
+    failures: count.failures,
+    small_client: {
+      before_ms: before,
+      overload_ms: latencyOf(tookWithin(small, [surge])),
+      failures: failuresByReason(small),
+    },
+    normal_after_seconds: normalAfter(small, surge.toMs, before.p99),
+    leaders_moved: leadersMoved,
+  };
 }
 
 /**
  * Finds how long after the overload no more than one request in a hundred fails or takes over twice
  * as long as nearly all did before. Null if more did to the end.
  */
-function normalAfter(all: readonly Asked[], endMs: number, usualMs: number): number | null {
+function normalAfter(small: Timings, endMs: number, usualMs: number): number | null {
+  const { dueMs, tookMs, failures } = small;
   const limitMs = Math.max(2 * usualMs, 100);
-  const since = all.filter(({ dueMs }) => dueMs >= endMs).sort((a, b) => a.dueMs - b.dueMs);
-  const isOff = ({ tookMs, failure }: Asked) => tookMs > limitMs || failure !== null;
-  for (let first = since.length - 1, off = 0; first >= 0; first -= 1) {
-    if (isOff(since[first]!)) off += 1;
-    if (off > Math.max(1, since.length / 100)) {
-      const next = since[first + 1];
-      return next === undefined ? null : round((next.dueMs - endMs) / 1_000);
-    }
-  }
-  return 0;
-}
-
-function countFailures(all: readonly Asked[]): Record<string, number> {
-  const counts: Record<string, number> = {};
-  for (const { failure } of all) if (failure !== null) counts[failure] = (counts[failure] ?? 0) + 1;
-  return counts;
+  const since = [...dueMs.keys()].filter((number) => dueMs[number]! >= endMs);
+  const off = since.filter((number) => tookMs[number]! > limitMs || failures.has(number));
+  const lastTooMany = off.at(-1 - Math.max(1, Math.floor(since.length / 100)));
+  if (lastTooMany === undefined) return 0;
+  const nextMs = dueMs[lastTooMany + 1];
+  return nextMs === undefined ? null : round((nextMs - endMs) / 1_000);
 }
 
 /** Sums the terms of all units, which grow by each change of a leader. */
 async function terms(client: EvenkeelClient): Promise<number> {
   const { units } = await client.topology();
   return units.reduce((sum, { term }) => sum + term, 0);
-}
-
-function watchMemory(cluster: LocalCluster): { stop(): number } {
-  let most = 0;
-  const timer = setInterval(() => {
-    for (const { pid } of cluster.servers)
-      if (pid !== null) most = Math.max(most, residentMib(pid));
-  }, MEMORY_LOOK_MS);
-  return {
-    stop: () => {
-      clearInterval(timer);
-      return Math.round(most);
-    },
-  };
-}
-
-function round(value: number): number {
-  return Math.round(value * 100) / 100;
 }

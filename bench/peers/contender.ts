@@ -1,6 +1,6 @@
 import { TREASURY_ID } from '../accounts.ts';
-import { type Latency, latencyOf } from '../latency.ts';
-import { sendAtRate } from '../load.ts';
+import { closedLoop, sendAtRate, type Throughput } from '../runner/loops.ts';
+import { latencyOf } from '../runner/timings.ts';
 import { checkBooks, openBooks } from './books.ts';
 import { memoryMib, signalAll, usageOf } from './processes.ts';
 import type { Measured, Plan, Run } from './report.ts';
@@ -52,9 +52,7 @@ export class Contender {
       this.#emptyBytes = this.system.diskBytes();
       const seconds = Math.min(WARM_UP_SECONDS, this.#plan.seconds);
       for (const workload of this.#workloads) {
-        const [before, startMs] = [this.#accepted, performance.now()];
-        await this.#closedLoop(session, workload, seconds);
-        const perSecond = ((this.#accepted - before) * 1_000) / (performance.now() - startMs);
+        const { perSecond } = await this.#closedLoop(session, workload, seconds);
         await session.settle();
         if (workload === 'callers') await this.#openLoops(session, perSecond, seconds);
       }
@@ -97,7 +95,7 @@ export class Contender {
       openLoops: [...this.#openLoopsMs].map(([perSecond, turns]) => ({
         perSecond,
         turns: turns.length,
-        latencyMs: turns.length === 0 ? null : quantilesOf(turns.flat()),
+        latencyMs: turns.length === 0 ? null : latencyOf(turns.flat()),
       })),
     };
   }
@@ -134,53 +132,50 @@ export class Contender {
   }
 
   async #run(session: Session, workload: Workload): Promise<Run> {
-    const acceptedBefore = this.#accepted;
     const before = usageOf(this.system.pids);
     const startMs = performance.now();
-    const latenciesMs = await this.#closedLoop(session, workload, this.#plan.seconds);
-    const answeredMs = performance.now();
+    const loop = await this.#closedLoop(session, workload, this.#plan.seconds);
     await session.settle();
     const settledMs = performance.now();
     const after = usageOf(this.system.pids);
     return {
       workload,
       inFlight: this.#inFlight(workload),
-      transfers: this.#accepted - acceptedBefore,
-      seconds: (answeredMs - startMs) / 1_000,
+      transfers: loop.answered,
+      seconds: loop.seconds,
       settledSeconds: (settledMs - startMs) / 1_000,
-      latencyMs: quantilesOf(latenciesMs),
+      latencyMs: latencyOf(loop.tookMs),
       serverCpuUs: after.serverCpuUs - before.serverCpuUs,
       clientCpuUs: after.clientCpuUs - before.clientCpuUs,
     };
   }
 
-  /** Lets every caller follow each answer with the next request. Gives latencies in ms. */
-  async #closedLoop(session: Session, workload: Workload, seconds: number): Promise<number[]> {
+  /** The timed callers end the loop, and give its latencies. */
+  async #closedLoop(
+    session: Session,
+    workload: Workload,
+    seconds: number,
+  ): Promise<Throughput & { readonly tookMs: number[] }> {
     const draw = workload === 'hot' ? this.#payments.toHot : this.#payments.between;
     const isBatch = workload === 'batches';
-    const latenciesMs: number[] = [];
+    const tookMs: number[] = [];
     const endMs = performance.now() + seconds * 1_000;
     let isOver = false;
-    const call = async (caller: number) => {
-      const isTimed = isBatch || caller % TIMED_CALLERS === 0;
-      while (!isOver) {
-        const sentMs = isTimed ? performance.now() : 0;
-        const accepted = await (isBatch
-          ? session.bookBatch(draw, BATCH, caller)
-          : session.bookOne(draw, caller));
-        this.#accepted += accepted;
-        if (!isTimed) continue;
-        const nowMs = performance.now();
-        latenciesMs.push(nowMs - sentMs);
-        isOver ||= nowMs >= endMs || this.#signal.aborted;
-      }
+    const sendTimed = async (caller: number): Promise<number> => {
+      const sentMs = performance.now();
+      const accepted = await (isBatch
+        ? session.bookBatch(draw, BATCH, caller)
+        : session.bookOne(draw, caller));
+      const nowMs = performance.now();
+      tookMs.push(nowMs - sentMs);
+      isOver ||= nowMs >= endMs || this.#signal.aborted;
+      return accepted;
     };
-    try {
-      await Promise.all(Array.from({ length: this.#inFlight(workload) }, (_, i) => call(i)));
-    } finally {
-      isOver = true;
-    }
-    return latenciesMs;
+    const send = (caller: number): Promise<number> =>
+      isBatch || caller % TIMED_CALLERS === 0 ? sendTimed(caller) : session.bookOne(draw, caller);
+    const loop = await closedLoop(this.#inFlight(workload), () => isOver, send);
+    this.#accepted += loop.answered;
+    return { ...loop, tookMs };
   }
 
   /**
@@ -195,13 +190,9 @@ export class Contender {
     const latenciesMs = new Map<number, number[]>();
     for (const perSecond of this.#openLoopsMs.keys()) {
       if (perSecond > bestPerSecond) continue;
-      latenciesMs.set(perSecond, await sendAtRate(perSecond, seconds, send));
+      latenciesMs.set(perSecond, (await sendAtRate({ perSecond, seconds }, send)).tookMs);
     }
     await session.settle();
     return latenciesMs;
   }
-}
-
-function quantilesOf(latenciesMs: number[]): Latency {
-  return latencyOf(latenciesMs.sort((a, b) => a - b));
 }

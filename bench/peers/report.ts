@@ -1,5 +1,5 @@
 import { median } from '../../sim/report/quantile.ts';
-import type { Latency } from '../latency.ts';
+import type { Latency } from '../runner/timings.ts';
 import type { Usage } from './processes.ts';
 import type { System } from './systems/system.ts';
 import type { Workload } from './workload.ts';

@@ -4,6 +4,7 @@ import { availableParallelism, cpus, totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { accountsByUnit } from '../accounts.ts';
 import { mustBeOnDisk, type OnClusterOptions } from '../on-cluster.ts';
+import { inTurns } from '../runner/turns.ts';
 import { Contender } from './contender.ts';
 import { type Contest, contestOf, type PeersReport, type Plan, replicasText } from './report.ts';
 import { startEvenkeel } from './systems/evenkeel.ts';
@@ -16,7 +17,7 @@ import { Payments } from './workload.ts';
 export interface PeersOptions extends Omit<OnClusterOptions, 'units' | 'onWait'> {
   readonly plan: Plan;
   /** The path of TigerBeetle's server. */
-  readonly tigerbeetle: string | undefined;
+  readonly tigerbeetle: string | null;
   readonly postgres: boolean;
   readonly sqlite: boolean;
 }
@@ -27,7 +28,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   mustBeOnDisk(dataDir);
   const areRunsAlike = plan.workloads.length === 1 && plan.rates.length === 0;
   const servers = [
-    ...(tigerbeetle === undefined
+    ...(tigerbeetle === null
       ? []
       : [await findTigerBeetle(tigerbeetle, areRunsAlike, options.signal)]),
     ...(options.postgres ? await findPostgres() : []),
@@ -69,13 +70,11 @@ async function compete(
     const site = newSite();
     await enter(await start(site), site);
   }
-  for (let turn = 1; turn <= plan.turns; turn += 1) {
-    // A machine that gets slower or faster must not favour the same system in every turn.
-    for (const contender of turn % 2 === 1 ? contenders : contenders.toReversed()) {
-      tell(`turn ${turn} of ${plan.turns}: ${contender.system.name}`);
-      await contender.takeTurn();
-    }
-  }
+  const cases = contenders.map((one) => [one.system.name, () => one.takeTurn()] as const);
+  await inTurns(
+    { rounds: plan.turns, alternates: true, progress: tell },
+    Object.fromEntries(cases),
+  );
   const measured = contenders.map((contender) => contender.measured);
   return contestOf(
     home.replicas,

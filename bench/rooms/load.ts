@@ -2,7 +2,7 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import { Told } from '../../live/checks/told.ts';
 import { Draw } from '../failover/draw.ts';
 import type { Asked } from '../failover/gaps.ts';
-import { openLoop } from '../open-loop.ts';
+import { sendAtRate } from '../runner/loops.ts';
 import type { FailoverAccounts, Offer } from './accounts.ts';
 
 interface LoadOptions {
@@ -22,13 +22,12 @@ export class SteadyLoad {
   readonly #startMs = performance.now();
   readonly #draw = new Draw(1, 'rooms');
   readonly #ending = new AbortController();
-  readonly #unanswered = new Set<Promise<void>>();
-  readonly #pacing: Promise<void>;
+  readonly #sending: Promise<unknown>;
 
   constructor(options: LoadOptions) {
     this.#options = options;
     const { signal } = this.#ending;
-    this.#pacing = openLoop(options.perSecond, { signal }, (number, dueMs) =>
+    this.#sending = sendAtRate({ perSecond: options.perSecond, signal }, (number, dueMs) =>
       this.#ask(1 + (number % options.units), dueMs - this.#startMs),
     );
   }
@@ -41,27 +40,21 @@ export class SteadyLoad {
   /** Asks nothing new, and waits for every answer. */
   async stop(): Promise<void> {
     this.#ending.abort();
-    await this.#pacing;
-    await Promise.all(this.#unanswered);
+    await this.#sending;
   }
 
-  #ask(unit: number, dueMs: number): void {
+  async #ask(unit: number, dueMs: number): Promise<void> {
     const { transfer, units } = this.#coveredOffer(unit);
     const seen: Asked = { units, dueMs, answeredMs: null };
     this.asked.push(seen);
-    const answer = this.#draw
-      .pick(this.#options.clients)
-      .transfer(transfer)
-      .then(
-        (result) => {
-          this.told.note(transfer, result);
-          if (result.ok) seen.answeredMs = performance.now() - this.#startMs;
-          else this.failures.push(`${transfer.id} was refused: ${result.status}`);
-        },
-        (error: Error) => void this.failures.push(`${transfer.id} failed: ${error.message}`),
-      )
-      .finally(() => this.#unanswered.delete(answer));
-    this.#unanswered.add(answer);
+    try {
+      const result = await this.#draw.pick(this.#options.clients).transfer(transfer);
+      this.told.note(transfer, result);
+      if (result.ok) seen.answeredMs = performance.now() - this.#startMs;
+      else this.failures.push(`${transfer.id} was refused: ${result.status}`);
+    } catch (error) {
+      this.failures.push(`${transfer.id} failed: ${(error as Error).message}`);
+    }
   }
 
   #coveredOffer(unit: number): Offer {

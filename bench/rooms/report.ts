@@ -1,5 +1,5 @@
 import { type Asked, longestGapMs } from '../failover/gaps.ts';
-import { latencyOf } from '../latency.ts';
+import { latencyOf } from '../runner/timings.ts';
 
 /** All times count from the start of the load. */
 export interface Span {

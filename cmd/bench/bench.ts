@@ -1,88 +1,91 @@
 import type { Command } from 'commander';
+import { BATCH_MAX } from '../../bench/runner/load.ts';
 import { type BenchReport, benchTransfers } from '../../bench/transfers.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
-import { register as registerAccess } from './access.ts';
-import { register as registerAudit } from './audit.ts';
-import { register as registerBackup } from './backup.ts';
-import { register as registerCalibrate } from './calibrate.ts';
-import { register as registerCatchUp } from './catch-up.ts';
-import { register as registerDay } from './day.ts';
-import { register as registerDisbursements } from './disbursements.ts';
-import { register as registerExport } from './export.ts';
-import { register as registerFailover } from './failover.ts';
-import { register as registerFeed } from './feed.ts';
-import { register as registerGrowth } from './growth.ts';
-import { register as registerInstitutions } from './institutions.ts';
-import { register as registerMachine } from './machine.ts';
-import { register as registerOverload } from './overload.ts';
-import { register as registerPeers } from './peers.ts';
-import { register as registerRooms } from './rooms.ts';
-import {
-  type FolderFlags,
-  type LoadFlags,
-  loadOf,
-  runBench,
-  withFolder,
-  withLoad,
-} from './run-bench.ts';
-import { register as registerShares } from './shares.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { access } from './access.ts';
+import { audit } from './audit.ts';
+import { backup } from './backup.ts';
+import { calibration } from './calibrate.ts';
+import { catchUp } from './catch-up.ts';
+import { day } from './day.ts';
+import { disbursements } from './disbursements.ts';
+import { exportBooks } from './export.ts';
+import { register as failover } from './failover.ts';
+import { feed } from './feed.ts';
+import { CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
+import { growth } from './growth.ts';
+import { institutions } from './institutions.ts';
+import { machine } from './machine.ts';
+import { overload } from './overload.ts';
+import { peers } from './peers.ts';
+import { count, preset } from './preset.ts';
+import { rooms } from './rooms.ts';
+import { shares } from './shares.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly zones: string;
-  readonly batch: string;
-  readonly crossings: string;
-  readonly seconds: string;
-  readonly rate?: string;
-  readonly audit: string;
-  readonly bundles: boolean;
-}
+const transfers = preset({
+  name: 'bench',
+  description: 'durable transfers a second and their latency, on servers that it starts itself',
+  flags: {
+    zones: flag('--zones <n>', '1 or 3', 3, parseZones),
+    batch: whole('--batch', 'transfers a request, up to 8190; 1 = single transfers on streams', 1, [
+      1,
+      BATCH_MAX,
+    ]),
+    ...LOAD,
+    units: MANY_UNITS,
+    crossings: CROSSINGS,
+    seconds: whole('--seconds', 'how long each of the two measurements takes', 60, [1, 3_600]),
+    latencyPerSecond: whole(
+      '--rate',
+      'transfers a second at which latency is measured (default: 70 % of the highest)',
+      null,
+      [1, 1_000_000],
+    ),
+    audit: flag(
+      '--audit <on|off>',
+      'whether servers keep the audit log, as they do by default',
+      'on',
+      parseOnOff,
+    ),
+    bundles: toggle(
+      '--no-bundles',
+      'one message for each single transfer, as generated clients send',
+    ),
+  },
+  run: (options) => {
+    const { latencyPerSecond, seconds, batch } = options;
+    if (latencyPerSecond !== null && latencyPerSecond * seconds < batch) {
+      throw new MisuseError(
+        `--rate ${latencyPerSecond} fills no request of ${batch} in ${seconds} s; raise it, or lower --batch`,
+      );
+    }
+    return benchTransfers(options);
+  },
+  describe,
+});
 
 export function register(program: Command): void {
-  const command = withFolder(
-    withLoad(
-      program
-        .command('bench')
-        // Subcommands such as `failover` and `machine` have options with the same names.
-        .enablePositionalOptions()
-        .description(
-          'durable transfers a second and their latency, on servers that it starts itself',
-        )
-        .option('--zones <n>', '1 or 3', '3')
-        .option(
-          '--batch <n>',
-          'transfers a request, up to 8190; 1 = single transfers on streams',
-          '1',
-        ),
-    )
-      .option('--crossings <share>', 'share of transfers between units, 0 to 1', '0.1')
-      .option('--seconds <n>', 'how long each of the two measurements takes', '60')
-      .option(
-        '--rate <n>',
-        'transfers a second at which latency is measured (default: 70 % of the highest)',
-      )
-      .option('--audit <on|off>', 'whether servers keep the audit log, as they do by default', 'on')
-      .option('--no-bundles', 'one message for each single transfer, as generated clients send'),
-  ).action((flags: Flags) => interruptible((signal) => bench(flags, signal)));
-  command.hook('preSubcommand', warnOfEarlyOptions);
-  registerAccess(command);
-  registerAudit(command);
-  registerBackup(command);
-  registerCalibrate(command);
-  registerCatchUp(command);
-  registerDay(command);
-  registerDisbursements(command);
-  registerExport(command);
-  registerFailover(command);
-  registerFeed(command);
-  registerGrowth(command);
-  registerInstitutions(command);
-  registerMachine(command);
-  registerOverload(command);
-  registerPeers(command);
-  registerRooms(command);
-  registerShares(command);
+  // Subcommands such as `failover` and `machine` have options with the same names.
+  const bench = transfers(program).enablePositionalOptions();
+  bench.hook('preSubcommand', warnOfEarlyOptions);
+  access(bench);
+  audit(bench);
+  backup(bench);
+  calibration(bench);
+  catchUp(bench);
+  day(bench);
+  disbursements(bench);
+  exportBooks(bench);
+  failover(bench);
+  feed(bench);
+  growth(bench);
+  institutions(bench);
+  machine(bench);
+  overload(bench);
+  peers(bench);
+  rooms(bench);
+  shares(bench);
 }
 
 /** Release 0.1.0 let these pass, so they are not refused. */
@@ -95,40 +98,23 @@ function warnOfEarlyOptions(bench: Command, subcommand: Command): void {
   console.error(`evenkeel: options before '${subcommand.name()}' have no effect: ${names}`);
 }
 
-async function bench(flags: Flags, signal: AbortSignal): Promise<void> {
-  const zones = parseWhole('--zones', flags.zones, 3, 1);
-  if (zones === 2) throw new MisuseError('--zones takes 1 or 3, got 2');
-  const crossings = parseShare('--crossings', flags.crossings);
-  if (!['on', 'off'].includes(flags.audit)) {
-    throw new MisuseError(`--audit takes on or off, got '${flags.audit}'`);
-  }
-  const options = {
-    audit: flags.audit === 'on',
-    bundles: flags.bundles,
-    zones: zones as 1 | 3,
-    crossings,
-    batch: parseWhole('--batch', flags.batch, 8_190, 1),
-    ...loadOf(flags, 256),
-    seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
-    ...(flags.rate !== undefined && {
-      latencyPerSecond: parseWhole('--rate', flags.rate, 1_000_000, 1),
-    }),
-  };
-  const { latencyPerSecond, seconds, batch } = options;
-  if (latencyPerSecond !== undefined && latencyPerSecond * seconds < batch) {
-    throw new MisuseError(
-      `--rate ${latencyPerSecond} fills no request of ${batch} in ${seconds} s; raise it, or lower --batch`,
-    );
-  }
-  await runBench(flags, signal, (common) => benchTransfers({ ...options, ...common }), describe);
+function parseZones(name: string, text: string): 1 | 3 {
+  const zones = parseWhole(name, text, 3, 1);
+  if (zones === 1 || zones === 3) return zones;
+  throw new MisuseError(`${name} takes 1 or 3, got ${zones}`);
+}
+
+function parseOnOff(name: string, text: string): boolean {
+  if (text === 'on' || text === 'off') return text === 'on';
+  throw new MisuseError(`${name} takes on or off, got '${text}'`);
 }
 
 function describe(report: BenchReport): string {
   const { p50, p99, p999 } = report.latency_ms;
   return [
-    `${report.transfers_per_second.toLocaleString('en-US')} durable transfers/s`,
+    `${count(report.transfers_per_second)} durable transfers/s`,
     `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles || report.batch > 1 ? '' : ' without bundles'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
-    `  latency at ${report.latency_at_per_second.toLocaleString('en-US')}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
+    `  latency at ${count(report.latency_at_per_second)}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
     `  ${report.cpu_seconds_per_million} CPU seconds of the servers a million transfers`,
     `  ${report.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,
     ...(report.audit === 'on'

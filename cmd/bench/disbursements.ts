@@ -1,44 +1,20 @@
-import type { Command } from 'commander';
 import { benchDisbursements, type DisbursementReport } from '../../bench/disbursements.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
-import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
+import { whole } from './flags.ts';
+import { preset } from './preset.ts';
 
-interface Flags extends FolderFlags {
-  readonly rate: string;
-  readonly seconds: string;
-  readonly units: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    bench
-      .command('disbursements')
-      .description(
-        'loans paid out as chains over three units while a zone is killed: how long they take, and that none is half booked',
-      )
-      .option('--rate <n>', 'loans a second', '500')
-      .option('--seconds <n>', 'how long; the zone is lost after a third of it', '30')
-      .option('--units <n>', 'shards of the books, at least 3', '4'),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    perSecond: parseWhole('--rate', flags.rate, 100_000, 1),
-    seconds: parseWhole('--seconds', flags.seconds, 3_600, 3),
-    units: parseWhole('--units', flags.units, 64, 3),
-  };
-  const report = await runBench(
-    flags,
-    signal,
-    (common) => benchDisbursements({ ...options, ...common }),
-    describe,
-  );
-  const isWhole = report.partial + report.acknowledged_lost + report.wrong.length === 0;
-  if (!isWhole) process.exitCode = EXIT_FAILED;
-}
+export const disbursements = preset({
+  name: 'disbursements',
+  description:
+    'loans paid out as chains over three units while a zone is killed: how long they take, and that none is half booked',
+  flags: {
+    perSecond: whole('--rate', 'loans a second', 500, [1, 100_000]),
+    seconds: whole('--seconds', 'how long; the zone is lost after a third of it', 30, [3, 3_600]),
+    units: whole('--units', 'shards of the books, at least 3', 4, [3, 64]),
+  },
+  run: benchDisbursements,
+  describe,
+  isOk: (report) => report.partial + report.acknowledged_lost + report.wrong.length === 0,
+});
 
 function describe(report: DisbursementReport): string {
   const { p50, p99, p999 } = report.latency_ms;

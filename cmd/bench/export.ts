@@ -1,33 +1,23 @@
-import type { Command } from 'commander';
 import { benchExport, type ExportBenchReport } from '../../bench/export.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
-import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { type FolderFlags, type LoadFlags, loadOf, runBench, withFolder } from './run-bench.ts';
+import { ACCOUNTS_RANGE, UNITS, whole } from './flags.ts';
+import { preset } from './preset.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly transfers: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    bench
-      .command('export')
-      .description('how long it takes to export books with their proofs, and to check them')
-      .option('--transfers <n>', 'in the books', '1000000')
-      .option('--units <n>', 'shards of the books', '4')
-      .option('--accounts <n>', 'how many accounts share them; one more pays each once', '10000'),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    transfers: parseWhole('--transfers', flags.transfers, 100_000_000, 1),
-    ...loadOf(flags),
-    evenkeel: SERVER_COMMAND.slice(0, -1),
-  };
-  await runBench(flags, signal, (common) => benchExport({ ...options, ...common }), describe);
-}
+export const exportBooks = preset({
+  name: 'export',
+  description: 'how long it takes to export books with their proofs, and to check them',
+  flags: {
+    transfers: whole('--transfers', 'in the books', 1_000_000, [1, 100_000_000]),
+    units: UNITS,
+    accounts: whole(
+      '--accounts',
+      'how many accounts share them; one more pays each once',
+      10_000,
+      ACCOUNTS_RANGE,
+    ),
+  },
+  run: benchExport,
+  describe,
+});
 
 function describe(report: ExportBenchReport): string {
   const { transfers, accounts, verify, statement_verify: statement } = report;

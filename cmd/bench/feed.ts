@@ -1,50 +1,39 @@
 import type { Command } from 'commander';
 import { benchFeed, type FeedBenchReport } from '../../bench/feed/run.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
-import { SERVER_COMMAND } from '../servers/server-command.ts';
-import {
-  type FolderFlags,
-  type LoadFlags,
-  loadOf,
-  runBench,
-  withFolder,
-  withLoad,
-} from './run-bench.ts';
+import { LOAD, MANY_UNITS, whole } from './flags.ts';
+import { preset } from './preset.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly rounds: string;
-  readonly seconds: string;
-  readonly rate: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    withLoad(
-      bench
-        .command('feed')
-        .description("the feed's speed, lag and CPU, and what a stalled target costs the ledger")
-        .argument('<target...>', "as for 'feed', with its flags after --; the events stay in it")
-        .option('--rounds <n>', 'of the ledger alone, and beside a stalled target', '4')
-        .option('--seconds <n>', 'of each half of a round, and of the feed under each load', '10')
-        .option('--rate <n>', 'transfers a second that the feed follows first', '10000'),
+export const feed = preset({
+  name: 'feed',
+  description: "the feed's speed, lag and CPU, and what a stalled target costs the ledger",
+  flags: {
+    target: {
+      add: (command: Command) =>
+        command.argument(
+          '<target...>',
+          "as for 'feed', with its flags after --; the events stay in it",
+        ),
+      read: ({ args }: Command) => args,
+    },
+    rounds: whole('--rounds', 'of the ledger alone, and beside a stalled target', 4, [1, 100]),
+    seconds: whole(
+      '--seconds',
+      'of each half of a round, and of the feed under each load',
+      10,
+      [1, 100],
     ),
-  ).action((target: string[], flags: Flags) =>
-    interruptible((signal) => run(target, flags, signal)),
-  );
-}
-
-async function run(target: readonly string[], flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    target,
-    rounds: parseWhole('--rounds', flags.rounds, 100, 1),
-    seconds: parseWhole('--seconds', flags.seconds, 100, 1),
-    rate: parseWhole('--rate', flags.rate, 1_000_000, 1_000),
-    ...loadOf(flags, 256),
-    evenkeel: SERVER_COMMAND.slice(0, -1),
-  };
-  await runBench(flags, signal, (common) => benchFeed({ ...options, ...common }), describe);
-}
+    rate: whole(
+      '--rate',
+      'transfers a second that the feed follows first',
+      10_000,
+      [1_000, 1_000_000],
+    ),
+    ...LOAD,
+    units: MANY_UNITS,
+  },
+  run: benchFeed,
+  describe,
+});
 
 function describe(report: FeedBenchReport): string {
   const { catching_up: catching, following } = report;

@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import {
   benchGrowth,
   EMPTY_TRANSFERS,
@@ -6,58 +5,34 @@ import {
   type GrowthReport,
   STATEMENT_ROWS,
 } from '../../bench/growth.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
-import {
-  type FolderFlags,
-  type LoadFlags,
-  loadOf,
-  runBench,
-  withFolder,
-  withLoad,
-} from './run-bench.ts';
+import { LOAD, whole } from './flags.ts';
+import { count, preset } from './preset.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly transfers: string;
-  readonly turns: string;
-  readonly seconds: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    withLoad(
-      bench
-        .command('growth')
-        .description('rate, duplicates, statements and starts with large books, against empty ones')
-        .option(
-          '--transfers <n>',
-          'in the large books; a million take some 80 MB, beside the log',
-          '5000000',
-        )
-        .option('--turns <n>', 'how often each of the two is measured', '5')
-        .option('--seconds <n>', 'how long the rate is measured in a turn', '10'),
+export const growth = preset({
+  name: 'growth',
+  description: 'rate, duplicates, statements and starts with large books, against empty ones',
+  flags: {
+    transfers: whole(
+      '--transfers',
+      'in the large books; a million take some 80 MB, beside the log',
+      5_000_000,
+      [EMPTY_TRANSFERS, 1_000_000_000],
     ),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    transfers: parseWhole('--transfers', flags.transfers, 1_000_000_000, EMPTY_TRANSFERS),
-    turns: parseWhole('--turns', flags.turns, 100, 1),
-    seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
-    ...loadOf(flags),
-  };
-  await runBench(flags, signal, (common) => benchGrowth({ ...options, ...common }), describe);
-}
+    rounds: whole('--turns', 'how often each of the two is measured', 5, [1, 100]),
+    seconds: whole('--seconds', 'how long the rate is measured in a turn', 10, [1, 3_600]),
+    ...LOAD,
+  },
+  run: benchGrowth,
+  describe,
+});
 
 function describe(report: GrowthReport): string {
-  const shown = (value: number): string => value.toLocaleString('en-US');
   const line = (name: string, empty: string, grown: string): string =>
     `${name.padEnd(32)}${empty.padStart(12)}${grown.padStart(15)}`;
   const figure = (name: string, key: keyof GrowthFigures): string =>
-    line(name, shown(report.empty[key]), shown(report.grown[key]));
+    line(name, count(report.empty[key]), count(report.grown[key]));
   return [
-    line('transfers in the books', shown(EMPTY_TRANSFERS), shown(report.transfers)),
+    line('transfers in the books', count(EMPTY_TRANSFERS), count(report.transfers)),
     figure('transfers/s', 'transfers_per_second'),
     figure("server's CPU a transfer, us", 'cpu_us_per_transfer'),
     figure('a duplicate in a batch, us', 'duplicate_us'),

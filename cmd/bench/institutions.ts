@@ -1,38 +1,22 @@
-import type { Command } from 'commander';
 import { benchInstitutions, type InstitutionsReport } from '../../bench/bank/institutions.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
-import { type FolderFlags, runBench, withFolder } from './run-bench.ts';
+import { whole } from './flags.ts';
+import { preset } from './preset.ts';
 
-interface Flags extends FolderFlags {
-  readonly institutions: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    bench
-      .command('institutions')
-      .description('many institutions on three zones: opens them, closes a day of one, then of all')
-      .option('--institutions <n>', 'how many', '1000'),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const institutions = parseWhole('--institutions', flags.institutions, 4_000, 2);
-  const report = await runBench(
-    flags,
-    signal,
-    (common) => benchInstitutions({ ...common, institutions, units: 4 }),
-    describe,
-  );
-  if (!report.ok) process.exitCode = EXIT_FAILED;
-}
+export const institutions = preset({
+  name: 'institutions',
+  description: 'many institutions on three zones: opens them, closes a day of one, then of all',
+  flags: {
+    institutions: whole('--institutions', 'how many', 1_000, [2, 4_000]),
+  },
+  run: (options) => benchInstitutions({ ...options, units: 4 }),
+  describe,
+  isOk: ({ ok }) => ok,
+});
 
 function describe(report: InstitutionsReport): string {
-  const { institutions, loans, open_ms } = report;
+  const { loans, open_ms } = report;
   return [
-    `${institutions} institutions with ${loans} loans`,
+    `${report.institutions} institutions with ${loans} loans`,
     `one is opened in ${open_ms.median} ms (median), and in ${open_ms.max} ms at most`,
     `one closes a day and does its work in ${report.close_one_seconds} s`,
     `the others close it in ${report.close_all_seconds} s, and do its work in ${report.work_all_seconds} s`,

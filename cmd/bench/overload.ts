@@ -1,69 +1,42 @@
-import type { Command } from 'commander';
 import { benchOverload, type OverloadReport } from '../../bench/overload/run.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
-import {
-  type FolderFlags,
-  type LoadFlags,
-  loadOf,
-  runBench,
-  withFolder,
-  withLoad,
-} from './run-bench.ts';
+import { flag, LOAD, whole } from './flags.ts';
+import { count, latencyText, preset } from './preset.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly times: string;
-  readonly clients: string;
-  readonly seconds: string;
-  readonly cores?: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    withLoad(
-      bench
-        .command('overload')
-        .description(
-          'what is left of the highest rate when much more is asked for, and of a small client beside it',
-        )
-        .option('--times <n>', 'how many times the highest rate is asked for', '3')
-        .option('--clients <n>', 'large clients that ask for it', '24')
-        .option('--seconds <n>', 'how long', '60')
-        .option(
-          '--cores <n>',
-          'processors that all servers have together, such as 0.4; needs root',
-        ),
+export const overload = preset({
+  name: 'overload',
+  description:
+    'what is left of the highest rate when much more is asked for, and of a small client beside it',
+  flags: {
+    times: whole('--times', 'how many times the highest rate is asked for', 3, [1, 100]),
+    clients: whole('--clients', 'large clients that ask for it', 24, [2, 1_000]),
+    seconds: whole('--seconds', 'how long', 60, [1, 3_600]),
+    cores: flag(
+      '--cores <n>',
+      'processors that all servers have together, such as 0.4; needs root',
+      null,
+      parseCores,
     ),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
+    ...LOAD,
+  },
+  run: benchOverload,
+  describe,
+});
 
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    times: parseWhole('--times', flags.times, 100, 1),
-    clients: parseWhole('--clients', flags.clients, 1_000, 2),
-    seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
-    cores: flags.cores === undefined ? null : parseCores(flags.cores),
-    ...loadOf(flags),
-  };
-  await runBench(flags, signal, (common) => benchOverload({ ...options, ...common }), describe);
-}
-
-function parseCores(text: string): number {
+function parseCores(name: string, text: string): number {
   const cores = Number(text);
   if (cores >= 0.05 && cores <= 1_024) return cores;
-  throw new MisuseError(`--cores takes a number from 0.05 to 1024, got '${text}'`);
+  throw new MisuseError(`${name} takes a number from 0.05 to 1024, got '${text}'`);
 }
 
 function describe(report: OverloadReport): string {
   const { small_client: small, normal_after_seconds: normal } = report;
-  const ms = ({ p50, p99 }: { p50: number; p99: number }) => `p50 ${p50} ms, p99 ${p99} ms`;
   const failures = (all: Readonly<Record<string, number>>) =>
     Object.entries(all)
-      .map(([code, count]) => `${count} ${code}`)
+      .map(([code, times]) => `${times} ${code}`)
       .join(', ') || 'none';
-  const perSecond = (rate: number) => `${rate.toLocaleString('en-US')}/s`;
+  const perSecond = (rate: number) => `${count(rate)}/s`;
   return table([
     ['highest rate', perSecond(report.peak_per_second)],
     ['asked for', perSecond(report.offered_per_second)],
@@ -73,8 +46,8 @@ function describe(report: OverloadReport): string {
     ],
     ['times that a transfer was sent', `${report.sent_times}`],
     ['failures of large clients', failures(report.failures)],
-    ['a small client before', ms(small.before_ms)],
-    ['a small client beside it', ms(small.overload_ms)],
+    ['a small client before', latencyText(small.before_ms)],
+    ['a small client beside it', latencyText(small.overload_ms)],
     ['failures of the small client', failures(small.failures)],
     ['normal again after', normal === null ? 'not seen' : `${normal} s`],
     ['leaders moved', `${report.leaders_moved}`],

@@ -1,43 +1,27 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { OnClusterOptions } from '../../bench/on-cluster.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
+import { FOLDER } from './flags.ts';
 
-type Common = Pick<OnClusterOptions, 'dataDir' | 'command' | 'progress' | 'onWait' | 'signal'>;
-
-export interface LoadFlags {
-  readonly units: string;
-  readonly accounts: string;
+/** Every bench on servers gets these options. */
+export interface Common extends Omit<OnClusterOptions, 'units'> {
+  /** This command runs `evenkeel`. */
+  readonly evenkeel: readonly string[];
 }
 
 export interface FolderFlags {
   /** The servers get a folder in this one. */
   readonly data: string;
-  readonly json?: true;
-}
-
-export function withLoad(command: Command): Command {
-  return command
-    .option('--units <n>', 'shards of the books', '4')
-    .option('--accounts <n>', 'how many accounts share the load evenly', '10000');
+  readonly json?: boolean;
 }
 
 export function withFolder(command: Command): Command {
-  return command
-    .option('--data <dir>', 'parent of a folder that is removed afterwards', tmpdir())
-    .option('--json', 'one JSON line on stdout');
-}
-
-export function loadOf({ units, accounts }: LoadFlags, unitsMax = 64) {
-  return {
-    units: parseWhole('--units', units, unitsMax, 1),
-    accounts: parseWhole('--accounts', accounts, 10_000_000, 100),
-  };
+  for (const flag of Object.values(FOLDER)) flag.add(command);
+  return command;
 }
 
 /** Runs a bench on servers in a folder that is removed afterwards, and prints its report. */
@@ -52,6 +36,7 @@ export async function runBench<Report>(
     bench({
       dataDir,
       command: SERVER_COMMAND,
+      evenkeel: SERVER_COMMAND.slice(0, -1),
       progress: (text) => progress.step(text),
       onWait: (text) => progress.update(text),
       signal,
@@ -76,7 +61,7 @@ function folderIn(parent: string): string {
 
 /** Runs a bench, shows its progress and prints its report. */
 export async function printReport<Report>(
-  { json }: { readonly json?: true },
+  { json }: { readonly json?: boolean },
   bench: (progress: Progress) => Report | Promise<Report>,
   describe: (report: Report) => string,
 ): Promise<Report> {

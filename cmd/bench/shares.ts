@@ -1,52 +1,31 @@
-import type { Command } from 'commander';
+import { BATCH_MAX } from '../../bench/runner/load.ts';
 import { benchShares, type Comparison, type SharesReport } from '../../bench/shares.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
-import {
-  type FolderFlags,
-  type LoadFlags,
-  loadOf,
-  runBench,
-  withFolder,
-  withLoad,
-} from './run-bench.ts';
+import { LOAD, whole } from './flags.ts';
+import { count, latencyText, preset } from './preset.ts';
 
-interface Flags extends LoadFlags, FolderFlags {
-  readonly batch: string;
-  readonly rate?: string;
-  readonly rounds: string;
-  readonly seconds: string;
-}
-
-export function register(bench: Command): void {
-  withFolder(
-    withLoad(
-      bench
-        .command('shares')
-        .description("a small client's latency alone, and beside one with 24 requests in flight")
-        .option('--batch <n>', 'transfers a request of the greedy client', '8190')
-        .option('--rate <n>', "transfers a second that the greedy client's grant allows")
-        .option('--rounds <n>', 'how often both are measured in turn', '3')
-        .option('--seconds <n>', 'how long each measurement takes', '10'),
+export const shares = preset({
+  name: 'shares',
+  description: "a small client's latency alone, and beside one with 24 requests in flight",
+  flags: {
+    batch: whole('--batch', 'transfers a request of the greedy client', BATCH_MAX, [1, BATCH_MAX]),
+    rate: whole(
+      '--rate',
+      "transfers a second that the greedy client's grant allows",
+      null,
+      [100, 10_000_000],
     ),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const options = {
-    batch: parseWhole('--batch', flags.batch, 8_190, 1),
-    rate: flags.rate === undefined ? 0 : parseWhole('--rate', flags.rate, 10_000_000, 100),
-    rounds: parseWhole('--rounds', flags.rounds, 100, 1),
-    seconds: parseWhole('--seconds', flags.seconds, 3_600, 1),
-    ...loadOf(flags),
-  };
-  await runBench(flags, signal, (common) => benchShares({ ...options, ...common }), describe);
-}
+    rounds: whole('--rounds', 'how often both are measured in turn', 3, [1, 100]),
+    seconds: whole('--seconds', 'how long each measurement takes', 10, [1, 3_600]),
+    ...LOAD,
+  },
+  run: benchShares,
+  describe,
+});
 
 function describe(report: SharesReport): string {
   const { lookups, transfers } = report;
-  const perSecond = (rate: number) => `${rate.toLocaleString('en-US')}/s`;
+  const perSecond = (rate: number) => `${count(rate)}/s`;
   return table([
     ...rowsOf('look-ups', lookups),
     ...rowsOf('transfers', transfers),
@@ -60,7 +39,7 @@ function rowsOf(kind: string, seen: Comparison): [string, string][] {
   const { alone_ms: alone, beside_ms: beside } = seen;
   const times = `${seen.p50_times} and ${seen.p99_times} times`;
   return [
-    [`small ${kind} alone`, `p50 ${alone.p50} ms, p99 ${alone.p99} ms`],
-    ['  beside the greedy client', `p50 ${beside.p50} ms, p99 ${beside.p99} ms: ${times}`],
+    [`small ${kind} alone`, latencyText(alone)],
+    ['  beside the greedy client', `${latencyText(beside)}: ${times}`],
   ];
 }

@@ -8,8 +8,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { BenchAccounts } from '../../bench/accounts.ts';
-import { loadCount } from '../../bench/load.ts';
+import { loadCount, openLoad } from '../../bench/runner/load.ts';
 import { until } from '../../live/until.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
@@ -45,8 +44,7 @@ test('a backup and a restore that are killed leave nothing that passes for whole
   const [place, into] = [join(root, 'backup'), join(root, 'restored')];
   const cluster = await startCluster(onTestFinished, join(root, 'cluster'));
   const clients = [connect(onTestFinished, cluster.addresses)];
-  const accounts = await BenchAccounts.create(clients[0]!, 100);
-  await loadCount({ clients, accounts, batch: 8_190, crossings: 0.3, seconds: 0 }, 100_000);
+  await loadCount(await openLoad(clients, { accounts: 100, crossings: 0.3 }), 100_000);
   const backup = `backup ${place} --servers ${cluster.addresses.join()}`;
 
   const slow = new Command(onTestFinished, `${backup} --max-rate 10000`.split(' '));

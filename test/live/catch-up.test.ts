@@ -2,8 +2,7 @@ import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { BenchAccounts } from '../../bench/accounts.ts';
-import { type LoadOptions, loadAtRate, loadCount } from '../../bench/load.ts';
+import { loadAtRate, loadCount, openLoad } from '../../bench/runner/load.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { Views } from '../../live/checks/views.ts';
 import { loneClientsOf } from '../../live/cluster/clients.ts';
@@ -48,21 +47,14 @@ test(
     const limits = { logKeepBytes: 2 ** 20 };
     const cluster = await startCluster(onTestFinished, dataDir, { limits });
     const clients = loneClientsOf(cluster);
-    const accounts = await BenchAccounts.create(clients[0]!, 400);
-    cluster.kill(LATE, 'SIGKILL', { hold: true });
     const others = clients.slice(0, 2);
-    const load: LoadOptions = {
-      clients: others,
-      accounts,
-      batch: 4_000,
-      crossings: 0.1,
-      seconds: 4,
-    };
+    const load = await openLoad(others, { accounts: 400, batch: 4_000 });
+    cluster.kill(LATE, 'SIGKILL', { hold: true });
     await loadCount(load, TRANSFERS);
     await sleep(COMPACTED_MS);
 
     const restarted = cluster.restart(LATE);
-    const meanwhile = loadAtRate({ ...load, batch: 1 }, 200);
+    const meanwhile = loadAtRate({ ...load, batch: 1 }, 200, 4);
     await untilCopied(cluster, 1);
     cluster.kill(LATE, 'SIGKILL');
     await Promise.all([restarted.catch(() => {}), meanwhile]);

@@ -1,0 +1,70 @@
+import type { CallOptions, EvenkeelClient } from '../../client/index.ts';
+import { BenchAccounts, refuseNone } from '../accounts.ts';
+import { afterSeconds, closedLoop, sendAtRate, type Throughput } from './loops.ts';
+import type { Timings } from './timings.ts';
+
+/** Random transfers between the accounts of a bench. The clients take turns to send them. */
+export interface Load {
+  readonly clients: readonly EvenkeelClient[];
+  readonly accounts: BenchAccounts;
+  /** How many transfers a request has; 1 stands for single-transfer messages on streams. */
+  readonly batch: number;
+  /** The share of transfers between units. */
+  readonly crossings: number;
+}
+
+interface LoadOptions extends Partial<Pick<Load, 'batch' | 'crossings'>> {
+  readonly accounts: number;
+}
+
+export const BATCH_MAX = 8_190;
+export const CROSSINGS = 0.1;
+/** This many requests over all clients are unanswered while the most is asked for. */
+const IN_FLIGHT_SINGLE = 6_000;
+const IN_FLIGHT_BATCHES = 12;
+
+/** Creates the accounts of a load. */
+export async function openLoad(
+  clients: readonly EvenkeelClient[],
+  { accounts, batch = BATCH_MAX, crossings = CROSSINGS }: LoadOptions,
+): Promise<Load> {
+  return { clients, accounts: await BenchAccounts.create(clients[0]!, accounts), batch, crossings };
+}
+
+/** Books as much as the servers take. */
+export function loadFully(
+  load: Load,
+  seconds: number,
+  inFlight = load.batch === 1 ? IN_FLIGHT_SINGLE : IN_FLIGHT_BATCHES,
+): Promise<Throughput> {
+  return closedLoop(inFlight, afterSeconds(seconds), (caller) => book(load, caller));
+}
+
+/** Books so many transfers, as fast as the servers take them. */
+export async function loadCount(load: Load, count: number): Promise<void> {
+  let left = count;
+  const send = (caller: number): Promise<number> => {
+    const batch = Math.min(load.batch, left);
+    left -= batch;
+    return book({ ...load, batch }, caller);
+  };
+  await closedLoop(IN_FLIGHT_BATCHES, () => left <= 0, send);
+}
+
+/** Books so many transfers a second, whatever the servers take. */
+export function loadAtRate(load: Load, perSecond: number, seconds: number): Promise<Timings> {
+  return sendAtRate({ perSecond: perSecond / load.batch, seconds }, (number) => book(load, number));
+}
+
+/** Books one request through the client whose turn it is, and returns its number of transfers. */
+export async function book(load: Load, turn: number, options?: CallOptions): Promise<number> {
+  const { clients, accounts, batch, crossings } = load;
+  const client = clients[turn % clients.length]!;
+  if (batch === 1) {
+    refuseNone([await client.transfer(accounts.transfer(crossings), options)]);
+  } else {
+    const transfers = Array.from({ length: batch }, () => accounts.transfer(crossings));
+    refuseNone(await client.createTransfers(transfers, options));
+  }
+  return batch;
+}

@@ -1,0 +1,31 @@
+import { once } from 'node:events';
+import { parentPort, Worker } from 'node:worker_threads';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { type Send, sendAtRate } from './loops.ts';
+import type { Timings } from './timings.ts';
+
+/**
+ * Runs the open loop of a worker file for as long as `work` takes. The loop has a thread of its own,
+ * because in the thread of the work it would wait for that work, and not for the servers.
+ */
+export async function withLoadThread<T>(
+  cluster: LocalCluster,
+  file: URL,
+  workerData: unknown,
+  work: () => Promise<T>,
+): Promise<[T, Timings]> {
+  const worker = new Worker(file, { workerData });
+  cluster.once('stopping', () => void worker.terminate());
+  await once(worker, 'message');
+  const ended = once(worker, 'message').then(([timings]) => timings as Timings);
+  return Promise.all([work().finally(() => worker.postMessage('stop')), ended]);
+}
+
+/** The worker's side of `withLoadThread`. Failed requests are recorded. */
+export async function runLoadThread(perSecond: number, send: Send): Promise<void> {
+  const stopping = new AbortController();
+  parentPort!.once('message', () => stopping.abort());
+  parentPort!.postMessage('ready');
+  const rate = { perSecond, signal: stopping.signal, recordsFailures: true };
+  parentPort!.postMessage(await sendAtRate(rate, send));
+}

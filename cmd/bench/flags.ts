@@ -1,0 +1,95 @@
+import { accessSync, constants, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
+import { type Command, Option } from 'commander';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
+
+/** Declares a flag of a bench and reads its value, so that help, default and range stand together. */
+export interface Flag<T> {
+  readonly add: (command: Command) => unknown;
+  readonly read: (command: Command) => T;
+}
+
+/** The flags of a bench in the order of its help, by the name of the option that each one sets. */
+export type Flags<Values> = { readonly [Name in keyof Values]: Flag<Values[Name]> };
+
+/** A flag without a default is null when it is left out. */
+type Default = string | number | null;
+type Value<T, D extends Default> = D extends null ? T | null : T;
+
+export function flag<T, D extends Default>(
+  usage: string,
+  help: string,
+  fallback: D,
+  parse: (name: string, text: string) => T,
+): Flag<Value<T, D>> {
+  const option = new Option(usage, help);
+  if (fallback !== null) option.default(`${fallback}`);
+  return {
+    add: (command) => command.addOption(option),
+    read: (command) => {
+      const text: string | undefined = command.getOptionValue(option.attributeName());
+      return (text === undefined ? null : parse(option.long!, text)) as Value<T, D>;
+    },
+  };
+}
+
+export function whole<D extends Default>(
+  name: string,
+  help: string,
+  fallback: D,
+  [min, max]: readonly [min: number, max: number],
+): Flag<Value<number, D>> {
+  return flag(`${name} <n>`, help, fallback, (_, text) => parseWhole(name, text, max, min));
+}
+
+/** A flag without a value. One that begins with `--no-` is true unless it is given. */
+export function toggle(name: string, help: string, conflicts: string[] = []): Flag<boolean> {
+  const option = new Option(name, help).conflicts(conflicts);
+  return {
+    add: (command) => command.addOption(option),
+    read: (command) => command.getOptionValue(option.attributeName()) === true,
+  };
+}
+
+export const asGiven = (_: string, text: string): string => text;
+
+export const UNITS = whole('--units', 'shards of the books', 4, [1, 64]);
+export const MANY_UNITS = whole('--units', 'shards of the books', 4, [1, 256]);
+export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
+export const LOAD = {
+  units: UNITS,
+  accounts: whole('--accounts', 'how many accounts share the load evenly', 10_000, ACCOUNTS_RANGE),
+};
+export const CROSSINGS = flag(
+  '--crossings <share>',
+  'share of transfers between units, 0 to 1',
+  0.1,
+  parseShare,
+);
+export const JSON_LINE = toggle('--json', 'one JSON line on stdout');
+export const FOLDER = {
+  data: flag('--data <dir>', 'parent of a folder that is removed afterwards', tmpdir(), asGiven),
+  json: JSON_LINE,
+};
+export const PAGE = flag(
+  '--report <file>',
+  'write a page with pictures to look at',
+  null,
+  writable,
+);
+
+/** Refuses before the bench runs a file that could not be written after it. */
+function writable(name: string, file: string): string {
+  const folder = dirname(file);
+  try {
+    // With the slash a file is refused in the place of a folder.
+    accessSync(`${folder}/`, constants.W_OK);
+  } catch (cause) {
+    throw new MisuseError(`${name}: can't write into '${folder}', name another folder`, { cause });
+  }
+  if (file === '' || file.endsWith('/') || statSync(file, { throwIfNoEntry: false })?.isDirectory())
+    throw new MisuseError(`${name}: '${file}' is a folder, name a file`);
+  return file;
+}
