@@ -6,7 +6,7 @@ export default defineConfig({
     include: ['test/install/**/*.test.ts'],
     fileParallelism: false,
     reporters: ['verbose'],
-    testTimeout: 600_000,
+    testTimeout: 1_200_000,
     hookTimeout: 120_000,
   },
 });

@@ -1,17 +1,42 @@
 import { defineConfig } from 'vitest/config';
 
+/** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
+const SUITES = {
+  smoke:
+    '{up,failover,drill,commands,recipes,readme-client,bad-starts,backup,moving-over,audit-bundle}',
+  feeds: 'feed-*',
+  browser: 'console*',
+  languages: '{other-languages,python-client}',
+  benches: '{bench*,peers}',
+};
+
+const filesOf = (names: string): string => `test/live/${names}.test.ts`;
+
 /**
  * `npm run live`: real processes, real gRPC, real kill -9. One file, and so one cluster, at a time.
  */
 export default defineConfig({
   test: {
-    include: ['test/live/**/*.test.ts'],
+    projects: [
+      ...Object.entries(SUITES).map(([name, names]) => ({
+        extends: true as const,
+        test: { name, include: [filesOf(names)] },
+      })),
+      {
+        extends: true,
+        test: {
+          name: 'rest',
+          include: [filesOf('**/*')],
+          exclude: Object.values(SUITES).map(filesOf),
+        },
+      },
+    ],
     pool: 'forks',
     fileParallelism: false,
     sequence: { concurrent: false },
-    // Each test states its own budget; this is for those that start nothing.
-    testTimeout: 20_000,
-    hookTimeout: 60_000,
+    // These only end a hang: a crowded machine must not reach them.
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
     teardownTimeout: 10_000,
   },
 });

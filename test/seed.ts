@@ -1,9 +1,5 @@
-/**
- * With EVENKEEL_SEED set, as before a change is taken, properties draw from it too: a failure comes
- * back.
- */
-const seed = process.env.EVENKEEL_SEED;
-if (seed !== undefined) {
-  const { default: fc } = await import('fast-check');
-  fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(BigInt(seed) & 0x7fff_ffffn) });
-}
+import fc from 'fast-check';
+
+// Properties draw from a fixed seed, so that only a change can fail them. `.ci/long` sets new ones.
+const seed = BigInt(process.env.EVENKEEL_SEED ?? 1);
+fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(seed & 0x7fff_ffffn) });

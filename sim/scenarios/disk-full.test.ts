@@ -54,7 +54,7 @@ describe('a server whose disk is full', () => {
     expect(load.wrong).toEqual([]);
   });
 
-  // Half a minute of a simulated cluster runs with EVENKEEL_EXHAUSTIVE set, as in CI.
+  // Half a minute of a simulated cluster runs with EVENKEEL_EXHAUSTIVE set, as in .ci/long.
   it.runIf(EXHAUSTIVE)(
     'takes no entries with less than half of the reserve, so that it never runs out',
     () => {

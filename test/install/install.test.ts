@@ -3,7 +3,13 @@
 import { expect, test } from 'vitest';
 import { forFile, tempFolder } from '../live/support/defer.ts';
 import { seededRandom } from '../live/support/seed.ts';
-import { booksInCommonJs, booksInModule, booksInTypeScript, README } from './programs.ts';
+import {
+  booksAndAudits,
+  booksInCommonJs,
+  booksInModule,
+  booksInTypeScript,
+  README,
+} from './programs.ts';
 import { release } from './release.ts';
 import { User } from './user.ts';
 
@@ -21,19 +27,6 @@ const MATRIX = (['tarball', 'git'] as const).flatMap((source) =>
 const { seed } = seededRandom('installs');
 const drawn = <T>(all: readonly T[]) => (IS_EXHAUSTIVE ? all : [all[seed % all.length]!]);
 const released = release(tempFolder(forFile()));
-
-async function booksAndAudits(user: User, evenkeel: string): Promise<void> {
-  for (const id of [1, 2])
-    await user.runs(`${evenkeel} account create ${id} --ledger EUR --code 1`);
-  await user.runs(`${evenkeel} transfer 1 2 12.50 --ledger EUR`);
-  expect(await user.runs(`${evenkeel} statement 2`)).toContain('12.50');
-  await user.runs(`${evenkeel} audit export books`);
-  for (const verify of [`${evenkeel} audit verify`, 'node books/verify.mjs']) {
-    expect(await user.runs(`${verify} books --policy evenkeel-data/policy.txt`)).toContain(
-      'VERIFIED',
-    );
-  }
-}
 
 test.each(drawn(MATRIX))('a project on Node $node installs from $source', async (tools) => {
   const user = new User();
@@ -108,8 +101,7 @@ test("the README's first screen works as it is written", async () => {
   expect(drill).toMatch(/(?<!npx) evenkeel drill run zone-loss --seed/);
 });
 
-// Each of these builds the package twice more, which takes too long for every commit.
-test.runIf(IS_EXHAUSTIVE).each(TOOLS)('npm $npm installs globally from git', async (tools) => {
+test.each(drawn(TOOLS))('npm $npm installs globally from git', async (tools) => {
   const user = new User();
   await user.gets(tools);
   const install = `npm install -g --allow-git=root ${released.git}`;

@@ -38,3 +38,17 @@ export async function booksInCommonJs(user: User): Promise<void> {
   // Without the flag, Node would take the ES modules.
   expect(await user.runs('node --no-experimental-require-module plain.cjs')).toBe(PRINTED);
 }
+
+/** The README's commands, against a cluster that runs. */
+export async function booksAndAudits(user: User, evenkeel: string): Promise<void> {
+  for (const id of [1, 2])
+    await user.runs(`${evenkeel} account create ${id} --ledger EUR --code 1`);
+  await user.runs(`${evenkeel} transfer 1 2 12.50 --ledger EUR`);
+  expect(await user.runs(`${evenkeel} statement 2`)).toContain('12.50');
+  await user.runs(`${evenkeel} audit export books`);
+  for (const verify of [`${evenkeel} audit verify`, 'node books/verify.mjs']) {
+    expect(await user.runs(`${verify} books --policy evenkeel-data/policy.txt`)).toContain(
+      'VERIFIED',
+    );
+  }
+}

@@ -20,7 +20,6 @@ import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
-const BUDGET_MS = 120_000;
 const ACCOUNTS = 12;
 const TRANSFERS = 600;
 const HELD = 30;
@@ -77,87 +76,83 @@ async function book(client: EvenkeelClient): Promise<bigint[]> {
   return accounts;
 }
 
-test(
-  'an auditor takes a bundle away, from a running cluster or a stopped one, and checks it alone',
-  async () => {
-    const folder = tempFolder(onTestFinished);
-    const data = join(folder, 'data');
-    const cluster = await startCluster(onTestFinished, data);
-    const addresses = cluster.addresses;
-    const client = connect(onTestFinished, addresses);
-    const accounts = await book(client);
+test('an auditor takes a bundle away, from a running cluster or a stopped one, and checks it alone', async () => {
+  const folder = tempFolder(onTestFinished);
+  const data = join(folder, 'data');
+  const cluster = await startCluster(onTestFinished, data);
+  const addresses = cluster.addresses;
+  const client = connect(onTestFinished, addresses);
+  const accounts = await book(client);
 
-    const policy = join(data, 'policy.txt');
-    const evenkeel = (...args: string[]) => run(onTestFinished, ['audit', ...args]);
-    const exported = async (name: string, ...args: string[]) => {
-      const out = join(folder, name);
-      const { code, stderr } = await evenkeel('export', out, ...args);
-      expect([code, stderr]).toEqual([0, expect.stringContaining('exporting')]);
-      return out;
-    };
-    const fromServers = ['--servers', addresses.join()];
-    const all = await exported('all', ...fromServers);
-    expect(verify(all, policy)).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/\nVERIFIED\n$/),
-    });
-    expect(verify(all)).toMatchObject({
-      code: 3,
-      stdout: expect.stringContaining('SELF-CONSISTENT'),
-    });
+  const policy = join(data, 'policy.txt');
+  const evenkeel = (...args: string[]) => run(onTestFinished, ['audit', ...args]);
+  const exported = async (name: string, ...args: string[]) => {
+    const out = join(folder, name);
+    const { code, stderr } = await evenkeel('export', out, ...args);
+    expect([code, stderr]).toEqual([0, expect.stringContaining('exporting')]);
+    return out;
+  };
+  const fromServers = ['--servers', addresses.join()];
+  const all = await exported('all', ...fromServers);
+  expect(verify(all, policy)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/\nVERIFIED\n$/),
+  });
+  expect(verify(all)).toMatchObject({
+    code: 3,
+    stdout: expect.stringContaining('SELF-CONSISTENT'),
+  });
 
-    const ledger = await exported('ledger', '--ledger', `${EUR}`, ...fromServers);
-    expect(verify(ledger, policy)).toMatchObject({ code: 0 });
+  const ledger = await exported('ledger', '--ledger', `${EUR}`, ...fromServers);
+  expect(verify(ledger, policy)).toMatchObject({ code: 0 });
 
-    const account = formatId(accounts[0]!);
-    const one = await exported('one', '--account', account, ...fromServers);
-    const verified = await evenkeel('verify', one, '--policy', policy);
-    expect(verified).toMatchObject({ code: 0, stdout: expect.stringContaining(account) });
+  const account = formatId(accounts[0]!);
+  const one = await exported('one', '--account', account, ...fromServers);
+  const verified = await evenkeel('verify', one, '--policy', policy);
+  expect(verified).toMatchObject({ code: 0, stdout: expect.stringContaining(account) });
 
-    const none = join(folder, 'none');
-    const refused = await evenkeel('export', none, '--account', '4711', ...fromServers);
-    expect(refused).toMatchObject({ code: 1, stdout: '' });
-    expect(refused.stderr).toMatch(/\nevenkeel: account_not_found: [^\n]+\n$/);
-    expect(existsSync(none)).toBe(false);
+  const none = join(folder, 'none');
+  const refused = await evenkeel('export', none, '--account', '4711', ...fromServers);
+  expect(refused).toMatchObject({ code: 1, stdout: '' });
+  expect(refused.stderr).toMatch(/\nevenkeel: account_not_found: [^\n]+\n$/);
+  expect(existsSync(none)).toBe(false);
 
-    const printed = await evenkeel('policy', ...fromServers);
-    expect(printed).toMatchObject({ code: 0, stdout: readFileSync(policy, 'utf8') });
+  const printed = await evenkeel('policy', ...fromServers);
+  expect(printed).toMatchObject({ code: 0, stdout: readFileSync(policy, 'utf8') });
 
-    const balances = await client.lookupAccounts(accounts);
-    await cluster.stop();
-    // The others have it too.
-    rmSync(join(cluster.server(1).folder, 'data', 'audit', 'unit-2.sqlite'));
-    const kept = join(folder, 'kept-on-windows.txt');
-    const checkpoint = readFileSync(join(all, 'epochs', 'checkpoint'), 'utf8');
-    writeFileSync(kept, `\ufeff${checkpoint.replaceAll('\n', '\r\n')}`);
-    const since = ['--since', kept];
-    const later = await exported('later', '--data', data, ...since);
-    const proved = await evenkeel('verify', later, '--policy', policy, ...since);
-    expect(proved).toMatchObject({ code: 0, stdout: expect.stringContaining('older checkpoint') });
+  const balances = await client.lookupAccounts(accounts);
+  await cluster.stop();
+  // The others have it too.
+  rmSync(join(cluster.server(1).folder, 'data', 'audit', 'unit-2.sqlite'));
+  const kept = join(folder, 'kept-on-windows.txt');
+  const checkpoint = readFileSync(join(all, 'epochs', 'checkpoint'), 'utf8');
+  writeFileSync(kept, `\ufeff${checkpoint.replaceAll('\n', '\r\n')}`);
+  const since = ['--since', kept];
+  const later = await exported('later', '--data', data, ...since);
+  const proved = await evenkeel('verify', later, '--policy', policy, ...since);
+  expect(proved).toMatchObject({ code: 0, stdout: expect.stringContaining('older checkpoint') });
 
-    if (lackOf('hledger') === null) {
-      const journal = join(folder, 'journal');
-      expect(await evenkeel('hledger', later, '-o', journal)).toMatchObject({ code: 0 });
-      expect(checkJournal(journal)).toEqual({ accepted: true, message: '' });
-      const found = journalBalances(journal);
-      for (const { id, debitsPosted, creditsPosted } of balances) {
-        expect(found.get(id)).toBe(debitsPosted - creditsPosted);
-      }
+  if (lackOf('hledger') === null) {
+    const journal = join(folder, 'journal');
+    expect(await evenkeel('hledger', later, '-o', journal)).toMatchObject({ code: 0 });
+    expect(checkJournal(journal)).toEqual({ accepted: true, message: '' });
+    const found = journalBalances(journal);
+    for (const { id, debitsPosted, creditsPosted } of balances) {
+      expect(found.get(id)).toBe(debitsPosted - creditsPosted);
     }
+  }
 
-    const records = join(later, 'unit-2', 'records.bin');
-    const bytes = readFileSync(records);
-    bytes[bytes.length >>> 1]! ^= 1;
-    writeFileSync(records, bytes);
-    expect(verify(later, policy)).toMatchObject({
-      code: 1,
-      stdout: expect.stringContaining('[file_changed]'),
-    });
-    appendFileSync(join(one, 'note.txt'), 'all is well');
-    expect(verify(one, policy)).toMatchObject({
-      code: 1,
-      stdout: expect.stringContaining('[file_unlisted]'),
-    });
-  },
-  BUDGET_MS,
-);
+  const records = join(later, 'unit-2', 'records.bin');
+  const bytes = readFileSync(records);
+  bytes[bytes.length >>> 1]! ^= 1;
+  writeFileSync(records, bytes);
+  expect(verify(later, policy)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('[file_changed]'),
+  });
+  appendFileSync(join(one, 'note.txt'), 'all is well');
+  expect(verify(one, policy)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('[file_unlisted]'),
+  });
+});

@@ -80,74 +80,72 @@ test('a backup and a restore that are killed leave nothing that passes for whole
   expect(up).toMatchObject({ code: 1, stderr: expect.stringContaining('folder_in_use') });
 }, 240_000);
 
-// Only a machine with SeaweedFS's `weed` on its PATH has a server of this kind.
-test.runIf(HAS_S3_SERVER)(
-  'a guarded cluster comes back from a bucket on new machines, and auditors tie both together',
-  async () => {
-    const root = tempFolder(onTestFinished);
-    const s3 = await startS3(onTestFinished, 'backups');
-    const place = 's3://backups/retail';
-    const port = await freePortRange(103);
-    const layout = `${['rome/a', 'rome/b', 'oslo/c'].map((zone, i) => `--server ${zone}=127.0.0.1:${port + i}`).join(' ')} --config-dir . --data-dir data`;
-    const [former, restored] = [join(root, 'former'), join(root, 'restored')];
-    const inFormer = { ...s3, EVENKEEL_CLIENT: join(former, 'client.json') };
-    const inRestored = { ...s3, EVENKEEL_CLIENT: join(restored, 'client.json') };
-    const serve = (folder: string) =>
-      new Command(onTestFinished, ['server', '--config', 'config.json'], {}, folder);
-    const start = async (cluster: string) => {
-      const servers = MACHINES.map((name) => serve(join(cluster, name)));
-      for (const server of servers) await server.says('stdout', /"ready":true/, 60_000);
-      return servers;
-    };
+test('a guarded cluster comes back from a bucket on new machines, and auditors tie both together', async ({
+  skip,
+}) => {
+  skip(!HAS_S3_SERVER, "SeaweedFS's `weed` is not on the PATH");
+  const root = tempFolder(onTestFinished);
+  const s3 = await startS3(onTestFinished, 'backups');
+  const place = 's3://backups/retail';
+  const port = await freePortRange(103);
+  const layout = `${['rome/a', 'rome/b', 'oslo/c'].map((zone, i) => `--server ${zone}=127.0.0.1:${port + i}`).join(' ')} --config-dir . --data-dir data`;
+  const [former, restored] = [join(root, 'former'), join(root, 'restored')];
+  const inFormer = { ...s3, EVENKEEL_CLIENT: join(former, 'client.json') };
+  const inRestored = { ...s3, EVENKEEL_CLIENT: join(restored, 'client.json') };
+  const serve = (folder: string) =>
+    new Command(onTestFinished, ['server', '--config', 'config.json'], {}, folder);
+  const start = async (cluster: string) => {
+    const servers = MACHINES.map((name) => serve(join(cluster, name)));
+    for (const server of servers) await server.says('stdout', /"ready":true/, 60_000);
+    return servers;
+  };
 
-    await evenkeel(`init ${former} ${layout}`);
-    const servers = await start(former);
-    expect(await errorOf(`backup ${place}`, inFormer)).toBe('permission_denied');
-    for (const role of ['writer', 'reader', 'auditor'])
-      await evenkeel(`access grant cert:admin ${role}`, inFormer);
-    for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`, inFormer);
-    await evenkeel('transfer 1 2 10.00 --ledger EUR', inFormer);
-    await evenkeel(`backup ${place}`, inFormer);
-    for (const name of MACHINES)
-      appendFileSync(join(former, name, 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
-    await evenkeel('audit rotate-keys', inFormer);
-    await evenkeel('transfer 1 2 2.34 --ledger EUR', inFormer);
-    const formerPolicy = join(root, 'former-policy.txt');
-    writeFileSync(formerPolicy, await evenkeel('audit policy', inFormer));
-    const { time } = JSON.parse(
-      await evenkeel(`backup ${place} --policy ${formerPolicy} --json`, inFormer),
-    );
-    await evenkeel('transfer 1 2 99.00 --ledger EUR', inFormer);
-    await evenkeel(`backup ${place}`, inFormer);
-    for (const server of servers) server.signal('SIGKILL');
-    await Promise.all(servers.map(({ ended }) => ended));
-    rmSync(former, { recursive: true });
+  await evenkeel(`init ${former} ${layout}`);
+  const servers = await start(former);
+  expect(await errorOf(`backup ${place}`, inFormer)).toBe('permission_denied');
+  for (const role of ['writer', 'reader', 'auditor'])
+    await evenkeel(`access grant cert:admin ${role}`, inFormer);
+  for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`, inFormer);
+  await evenkeel('transfer 1 2 10.00 --ledger EUR', inFormer);
+  await evenkeel(`backup ${place}`, inFormer);
+  for (const name of MACHINES)
+    appendFileSync(join(former, name, 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
+  await evenkeel('audit rotate-keys', inFormer);
+  await evenkeel('transfer 1 2 2.34 --ledger EUR', inFormer);
+  const formerPolicy = join(root, 'former-policy.txt');
+  writeFileSync(formerPolicy, await evenkeel('audit policy', inFormer));
+  const { time } = JSON.parse(
+    await evenkeel(`backup ${place} --policy ${formerPolicy} --json`, inFormer),
+  );
+  await evenkeel('transfer 1 2 99.00 --ledger EUR', inFormer);
+  await evenkeel(`backup ${place}`, inFormer);
+  for (const server of servers) server.signal('SIGKILL');
+  await Promise.all(servers.map(({ ended }) => ended));
+  rmSync(former, { recursive: true });
 
-    const wrongSecret = { ...s3, AWS_SECRET_ACCESS_KEY: 'another one' };
-    expect(await errorOf(`backup ${place} --verify`, wrongSecret)).toBe('store_failed');
-    expect(await errorOf('backup s3://backups/other --verify', s3)).toBe('backup_foreign');
-    await evenkeel(
-      `restore ${place} --to ${time} --policy ${formerPolicy} --into ${restored} ${layout}`,
-      s3,
-    );
-    await serve(join(restored, 'a-1')).says('stderr', /restored_books_missing/, 30_000);
-    for (const name of MACHINES)
-      renameSync(join(restored, `${name}-data`), join(restored, name, 'data'));
-    await start(restored);
+  const wrongSecret = { ...s3, AWS_SECRET_ACCESS_KEY: 'another one' };
+  expect(await errorOf(`backup ${place} --verify`, wrongSecret)).toBe('store_failed');
+  expect(await errorOf('backup s3://backups/other --verify', s3)).toBe('backup_foreign');
+  await evenkeel(
+    `restore ${place} --to ${time} --policy ${formerPolicy} --into ${restored} ${layout}`,
+    s3,
+  );
+  await serve(join(restored, 'a-1')).says('stderr', /restored_books_missing/, 30_000);
+  for (const name of MACHINES)
+    renameSync(join(restored, `${name}-data`), join(restored, name, 'data'));
+  await start(restored);
 
-    // The grants have come back too, or none of these commands would be allowed.
-    expect(await evenkeel('balance 2', inRestored)).toContain('12.34');
-    await evenkeel('transfer 1 2 1.00 --ledger EUR', inRestored);
-    expect(await errorOf(`backup ${place}`, inRestored)).toBe('backup_foreign');
-    await evenkeel(`backup ${place}-2`, inRestored);
-    const [policy, bundle] = [join(root, 'policy.txt'), join(root, 'bundle')];
-    const since = `--since ${join(restored, 'former-checkpoint')}`;
-    writeFileSync(policy, await evenkeel('audit policy', inRestored));
-    await evenkeel(`audit export ${bundle} ${since}`, inRestored);
-    const verdict = await evenkeel(
-      `audit verify ${bundle} --policy ${policy} --former-policy ${formerPolicy} ${since}`,
-    );
-    expect(verdict).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
-  },
-  300_000,
-);
+  // The grants have come back too, or none of these commands would be allowed.
+  expect(await evenkeel('balance 2', inRestored)).toContain('12.34');
+  await evenkeel('transfer 1 2 1.00 --ledger EUR', inRestored);
+  expect(await errorOf(`backup ${place}`, inRestored)).toBe('backup_foreign');
+  await evenkeel(`backup ${place}-2`, inRestored);
+  const [policy, bundle] = [join(root, 'policy.txt'), join(root, 'bundle')];
+  const since = `--since ${join(restored, 'former-checkpoint')}`;
+  writeFileSync(policy, await evenkeel('audit policy', inRestored));
+  await evenkeel(`audit export ${bundle} ${since}`, inRestored);
+  const verdict = await evenkeel(
+    `audit verify ${bundle} --policy ${policy} --former-policy ${formerPolicy} ${since}`,
+  );
+  expect(verdict).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+}, 300_000);

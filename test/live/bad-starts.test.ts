@@ -12,7 +12,6 @@ import { forFile, tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
 import { serversIn } from './support/processes.ts';
 
-const BUDGET_MS = 30_000;
 const OTHER_CLUSTER = '0123456789abcdef0123456789abcdef';
 
 interface Config {
@@ -48,7 +47,7 @@ beforeAll(async () => {
     code: 1,
   });
   for (const cleanup of cleanups.reverse()) await cleanup();
-}, 60_000);
+});
 
 /** A copy of the cluster's folder, and server 1's configuration for it on ports that are free. */
 async function copy(): Promise<{ root: string; config: Config }> {
@@ -111,217 +110,153 @@ async function expectRefused(root: string, config: unknown, ...messages: string[
 }
 
 describe('a server refuses a data folder, and changes nothing in it', () => {
-  test(
-    'of another zone',
-    async () => {
-      const { root, config } = await copy();
-      config.servers[0]!.zone = 'hz2';
-      config.servers[1]!.zone = 'hz1';
-      await expectRefused(root, config, 'data_folder_foreign', 'zone hz1', 'this is', 'zone hz2');
-    },
-    BUDGET_MS,
-  );
+  test('of another zone', async () => {
+    const { root, config } = await copy();
+    config.servers[0]!.zone = 'hz2';
+    config.servers[1]!.zone = 'hz1';
+    await expectRefused(root, config, 'data_folder_foreign', 'zone hz1', 'this is', 'zone hz2');
+  });
 
-  test(
-    'of another server',
-    async () => {
-      const { root, config } = await copy();
-      config.dataDir = join(root, 'sh1-3', 'data');
-      await expectRefused(root, config, 'data_folder_foreign', 'server 3', 'this is', 'server 1');
-    },
-    BUDGET_MS,
-  );
+  test('of another server', async () => {
+    const { root, config } = await copy();
+    config.dataDir = join(root, 'sh1-3', 'data');
+    await expectRefused(root, config, 'data_folder_foreign', 'server 3', 'this is', 'server 1');
+  });
 
-  test(
-    'of another cluster',
-    async () => {
-      const { root, config } = await copy();
-      const { clusterId } = config;
-      config.clusterId = OTHER_CLUSTER;
-      await expectRefused(root, config, 'data_folder_foreign', clusterId, OTHER_CLUSTER);
-    },
-    BUDGET_MS,
-  );
+  test('of another cluster', async () => {
+    const { root, config } = await copy();
+    const { clusterId } = config;
+    config.clusterId = OTHER_CLUSTER;
+    await expectRefused(root, config, 'data_folder_foreign', clusterId, OTHER_CLUSTER);
+  });
 
-  test.each([2, 8])(
-    'made with 4 units, when told of %i',
-    async (units) => {
-      const { root, config } = await copy();
-      config.units = units;
-      const message = `made with units 4, but this server's configuration says ${units}`;
-      await expectRefused(root, config, `topology_differs: the cluster was ${message}`);
-    },
-    BUDGET_MS,
-  );
+  test.each([2, 8])('made with 4 units, when told of %i', async (units) => {
+    const { root, config } = await copy();
+    config.units = units;
+    const message = `made with units 4, but this server's configuration says ${units}`;
+    await expectRefused(root, config, `topology_differs: the cluster was ${message}`);
+  });
 
-  test(
-    'made with a ledger that the configuration defines otherwise',
-    async () => {
-      const { root, config } = await copy();
-      const ledgers = [{ ledger: 978, currency: 'CZK', scale: 2 }];
-      const made = '{"ledger":978,"currency":"EUR","scale":2}';
-      await expectRefused(
-        root,
-        { ...config, ledgers },
-        `topology_differs: the cluster was made with ledger ${made}`,
-      );
-    },
-    BUDGET_MS,
-  );
+  test('made with a ledger that the configuration defines otherwise', async () => {
+    const { root, config } = await copy();
+    const ledgers = [{ ledger: 978, currency: 'CZK', scale: 2 }];
+    const made = '{"ledger":978,"currency":"EUR","scale":2}';
+    await expectRefused(
+      root,
+      { ...config, ledgers },
+      `topology_differs: the cluster was made with ledger ${made}`,
+    );
+  });
 
-  test(
-    'even a new one, when the others say that the cluster has other units',
-    async () => {
-      const { root, config } = await copy();
-      startOthers(root, config, 'forget server 1');
-      const wrong = start({ ...config, units: 8, dataDir: join(root, 'new') });
-      expect((await wrong.ended).code).toBe(1);
-      // By the registry, or by a unit that it hears of first.
-      expect(wrong.stderr).toMatch(/topology_differs|slots_differ/);
-      expect(wrong.stdout).toBe('');
-    },
-    BUDGET_MS,
-  );
+  test('even a new one, when the others say that the cluster has other units', async () => {
+    const { root, config } = await copy();
+    startOthers(root, config, 'forget server 1');
+    const wrong = start({ ...config, units: 8, dataDir: join(root, 'new') });
+    expect((await wrong.ended).code).toBe(1);
+    // By the registry, or by a unit that it hears of first.
+    expect(wrong.stderr).toMatch(/topology_differs|slots_differ/);
+    expect(wrong.stdout).toBe('');
+  });
 
-  test(
-    'C142 that is empty, when the others know this server with another one',
-    async () => {
-      const { root, config } = await copy();
-      startOthers(root, config);
-      const wiped = start({ ...config, dataDir: join(root, 'new') });
-      expect((await wiped.ended).code).toBe(1);
-      expect(wiped.stderr).toContain('disk_replaced');
-      expect(wiped.stderr).toContain('add it under a new id');
-      expect(wiped.stderr).not.toMatch(/\\n\s+at /);
-      expect(wiped.stdout).toBe('');
-    },
-    BUDGET_MS,
-  );
+  test('C142 that is empty, when the others know this server with another one', async () => {
+    const { root, config } = await copy();
+    startOthers(root, config);
+    const wiped = start({ ...config, dataDir: join(root, 'new') });
+    expect((await wiped.ended).code).toBe(1);
+    expect(wiped.stderr).toContain('disk_replaced');
+    expect(wiped.stderr).toContain('add it under a new id');
+    expect(wiped.stderr).not.toMatch(/\\n\s+at /);
+    expect(wiped.stdout).toBe('');
+  });
 
-  test(
-    'C142 whose log was deleted, though its books are there',
-    async () => {
-      const { root, config } = await copy();
-      const folder = join(config.dataDir, 'log');
-      for (const name of readdirSync(folder)) rmSync(join(folder, name));
-      await expectRefused(root, config, 'log_lost', 'add it under a new id');
-    },
-    BUDGET_MS,
-  );
+  test('C142 whose log was deleted, though its books are there', async () => {
+    const { root, config } = await copy();
+    const folder = join(config.dataDir, 'log');
+    for (const name of readdirSync(folder)) rmSync(join(folder, name));
+    await expectRefused(root, config, 'log_lost', 'add it under a new id');
+  });
 
-  test(
-    'C142 whose log and books were deleted, though all were down',
-    async () => {
-      const { root, config } = await copy();
-      for (const name of ['log', 'books']) rmSync(join(config.dataDir, name), { recursive: true });
-      startOthers(root, config);
-      const wiped = start(config);
-      expect((await wiped.ended).code).toBe(1);
-      expect(wiped.stderr).toContain('disk_replaced');
-    },
-    BUDGET_MS,
-  );
+  test('C142 whose log and books were deleted, though all were down', async () => {
+    const { root, config } = await copy();
+    for (const name of ['log', 'books']) rmSync(join(config.dataDir, name), { recursive: true });
+    startOthers(root, config);
+    const wiped = start(config);
+    expect((await wiped.ended).code).toBe(1);
+    expect(wiped.stderr).toContain('disk_replaced');
+  });
 
-  test(
-    'of a future version, by its identity',
-    async () => {
-      const { root, config } = await copy();
-      const file = join(config.dataDir, 'identity.json');
-      const identity = JSON.parse(readFileSync(file, 'utf8')) as { formatVersion: number };
-      const version = identity.formatVersion;
-      writeFileSync(file, JSON.stringify({ ...identity, formatVersion: version + 1 }));
-      const messages = [`format ${version + 1}`, `format ${version}`];
-      await expectRefused(root, config, 'data_folder_foreign', ...messages);
-    },
-    BUDGET_MS,
-  );
+  test('of a future version, by its identity', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'identity.json');
+    const identity = JSON.parse(readFileSync(file, 'utf8')) as { formatVersion: number };
+    const version = identity.formatVersion;
+    writeFileSync(file, JSON.stringify({ ...identity, formatVersion: version + 1 }));
+    const messages = [`format ${version + 1}`, `format ${version}`];
+    await expectRefused(root, config, 'data_folder_foreign', ...messages);
+  });
 
-  test(
-    'with books of a future version',
-    async () => {
-      const { root, config } = await copy();
-      const file = join(config.dataDir, 'books', 'unit-1.sqlite');
-      const books = new Database(file);
-      // An older row has a checksum over other fields; one that fits ours would be a flipped bit.
-      books.exec(`UPDATE meta SET format_version = ${FORMAT_VERSION + 1}, crc = crc + 1`);
-      books.pragma('wal_checkpoint(TRUNCATE)');
-      books.close();
-      await expectRefused(
-        root,
-        config,
-        `${file} has books of format ${FORMAT_VERSION + 1}, this release reads format ${FORMAT_VERSION}`,
-      );
-    },
-    BUDGET_MS,
-  );
+  test('with books of a future version', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
+    const books = new Database(file);
+    // An older row has a checksum over other fields; one that fits ours would be a flipped bit.
+    books.exec(`UPDATE meta SET format_version = ${FORMAT_VERSION + 1}, crc = crc + 1`);
+    books.pragma('wal_checkpoint(TRUNCATE)');
+    books.close();
+    await expectRefused(
+      root,
+      config,
+      `${file} has books of format ${FORMAT_VERSION + 1}, this release reads format ${FORMAT_VERSION}`,
+    );
+  });
 
-  test(
-    'with books that SQLite cannot read',
-    async () => {
-      const { root, config } = await copy();
-      const file = join(config.dataDir, 'books', 'unit-1.sqlite');
-      const bytes = readFileSync(file);
-      writeFileSync(file, bytes.fill(0x77, 100, 8_000));
-      await expectRefused(root, config, `${file} can't be opened`);
-    },
-    BUDGET_MS,
-  );
+  test('with books that SQLite cannot read', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
+    const bytes = readFileSync(file);
+    writeFileSync(file, bytes.fill(0x77, 100, 8_000));
+    await expectRefused(root, config, `${file} can't be opened`);
+  });
 
-  test(
-    'with a damaged row in its books',
-    async () => {
-      const { root, config } = await copy();
-      const file = join(config.dataDir, 'books', 'unit-1.sqlite');
-      const books = new Database(file);
-      books.exec(`INSERT INTO account_row (id, row) VALUES (x'01', zeroblob(144))`);
-      books.pragma('wal_checkpoint(TRUNCATE)');
-      books.close();
-      await expectRefused(root, config, `${file}: table account_row`);
-    },
-    BUDGET_MS,
-  );
+  test('with a damaged row in its books', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
+    const books = new Database(file);
+    books.exec(`INSERT INTO account_row (id, row) VALUES (x'01', zeroblob(144))`);
+    books.pragma('wal_checkpoint(TRUNCATE)');
+    books.close();
+    await expectRefused(root, config, `${file}: table account_row`);
+  });
 
-  test(
-    'that does not tell any more with which disks its peers came',
-    async () => {
-      const { root, config } = await copy();
-      const file = join(config.dataDir, 'peer-disks.json');
-      writeFileSync(file, '{"2":');
-      await expectRefused(root, config, `${file} can't be read`);
-    },
-    BUDGET_MS,
-  );
+  test('that does not tell any more with which disks its peers came', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'peer-disks.json');
+    writeFileSync(file, '{"2":');
+    await expectRefused(root, config, `${file} can't be read`);
+  });
 
-  test(
-    "with somebody else's files",
-    async () => {
-      const { root, config } = await copy();
-      config.dataDir = join(root, 'hz1-1');
-      await expectRefused(root, config, 'data_folder_foreign', 'identity.json', 'nobody knows');
-    },
-    BUDGET_MS,
-  );
+  test("with somebody else's files", async () => {
+    const { root, config } = await copy();
+    config.dataDir = join(root, 'hz1-1');
+    await expectRefused(root, config, 'data_folder_foreign', 'identity.json', 'nobody knows');
+  });
 
-  test(
-    'that a running server holds, which goes on',
-    async () => {
-      const dataDir = join(tempFolder(onTestFinished), 'cluster');
-      const cluster = await startCluster(onTestFinished, dataDir);
-      const { folder } = cluster.server(1);
-      const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Config;
-      const [listen, peerListen] = await freePorts(2);
-      config.listen = `127.0.0.1:${listen}`;
-      config.peerListen = `127.0.0.1:${peerListen}`;
-      const { code, stderr } = await startServer(config);
-      expect(stderr).toContain(`data_folder_locked: ${join(folder, 'data')} is in use`);
-      expect(code).toBe(1);
-      expect(cluster.servers.map(({ state }) => state)).toEqual(['ready', 'ready', 'ready']);
-      const client = connect(onTestFinished, [cluster.server(1).address]);
-      const [result] = await client.createAccounts([{ id: id(), ledger: 978, code: 1 }]);
-      expect(result!.status).toBe('created');
-    },
-    BUDGET_MS,
-  );
+  test('that a running server holds, which goes on', async () => {
+    const dataDir = join(tempFolder(onTestFinished), 'cluster');
+    const cluster = await startCluster(onTestFinished, dataDir);
+    const { folder } = cluster.server(1);
+    const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Config;
+    const [listen, peerListen] = await freePorts(2);
+    config.listen = `127.0.0.1:${listen}`;
+    config.peerListen = `127.0.0.1:${peerListen}`;
+    const { code, stderr } = await startServer(config);
+    expect(stderr).toContain(`data_folder_locked: ${join(folder, 'data')} is in use`);
+    expect(code).toBe(1);
+    expect(cluster.servers.map(({ state }) => state)).toEqual(['ready', 'ready', 'ready']);
+    const client = connect(onTestFinished, [cluster.server(1).address]);
+    const [result] = await client.createAccounts([{ id: id(), ledger: 978, code: 1 }]);
+    expect(result!.status).toBe('created');
+  });
 });
 
 describe('evenkeel up refuses a folder, and changes nothing in it', () => {
@@ -339,56 +274,40 @@ describe('evenkeel up refuses a folder, and changes nothing in it', () => {
     expect(serversIn(root)).toEqual([]);
   }
 
-  test(
-    'made with another --units',
-    async () => {
-      const { root } = await copy();
-      const message = `data_folder_foreign: ${root} was made with 4 units, not 8`;
-      await expectUpRefused(root, ['--units', '8'], message);
-    },
-    BUDGET_MS,
-  );
+  test('made with another --units', async () => {
+    const { root } = await copy();
+    const message = `data_folder_foreign: ${root} was made with 4 units, not 8`;
+    await expectUpRefused(root, ['--units', '8'], message);
+  });
 
-  test(
-    'of a future version',
-    async () => {
-      const { root } = await copy();
-      const file = join(root, 'cluster.json');
-      const cluster = JSON.parse(readFileSync(file, 'utf8')) as { version: number };
-      writeFileSync(file, JSON.stringify({ ...cluster, version: cluster.version + 1 }));
-      await expectUpRefused(root, [], 'data_folder_foreign', `version ${cluster.version + 1}`);
-    },
-    BUDGET_MS,
-  );
+  test('of a future version', async () => {
+    const { root } = await copy();
+    const file = join(root, 'cluster.json');
+    const cluster = JSON.parse(readFileSync(file, 'utf8')) as { version: number };
+    writeFileSync(file, JSON.stringify({ ...cluster, version: cluster.version + 1 }));
+    await expectUpRefused(root, [], 'data_folder_foreign', `version ${cluster.version + 1}`);
+  });
 
-  test(
-    'with --units that are no number, exit code 2',
-    async () => {
-      const dataDir = join(tempFolder(onTestFinished), 'new');
-      const end = await run(onTestFinished, ['up', '--data', dataDir, '--units', 'many']);
-      expect(end.stderr).toContain('--units');
-      expect(end.code).toBe(2);
-      expect(() => folderDigest(dataDir)).toThrow('ENOENT');
-    },
-    BUDGET_MS,
-  );
+  test('with --units that are no number, exit code 2', async () => {
+    const dataDir = join(tempFolder(onTestFinished), 'new');
+    const end = await run(onTestFinished, ['up', '--data', dataDir, '--units', 'many']);
+    expect(end.stderr).toContain('--units');
+    expect(end.code).toBe(2);
+    expect(() => folderDigest(dataDir)).toThrow('ENOENT');
+  });
 
-  test(
-    'when a port is in use, which it names',
-    async () => {
-      const port = 7412;
-      if (await isFree(port)) await occupy(port);
-      const dataDir = join(tempFolder(onTestFinished), 'data');
-      const command = new Command(onTestFinished, ['up', '--data', dataDir]);
-      expect((await command.ended).code).toBe(1);
-      // Others of its ports may be taken on this machine, and then are named first.
-      expect(command.stderr).toMatch(
-        /port_in_use: 127\.0\.0\.1:74[01]\d, for (users|peers) of server/,
-      );
-      expect(command.members()).toEqual([]);
-    },
-    BUDGET_MS,
-  );
+  test('when a port is in use, which it names', async () => {
+    const port = 7412;
+    if (await isFree(port)) await occupy(port);
+    const dataDir = join(tempFolder(onTestFinished), 'data');
+    const command = new Command(onTestFinished, ['up', '--data', dataDir]);
+    expect((await command.ended).code).toBe(1);
+    // Others of its ports may be taken on this machine, and then are named first.
+    expect(command.stderr).toMatch(
+      /port_in_use: 127\.0\.0\.1:74[01]\d, for (users|peers) of server/,
+    );
+    expect(command.members()).toEqual([]);
+  });
 });
 
 async function occupy(port: number): Promise<void> {
@@ -407,7 +326,6 @@ describe('a server refuses its configuration', () => {
       config[field] = `127.0.0.1:${port}`;
       await expectRefused(root, config, `can't listen on 127.0.0.1:${port}`);
     },
-    BUDGET_MS,
   );
 
   test.each(['listen', 'peerListen'] as const)(
@@ -417,18 +335,13 @@ describe('a server refuses its configuration', () => {
       config[field] = '0.0.0.0:7999';
       await expectRefused(root, config, `${field}: 0.0.0.0:7999`, 'allowNonLoopback', 'TLS');
     },
-    BUDGET_MS,
   );
 
-  test(
-    'with an address of the network in servers',
-    async () => {
-      const { root, config } = await copy();
-      config.servers[2]!.address = '192.0.2.1:7403';
-      await expectRefused(root, config, 'servers.2.address: 192.0.2.1:7403', 'allowNonLoopback');
-    },
-    BUDGET_MS,
-  );
+  test('with an address of the network in servers', async () => {
+    const { root, config } = await copy();
+    config.servers[2]!.address = '192.0.2.1:7403';
+    await expectRefused(root, config, 'servers.2.address: 192.0.2.1:7403', 'allowNonLoopback');
+  });
 
   test.each<[string, (config: Config) => void, string]>([
     ['an unknown key', (config) => Object.assign(config, { untis: 4 }), 'untis'],
@@ -445,25 +358,17 @@ describe('a server refuses its configuration', () => {
     ],
     ['a number out of range', (config) => Object.assign(config, { units: 257 }), 'units'],
     ['a field missing', (config) => Reflect.deleteProperty(config, 'dataDir'), 'dataDir'],
-  ])(
-    'with %s, and names the field',
-    async (_what, change, field) => {
-      const { root, config } = await copy();
-      change(config);
-      await expectRefused(root, config, 'bad_config', `${field}: `);
-    },
-    BUDGET_MS,
-  );
+  ])('with %s, and names the field', async (_what, change, field) => {
+    const { root, config } = await copy();
+    change(config);
+    await expectRefused(root, config, 'bad_config', `${field}: `);
+  });
 
-  test(
-    'that is no JSON, or not there, and names the file',
-    async () => {
-      const { root } = await copy();
-      await expectRefused(root, '{ "units": 4, ', 'bad_config', 'server.json');
-      const end = await run(onTestFinished, ['server', '--config', join(root, 'nothing.json')]);
-      expect(end.stderr).toContain('nothing.json');
-      expect(end.code).toBe(1);
-    },
-    BUDGET_MS,
-  );
+  test('that is no JSON, or not there, and names the file', async () => {
+    const { root } = await copy();
+    await expectRefused(root, '{ "units": 4, ', 'bad_config', 'server.json');
+    const end = await run(onTestFinished, ['server', '--config', join(root, 'nothing.json')]);
+    expect(end.stderr).toContain('nothing.json');
+    expect(end.code).toBe(1);
+  });
 });

@@ -17,7 +17,6 @@ import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import {
   FeedLedger,
-  IS_EXHAUSTIVE,
   KILLS,
   KILLS_MS_MAX,
   metricOf,
@@ -182,9 +181,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
     });
   });
 
-  const ONLY = IS_EXHAUSTIVE ? '' : ': takes long, so only with EVENKEEL_EXHAUSTIVE=1';
-
-  describe.skipIf(!IS_EXHAUSTIVE)(`of a cluster that changes${ONLY}`, { timeout: 900_000 }, () => {
+  describe('of a cluster that changes', { timeout: 900_000 }, () => {
     async function start(layout: Omit<LocalClusterOptions, 'zones' | 'command'>) {
       const cluster = await LocalCluster.create({ ...layout, zones: 3, command: SERVER_COMMAND });
       onTestFinished(() => cluster.stop());

@@ -31,7 +31,7 @@ beforeAll(async () => {
   const cluster = await startCluster(defer, tempFolder(defer));
   addresses = cluster.addresses;
   client = clientsOf(cluster)[0]!;
-}, 60_000);
+});
 
 /**
  * A process that asks and ends before it hears: whatever came of that, the next one asks the same.

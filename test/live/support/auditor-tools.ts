@@ -4,7 +4,7 @@ import { parseId } from '../../../tools/terminal/parse.ts';
 
 /**
  * Auditors check our reports with these programs from Debian's packages hledger and libxml2-utils,
- * which .ci/run installs.
+ * which .ci/long installs.
  */
 const TOOLS = { hledger: 'hledger', xmllint: 'libxml2-utils' } as const;
 type Tool = keyof typeof TOOLS;

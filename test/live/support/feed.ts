@@ -21,8 +21,7 @@ import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';
 import { seededRandom } from './seed.ts';
 
-export const IS_EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE === '1';
-export const KILLS = IS_EXHAUSTIVE ? 50 : 3;
+export const KILLS = process.env.EVENKEEL_EXHAUSTIVE === '1' ? 50 : 3;
 /** A test of `KILLS` kills may take this long on a busy machine. */
 export const KILLS_MS_MAX = 90_000 + KILLS * 15_000;
 /** The feed says this on stderr once it has opened its target. */

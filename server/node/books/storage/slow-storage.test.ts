@@ -27,7 +27,7 @@ import { makeThrottle, setSlowness } from './throttle.ts';
 
 /**
  * The test writes 32 MiB of rows through one thread, twice, so it runs only with
- * EVENKEEL_EXHAUSTIVE, as in CI. sim/scenarios/slow-books.test.ts does the same with simulated
+ * EVENKEEL_EXHAUSTIVE, as in .ci/long. sim/scenarios/slow-books.test.ts does the same with simulated
  * books.
  */
 const testIfExhaustive = test.runIf(process.env.EVENKEEL_EXHAUSTIVE !== undefined);
