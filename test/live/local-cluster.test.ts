@@ -373,6 +373,7 @@ describe('a server', () => {
     [200, 400, 800].forEach((pauseMs, i) => {
       expect(pausesMs[i]).toBeGreaterThan(pauseMs - 10);
     });
+    expect(pausesMs[0]).toBeLessThan(1_000);
     rmSync(join(dataDir, 'hz1-1', 'misbehave'));
     await until(() => cluster.server(1).state === 'ready');
   });
