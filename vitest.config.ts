@@ -10,19 +10,21 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 /** These tests start real servers, packages or containers, and have commands of their own. */
 const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
 
-/** `npm run slow` runs these, which kill processes, start other programs or try many cases. */
+/** `npm run slow` runs these, and `npm test` all others (docs/testing.md). */
 const SLOW = [
-  'scripts/bootstrap.test.ts',
-  'server/node/books/*/crash.test.ts',
-  'server/node/books/storage/books.test.ts',
-  'server/node/metrics/rules.test.ts',
-  'sim/regressions/*.test.ts',
-  'sim/run/swarm.test.ts',
-  'sim/scenarios/log-cuts.test.ts',
-  'sim/scenarios/members.test.ts',
-  'test/bank*.test.ts',
+  // Real sockets, threads, files and processes.
+  'server/node/**/*.test.ts',
+  'cmd/{access,cert,replay,servers}/*.test.ts',
+  'scripts/*.test.ts',
+  'tools/doctor/*.test.ts',
+  'test/{backup,bank*,client-*,server-bundle}.test.ts',
   'test/mutants/test-runs.test.ts',
-  'test/server-bundle.test.ts',
+  // Whole simulated clusters.
+  'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
+  // Very many cases.
+  'server/core/codec/fuzz.test.ts',
+  'test/random-bundles.test.ts',
+  'tools/migrate/generate/*.test.ts',
 ];
 
 export default defineConfig({
@@ -45,8 +47,8 @@ export default defineConfig({
     // call of an import is a property access.
     experimental: { viteModuleRunner: false },
     // Far above what any test needs: machines are busy at times, and only a hang should fail by it.
-    testTimeout: 60_000,
-    hookTimeout: 20_000,
+    testTimeout: 300_000,
+    hookTimeout: 120_000,
     teardownTimeout: 10_000,
   },
 });

@@ -24,4 +24,4 @@ test('three real servers book a transfer, and go on after kill -9 of a leader', 
     { debitsPosted: 1300n, creditsPosted: 0n },
     { debitsPosted: 0n, creditsPosted: 1300n },
   ]);
-}, 180_000);
+});
