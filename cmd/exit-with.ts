@@ -1,5 +1,7 @@
 import { CommanderError } from 'commander';
 import { BankError } from '../bank/basics/error.ts';
+import { formatId } from '../client/id.ts';
+import { jsonReplacer } from '../client/json.ts';
 import { PlanError } from '../sim/plan/error.ts';
 import {
   type ErrorFacts,
@@ -9,8 +11,6 @@ import {
   InterruptedError,
   MisuseError,
 } from '../tools/terminal/exit.ts';
-import { formatId } from '../tools/terminal/parse.ts';
-import { toJson } from '../tools/terminal/show.ts';
 
 /** Every error that is written for people begins with this. */
 export const ERROR_PREFIX = 'evenkeel: ';
@@ -37,17 +37,16 @@ export function exitWith(error: unknown, json = false): void {
 /** Describes an error to programs, on one line. */
 export function errorJson(error: unknown): string {
   const { hint, accountIds = [], transferId, pendingId } = factsOf(error);
-  return toJson({
-    error: {
-      code: codeOf(error),
-      // The client begins its messages with their code, and commander with this word.
-      message: textOf(error).replace(/^(\[\w+\]|error:) /, ''),
-      hint,
-      accountIds: accountIds.length === 0 ? undefined : accountIds.map(formatId),
-      transferId,
-      pendingId,
-    },
-  });
+  const described = {
+    code: codeOf(error),
+    // The client begins its messages with their code, and commander with this word.
+    message: textOf(error).replace(/^(\[\w+\]|error:) /, ''),
+    hint,
+    accountIds: accountIds.length === 0 ? undefined : accountIds.map(formatId),
+    transferId,
+    pendingId,
+  };
+  return JSON.stringify({ error: described }, jsonReplacer);
 }
 
 function exitCodeOf(error: unknown): number {

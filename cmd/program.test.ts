@@ -1,5 +1,7 @@
 import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { MAIN } from '../package/files.ts';
 import { programOf } from './command-line.ts';
 import { SCRIPTS } from './completion/scripts.ts';
 import { placesOf } from './completion/words.ts';
@@ -9,12 +11,38 @@ import { commandsFor, createProgram } from './program.ts';
 const PROGRAM = await createProgram(false);
 const PLACES = placesOf(PROGRAM);
 
-it('a command is loaded alone by its name, but for the one that lists all others', async () => {
-  const all = PROGRAM.commands.map((command) => command.name());
-  for (const name of all) {
-    const { commands } = programOf(await commandsFor(name), false);
-    expect(commands.map((command) => command.name())).toEqual(name === 'completion' ? all : [name]);
+it('the list of commands has the usage and summary of each command', async () => {
+  expect(programOf(await commandsFor([]), false).helpInformation()).toBe(PROGRAM.helpInformation());
+});
+
+it('a command is loaded by its name, also after `help`', async () => {
+  const places = async (...args: string[]) => placesOf(programOf(await commandsFor(args), false));
+  for (const name of PROGRAM.commands.map((command) => command.name())) {
+    const own = PLACES.filter(({ path }) => path.split(' ')[1] === name);
+    expect(await places(name, 'status')).toEqual(expect.arrayContaining(own));
+    expect(await places('help', name)).toEqual(expect.arrayContaining(own));
   }
+  expect(await places('completion', 'bash')).toEqual(PLACES);
+});
+
+const PRINT_MODULES = `
+  import { registerHooks } from 'node:module';
+  registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) });`;
+
+// All commands together load over 1,000 modules.
+it.each([
+  ['--version', 30],
+  ['--help', 30],
+  ['stauts', 30],
+  ['help transfer', 200],
+])("'evenkeel %s' loads at most %i modules", (line, max) => {
+  const hook = `--import=data:text/javascript,${encodeURIComponent(PRINT_MODULES)}`;
+  const args = [hook, fileURLToPath(MAIN), ...line.split(' ')];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  const modules = stderr.split('\n').filter((url) => url.startsWith('file:'));
+  expect(stdout + stderr).toMatch(/^(\d+\.\d+\.\d+|Usage: evenkeel|\(Did you mean status)/m);
+  expect(modules).toContain(MAIN.href);
+  expect(modules.length, modules.join('\n')).toBeLessThanOrEqual(max);
 });
 
 it('help marks the options that are required, and no others', () => {

@@ -18,8 +18,11 @@ else void runPackage();
 /** A checkout installs what it needs, a Node too, unless it can run as `--omit=dev` has left it. */
 async function runSources() {
   const { bootstrap, isLean, run } = await import('./bootstrap.mjs');
-  if (isSupported && process.features.typescript && isLean()) return import(SOURCES.href);
+  const canRun = isSupported && process.features.typescript;
+  if (canRun && isLean()) return import(SOURCES.href);
   await bootstrap().catch((error) => fail(`bootstrap failed: ${error.message}`));
+  // These print the same on any Node, and a second process would add half to their time.
+  if (canRun && ['--help', '--version'].includes(process.argv[2])) return import(SOURCES.href);
   run(['node', fileURLToPath(SOURCES), ...process.argv.slice(2)]);
 }
 

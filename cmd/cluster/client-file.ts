@@ -1,10 +1,15 @@
+import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
-import { z } from 'zod';
+import type * as Zod from 'zod';
 import { readTextFile } from '../../server/node/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
+/** zod has a hundred modules, so only a command that is given such a file loads it. */
+const loadZod = () => createRequire(import.meta.url)('zod') as typeof Zod;
+
 /** Paths count from the file's own folder, so that it can be handed on with its certificates. */
 function schemaIn(folder: string) {
+  const z = loadZod();
   const file = z
     .string()
     .min(1)
@@ -19,7 +24,7 @@ function schemaIn(folder: string) {
 }
 
 /** What a client has to know of its cluster, in the file that EVENKEEL_CLIENT names. */
-export type ClientFile = z.infer<ReturnType<typeof schemaIn>>;
+export type ClientFile = Zod.infer<ReturnType<typeof schemaIn>>;
 
 export function readClientFile(file: string): ClientFile {
   const wrong = (why: string, cause?: unknown) =>
@@ -31,6 +36,6 @@ export function readClientFile(file: string): ClientFile {
     throw wrong((error as Error).message, error);
   }
   const parsed = schemaIn(dirname(file)).safeParse(value);
-  if (!parsed.success) throw wrong(z.prettifyError(parsed.error));
+  if (!parsed.success) throw wrong(loadZod().prettifyError(parsed.error));
   return parsed.data;
 }
