@@ -1,8 +1,8 @@
 import { type FileForm, readBalances } from '../../tools/migrate/balances/balances.ts';
-import { FileError } from '../../tools/migrate/balances/file-error.ts';
 import { compare } from '../../tools/migrate/compare/compare.ts';
 import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
 import { Worksheet } from '../../tools/migrate/compare/worksheet.ts';
+import { FileError } from '../../tools/migrate/csv/file-error.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
 import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
-import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { readInput } from './input.ts';
@@ -32,8 +32,7 @@ export function register(program: Command): void {
 
 async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
   const rate = parseRateFlag(flags.rate);
-  const { book, expected } = readInput(flags.input);
-  if (book.rows.length === 0) throw new MisuseError(`${book.path} has no rows`);
+  const { book, expected } = await readInput(flags.input);
   const folder = dataFolder(flags.keep, 'demo');
   const progress = new Progress();
   try {

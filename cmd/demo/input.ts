@@ -14,8 +14,8 @@ export interface DemoInput {
   readonly expected: Expectation;
 }
 
-export function readInput(path: string | undefined): DemoInput {
-  const book = path === undefined ? generated() : readBook(path);
+export async function readInput(path: string | undefined): Promise<DemoInput> {
+  const book = path === undefined ? generated() : await readBook(path);
   const { balancesExact, balanceOffMax } = compareBalances(book.rows, expectedBalances(book.rows));
   return { book, expected: { balancesExact, balanceOffMax: Number(balanceOffMax) } };
 }

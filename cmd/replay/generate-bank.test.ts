@@ -54,15 +54,16 @@ describe('generate-bank', () => {
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
   });
 
-  test('writes it to a file, gzipped by its name, the same bytes each time', () => {
+  test('writes it to a file, gzipped by its name, the same bytes each time', async () => {
     const [plain, zipped, again] = ['a.csv', 'a.csv.gz', 'b.csv.gz'].map((name) => {
       const path = join(folder, name);
       const { status, stdout } = run('--seed', '7', '--rows', '3000', '--output', path);
       expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
       return path;
     });
-    expect(readBook(plain!).rows).toHaveLength(3_000);
-    expect(readBook(zipped!).rows).toEqual(readBook(plain!).rows);
+    const { rows } = await readBook(plain!);
+    expect(rows).toHaveLength(3_000);
+    expect((await readBook(zipped!)).rows).toEqual(rows);
     expect(readFileSync(zipped!).subarray(0, 2)).toEqual(Buffer.of(0x1f, 0x8b));
     expect(readFileSync(again!)).toEqual(readFileSync(zipped!));
   });

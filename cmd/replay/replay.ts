@@ -55,7 +55,7 @@ export function register(program: Command): void {
 
 async function replay(file: string, flags: Flags): Promise<void> {
   const rate = parseRateFlag(flags.rate);
-  const { rows } = readBook(file);
+  const { rows } = await readBook(file);
   const addresses = addressesOf(flags);
   const clients = addresses.map(
     (_, i) =>

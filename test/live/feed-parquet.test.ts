@@ -143,7 +143,7 @@ test("a month of a bank's book adds up in DuckDB to the ledger's trial balance",
   const posted = await ledger.postedSums();
   expect(Object.fromEntries(sums.filter(([, sum]) => sum !== 0n))).toEqual(posted);
   // The book itself says the same of the customers.
-  const { rows } = readBook(book);
+  const { rows } = await readBook(book);
   const credited = rows.filter(({ side }) => side === 'credit').map(({ amount }) => BigInt(amount));
   expect(posted['203/2010/credits']).toBe(credited.reduce((sum, amount) => sum + amount));
   const crowns = Object.entries(posted).filter(([key]) => key.startsWith('203/'));

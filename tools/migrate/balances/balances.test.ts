@@ -93,6 +93,13 @@ describe('a file is read', () => {
     expect(`${header}${rows}`[65_535]).toBe('\r');
     expect(await read(`${header}${rows}`)).toContain('3201 13199 2026-01-31 100');
   });
+
+  test('in pieces, wherever these cut a field of several lines', async () => {
+    const rows = `1,20260131,1,"${'a\n'.repeat(999)}"\n`.repeat(70);
+    const got = await read(`account,day,balance,note\n${rows}2,20260131,2`);
+    expect(got).toHaveLength(71);
+    expect(got).toContain('70002 2 2026-01-31 200');
+  });
 });
 
 test.each<[string, string, Form?]>([
@@ -146,7 +153,7 @@ test('a later row shows what an earlier one means', async () => {
 test.each<[string | Buffer, RegExp]>([
   ['', /^old.csv: is empty/],
   ['PK\u0003\u0004', /save it as CSV/],
-  [gzipSync(PLAIN).subarray(0, 40), /gzip data is damaged or cut/],
+  [gzipSync(PLAIN).subarray(0, 40), /:2: its gzip data is cut short/],
   [
     'Report\naccount;day;saldo\n',
     /:2: there is no column "balance" among .*"saldo".*--balance-col/,

@@ -1,7 +1,7 @@
 import type { Ledger } from '../../../client/index.ts';
-import { shown } from '../book/row.ts';
 import type { Day } from '../compare/days.ts';
 import type { OldBalance } from '../compare/worksheet.ts';
+import { FileError, shown } from '../csv/file-error.ts';
 import {
   accountOf,
   amountOf,
@@ -14,7 +14,6 @@ import {
   type Written,
 } from './cells.ts';
 import { Custom } from './custom.ts';
-import { FileError } from './file-error.ts';
 import { readTable } from './table.ts';
 
 /** What the command line says of the old core's files. */
@@ -93,7 +92,7 @@ class Reader {
       { option: '--balance-column', name: balanceColumn },
       ...(typeof day === 'string' ? [{ option: '--day-column', name: day }] : []),
       ...(currencyColumn ? [{ option: '--currency-column', name: currencyColumn }] : []),
-    ];
+    ].map(({ option, name }) => ({ name, hint: `name the right one by ${option}` }));
     const path = this.#paths[file]!;
     const totals: { cells: readonly string[]; line: number }[] = [];
     await readTable(path, wanted, (cells, line) => {

@@ -1,5 +1,3 @@
-import { MisuseError } from '../../terminal/exit.ts';
-
 /**
  * The form of a bank's book: a CSV file with a transaction on each line, in the order in which the
  * bank booked them. `generate.ts` writes it. `csv.ts` reads it, and also the forms into which
@@ -72,25 +70,4 @@ export interface BookRow {
 export interface Book {
   readonly path: string;
   readonly rows: readonly BookRow[];
-}
-
-/** A book is not in its form. The error names the place, and what was expected there. */
-export class BookError extends MisuseError {
-  readonly path: string;
-  /** The line is undefined if the whole file is wrong. */
-  readonly line: number | undefined;
-  readonly column: Column | undefined;
-
-  constructor(
-    place: { path: string; line?: number; column?: Column },
-    problem: string,
-    options?: ErrorOptions,
-  ) {
-    const line = place.line === undefined ? '' : `:${place.line}`;
-    const column = place.column === undefined ? '' : `column ${place.column}: `;
-    super(`${place.path}${line}: ${column}${problem}`, options);
-    this.path = place.path;
-    this.line = place.line;
-    this.column = place.column;
-  }
 }

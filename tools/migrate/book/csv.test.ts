@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { constants, gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { FileError } from '../csv/file-error.ts';
 import { generateBook } from '../generate/generate.ts';
-import { BookError, COLUMNS } from './book.ts';
+import { COLUMNS } from './book.ts';
 import { parseBook, readBook } from './csv.ts';
 
 const HEADER = `${COLUMNS.join(',')}\n`;
@@ -13,14 +14,14 @@ const OTHER = '527534,1993-07-12,576,debit,transfer-out,loan-payment,461000,-371
 
 const parse = (text: string | Buffer) => parseBook('book.csv', Buffer.from(text));
 
-function faultOf(run: () => unknown): BookError {
+function faultOf(run: () => unknown): FileError {
   try {
     run();
   } catch (error) {
-    if (error instanceof BookError) return error;
+    if (error instanceof FileError) return error;
     throw error;
   }
-  throw new Error('expected a BookError');
+  throw new Error('expected a FileError');
 }
 
 /** Gives ROW as line 3 after a good row, with one of its fields changed. */
@@ -92,6 +93,17 @@ describe('a book in its form', () => {
     expect(parse(Buffer.from(text, 'latin1')).rows).toEqual(lines);
   });
 
+  test.each(['"5 inches', '5" tall', '"Miete,"', 'a\rb'])('may have the memo %j', (memo) => {
+    const text = `memo,${HEADER}${memo},${ROW}tall",${OTHER}`;
+    expect(parse(text).rows).toEqual(typed);
+  });
+
+  test('is read as Windows-1252 however late its first such byte comes', () => {
+    const late = `${'\n'.repeat(200_000)}${ROW.replace('90000', '90\u00a0000')}`;
+    const { rows } = parse(Buffer.from(HEADER + late, 'latin1'));
+    expect(rows).toMatchObject([{ line: 200_002, amount: 90_000 }]);
+  });
+
   test('may hold February 29 of a leap year, an amount of 0 and the largest safe integer', () => {
     expect(parse(withField('date', '1996-02-29')).rows).toHaveLength(2);
     expect(parse(withField('date', '2000-02-29')).rows).toHaveLength(2);
@@ -139,7 +151,6 @@ describe('a faulty field is refused with its line and column', () => {
     ['partner_account', '1'.repeat(21), 'up to 20 digits or nothing'],
   ] as const)('%s %j', (column, value, expected) => {
     const fault = faultOf(() => parse(withField(column, value)));
-    expect(fault).toMatchObject({ path: 'book.csv', line: 3, column });
     expect(fault.message).toContain(`book.csv:3: column ${column}: expected ${expected}`);
     expect(fault.message).toContain(`got ${JSON.stringify(value)}`);
   });
@@ -152,7 +163,7 @@ describe('a faulty field is refused with its line and column', () => {
     ['date', '34005', "it is a spreadsheet's number of a day"],
   ] as const)('%s %j, with what to do', (column, value, why) => {
     const fault = faultOf(() => parse(withField(column, `"${value}"`)));
-    expect(fault).toMatchObject({ line: 3, column });
+    expect(fault.message).toContain(`book.csv:3: column ${column}: `);
     expect(fault.message).toContain(`got ${JSON.stringify(value)}: ${why}`);
   });
 
@@ -173,12 +184,21 @@ describe('a faulty field is refused with its line and column', () => {
 
 describe('a faulty line is refused', () => {
   test.each([
-    ['a missing field', `${HEADER}${ROW}1,1993-01-01,5,credit,,,1\n`, 3, 'recorded_balance_haler'],
-    ['an extra field', `${HEADER}${ROW.trimEnd()},5\n`, 2, undefined],
-    ['a line with another end than the rest', `${HEADER}${ROW.trimEnd()}\r${OTHER}`, 2, undefined],
-    ['a text over two lines', `${HEADER}${ROW.replace('cash', '"cash\n')}`, 2, 'purpose'],
-  ] as const)('%s', (_, text, line, column) => {
-    expect(faultOf(() => parse(text))).toMatchObject({ line, column });
+    [
+      'a missing field',
+      `${HEADER}${ROW}1,1993-01-01,5,credit,,,1\n`,
+      ':3: column recorded_balance_haler',
+    ],
+    ['an extra field', `${HEADER}${ROW.trimEnd()},5\n`, ':2: expected 10 fields'],
+    [
+      'a line with another end than the rest',
+      `${HEADER}${ROW.trimEnd()}\r${OTHER}`,
+      ':2: expected 10 fields',
+    ],
+    ['a text over two lines', `${HEADER}${ROW.replace('cash', '"cash\n')}`, ':2: column purpose'],
+    ['a quote that the next line closes', `${HEADER}1,"a""b\nc"\n`, ':2: this row has a quote'],
+  ] as const)('%s', (_, text, fault) => {
+    expect(faultOf(() => parse(text)).message).toContain(fault);
   });
 
   test('a file that ends inside a line says so', () => {
@@ -195,8 +215,8 @@ describe('a faulty line is refused', () => {
   });
 
   test('a line without an end in sight', () => {
-    const { message } = faultOf(() => parse(HEADER + ROW + '1'.repeat(1_001)));
-    expect(message).toBe('book.csv:3: expected at most 1000 bytes a line, got 1001');
+    const { message } = faultOf(() => parse(HEADER + ROW + '1'.repeat(2 ** 20 + 1)));
+    expect(message).toMatch(/^book.csv:3: this row .* has no end/);
   });
 
   test('text that is UTF-8 but no known word', () => {
@@ -205,29 +225,14 @@ describe('a faulty line is refused', () => {
   });
 });
 
-describe('a faulty header is refused', () => {
-  test.each([
-    ['another name', HEADER.replace('side', 'type'), 'side', 'got one without this column'],
-    ['a missing column', HEADER.replace(',partner_account', ''), 'partner_account', 'got one'],
-    ['no header but a row', ROW, 'transaction_id', 'got "171812,1993'],
-  ] as const)('%s', (_, header, column, got) => {
-    const fault = faultOf(() => parse(header + ROW));
-    expect(fault).toMatchObject({ line: 1, column });
-    expect(fault.message).toContain(`expected the header ${HEADER.trimEnd()}, got`);
-    expect(fault.message).toContain(got);
-  });
-
-  test('a column that is there twice', () => {
-    const { message } = faultOf(() => parse(`${HEADER.trimEnd()},date\n${ROW}`));
-    expect(message).toBe('book.csv:1: column date: expected this column once, got it twice');
-  });
-
-  test('nothing at all, or nothing behind the header', () => {
-    expect(faultOf(() => parse('')).message).toContain('book.csv: is empty: expected the header');
-    expect(faultOf(() => parse(HEADER)).message).toBe(
-      'book.csv:2: expected a row after the header',
-    );
-  });
+test.each([
+  [HEADER.replace('side', 'type') + ROW, /^book.csv:1: there is no column "side" .*header trans/],
+  [HEADER.replace(',partner_account', '') + ROW, /:1: there is no column "partner_account"/],
+  [ROW + ROW, /:1: there is no column "transaction_id" among "171812", "1993/],
+  [`${HEADER.trimEnd()},date\n${ROW}`, /:1: two columns are named "date"/],
+  [HEADER, /:2: expected a row after the header/],
+])('the faulty header of %j is refused', (text, fault) => {
+  expect(() => parse(text)).toThrow(fault);
 });
 
 describe('a file', () => {
@@ -243,52 +248,37 @@ describe('a file', () => {
     return path;
   }
 
-  test('is read plain or gzipped, whatever its name says of a gzipped one', () => {
+  const zipped = gzipSync(HEADER + ROW + OTHER);
+
+  test('is read plain or gzipped, whatever its name says', async () => {
     const { rows } = parse(HEADER + ROW + OTHER);
-    expect(readBook(file('a.csv', HEADER + ROW + OTHER)).rows).toEqual(rows);
-    expect(readBook(file('a.csv.gz', gzipSync(HEADER + ROW + OTHER))).rows).toEqual(rows);
-    expect(readBook(file('zipped.csv', gzipSync(HEADER + ROW + OTHER))).rows).toEqual(rows);
+    expect((await readBook(file('a.csv.gz', HEADER + ROW + OTHER))).rows).toEqual(rows);
+    expect((await readBook(file('a.csv', zipped))).rows).toEqual(rows);
   });
 
-  test('that does not exist is a BookError with its path', () => {
+  test('that does not exist is refused with its path', async () => {
     const path = join(folder, 'none.csv');
-    expect(faultOf(() => readBook(path)).message).toContain(`${path}: cannot be read: ENOENT`);
+    await expect(readBook(path)).rejects.toThrow(`${path}: cannot be read: ENOENT`);
   });
 
-  test('that is a workbook is refused with what to do', () => {
-    const { message } = faultOf(() => readBook(file('book.xlsx', 'PK\u0003\u0004rest')));
-    expect(message).toContain('book.xlsx: is a workbook of a spreadsheet: save it as CSV');
+  test.each([
+    ['PK\u0003\u0004rest', 'is a workbook or an archive: save it as CSV'],
+    ['', 'is empty'],
+    [gzipSync(''), 'is empty'],
+    [Buffer.from(zipped.with(-6, zipped.at(-6)! ^ 1)), 'its gzip data is corrupt'],
+    [Buffer.concat([zipped, Buffer.from('tail')]), 'its gzip data is corrupt'],
+  ])('is refused: %#', async (bytes, fault) => {
+    await expect(readBook(file('bad.csv', bytes))).rejects.toThrow(`bad.csv: ${fault}`);
   });
 
-  test('that is empty is refused, gzipped or not', () => {
-    for (const [name, bytes] of [
-      ['empty.csv', ''],
-      ['empty.csv.gz', ''],
-      ['nothing.csv.gz', gzipSync('')],
-    ] as const) {
-      expect(faultOf(() => readBook(file(name, bytes))).message).toContain('is empty');
-    }
-  });
-
-  test('whose gzip data is cut short anywhere is refused with the line where it ends', () => {
-    const text = [...generateBook({ seed: 1, rows: 400, accounts: 9 })].join('');
-    const zipped = gzipSync(text);
-    for (let length = 1; length < zipped.length; length += 97) {
-      const fault = faultOf(() => readBook(file('cut.csv.gz', zipped.subarray(0, length))));
-      expect(fault.message).toContain('expected more gzip data: the file is cut short');
-      expect(fault.line).toBeLessThanOrEqual(402);
-    }
-    const tail = faultOf(() => readBook(file('cut.csv.gz', zipped.subarray(0, -1))));
-    expect(tail.line).toBe(402);
-  });
-
-  test('whose gzip data is corrupt, or is no gzip data, is refused', () => {
-    const zipped = gzipSync(HEADER + ROW + OTHER);
-    const rotten = Buffer.from(zipped);
-    rotten[zipped.length - 6]! ^= 1;
-    for (const bytes of [rotten, Buffer.concat([zipped, Buffer.from('tail')]), Buffer.from(ROW)]) {
-      const { message } = faultOf(() => readBook(file('rotten.csv.gz', bytes)));
-      expect(message).toContain('rotten.csv.gz: expected gzip data, but it is corrupt or not gzip');
+  test('whose gzip data is cut short anywhere is refused with the line where it ends', async () => {
+    const whole = gzipSync([...generateBook({ seed: 1, rows: 6_000, accounts: 99 })].join(''));
+    expect(whole.length).toBeGreaterThan(65_536);
+    for (let length = whole.length - 1; length > 1; length -= 4_999) {
+      const cut = whole.subarray(0, length);
+      const text = gunzipSync(cut, { finishFlush: constants.Z_SYNC_FLUSH }).toString();
+      const fault = `cut.gz:${text.split('\n').length}: its gzip data is cut short`;
+      await expect(readBook(file('cut.gz', cut))).rejects.toThrow(fault);
     }
   });
 

@@ -1,15 +1,7 @@
-import {
-  type Book,
-  BookError,
-  type BookRow,
-  type Column,
-  OPERATIONS,
-  PURPOSES,
-  SIDES,
-} from './book.ts';
+import { FileError, shown } from '../csv/file-error.ts';
+import { type Book, type BookRow, type Column, OPERATIONS, PURPOSES, SIDES } from './book.ts';
 import { spelledDay, spelledWhole } from './spelling.ts';
 
-const SHOWN_CHARACTERS_MAX = 40;
 const WHOLE = /^(?:0|[1-9]\d*)$/;
 const WHOLE_OR_NEGATIVE = /^(?:0|-?[1-9]\d*)$/;
 const DATE = /^(\d{4})-(\d{2})-(\d{2})$/;
@@ -29,12 +21,6 @@ const COLUMN_OF: Readonly<Record<Exclude<keyof BookRow, 'line'>, Column>> = {
   partnerAccount: 'partner_account',
 };
 
-/** Gives a field's value as errors show it: escaped, and cut if it is long. */
-export function shown(text: string): string {
-  if (text.length <= SHOWN_CHARACTERS_MAX) return JSON.stringify(text);
-  return `${JSON.stringify(text.slice(0, SHOWN_CHARACTERS_MAX))} and more`;
-}
-
 function isCalendarDay(text: string): boolean {
   const parts = DATE.exec(text);
   if (parts === null) return false;
@@ -45,7 +31,7 @@ function isCalendarDay(text: string): boolean {
   return day <= days;
 }
 
-/** Turns the ten fields of each line into a row. Throws `BookError` for any fault. */
+/** Turns the ten fields of each line into a row. Throws `FileError` for any fault. */
 export class RowReader {
   readonly #path: string;
   /** Maps the transaction_id to its row, because a book may have each only once. */
@@ -93,7 +79,7 @@ export class RowReader {
     return row;
   }
 
-  #refuseTwice(row: BookRow, earlier: BookRow, text: string): BookError {
+  #refuseTwice(row: BookRow, earlier: BookRow, text: string): FileError {
     const names = Object.keys(COLUMN_OF) as (keyof typeof COLUMN_OF)[];
     const differing = names.filter((name) => row[name] !== earlier[name]);
     const why =
@@ -104,10 +90,11 @@ export class RowReader {
     return this.#refuse('transaction_id', expected, text, why);
   }
 
-  #refuse(column: Column, expected: string, text: string, why = ''): BookError {
-    return new BookError(
-      { path: this.#path, line: this.#line, column },
-      `expected ${expected}, got ${shown(text)}${why === '' ? '' : `: ${why}`}`,
+  #refuse(column: Column, expected: string, text: string, why = ''): FileError {
+    return new FileError(
+      this.#path,
+      this.#line,
+      `column ${column}: expected ${expected}, got ${shown(text)}${why === '' ? '' : `: ${why}`}`,
     );
   }
 

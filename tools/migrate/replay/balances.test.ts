@@ -66,8 +66,8 @@ describe('the real book of 1993 and 1994', () => {
     return;
   }
 
-  test('adds up to the balances that the bank recorded, but for its rounding', () => {
-    const book = readBook(REAL_BOOK);
+  test('adds up to the balances that the bank recorded, but for its rounding', async () => {
+    const book = await readBook(REAL_BOOK);
     const balances = expectedBalances(book.rows);
     expect(compareBalances(book.rows, balances)).toEqual({
       rows: 46_997,
@@ -80,7 +80,7 @@ describe('the real book of 1993 and 1994', () => {
     expect(formatMoney(sum(finals.values()), CZK)).toBe('39,296,762.80 CZK');
   });
 
-  test("needs 17 of the bank's own accounts", () => {
-    expect(planAccounts(readBook(REAL_BOOK).rows)).toHaveLength(1_229 + 17);
+  test("needs 17 of the bank's own accounts", async () => {
+    expect(planAccounts((await readBook(REAL_BOOK)).rows)).toHaveLength(1_229 + 17);
   });
 });

@@ -1,16 +1,21 @@
-import { parse } from 'csv-parse/sync';
-import { shown } from '../book/row.ts';
-import { FileError } from './file-error.ts';
+import { isUtf8 } from 'node:buffer';
+import type { Options } from 'csv-parse/sync';
+import { HEAD_BYTES } from './bytes.ts';
+import { FileError, shown } from './file-error.ts';
+import { parseRows, withoutOpenQuote } from './quotes.ts';
 
-/** A column is wanted by an option, which gives its name or its number from 1 on. */
-export interface Wanted {
-  readonly option: string;
-  readonly name: string;
+/** What a command asks of a file. */
+export interface Form {
+  /** Each column has its name, or its number from 1 on, and says what to do if it is missing. */
+  readonly columns: readonly { readonly name: string; readonly hint: string }[];
+  /** No cell spans lines. A quote that stays open, and a stray carriage return, are then text. */
+  readonly isRowPerLine: boolean;
 }
 
 export interface Header {
   readonly encoding: string;
   readonly delimiter: string;
+  readonly lineEnd: RegExp;
   /** The line of the header, or 0 if the file has none. */
   readonly line: number;
   /** The cells of the header, or those of the first row if there is none. */
@@ -26,21 +31,18 @@ const HEADER_LINE_MAX = 20;
 /** A file that is no UTF-8 is read in the one of these that gives its header the wanted names. */
 const LEGACY_ENCODINGS = ['windows-1252', 'windows-1250', 'windows-1251', 'gb18030'];
 
-export const CSV_OPTIONS = {
-  relax_column_count: true,
-  trim: true,
-  record_delimiter: '\n',
-} as const;
-
 /** Finds out from its first bytes how a file is written, and where the wanted columns are. */
-export function findHeader(path: string, head: Buffer, wanted: readonly Wanted[]): Header {
+export function findHeader(path: string, head: Buffer, form: Form): Header {
+  const { columns: wanted, isRowPerLine } = form;
   const isNumbered = wanted.every(({ name }) => /^[1-9]\d{0,3}$/.test(name));
   let nearest: { line: number; cells: string[]; places: number[]; found: number } | undefined;
   for (const encoding of encodingsOf(head)) {
-    const lines = new TextDecoder(encoding).decode(head).split(/\r\n?|\n/, HEADER_LINE_MAX);
-    for (const [i, text] of lines.entries()) {
+    const start = new TextDecoder(encoding).decode(head.subarray(0, 2 * HEAD_BYTES));
+    const lineEnd = isRowPerLine && start.includes('\n') ? /\r?\n/ : /\r\n?|\n/;
+    for (const [i, line] of start.split(lineEnd, HEADER_LINE_MAX).entries()) {
       for (const delimiter of DELIMITERS) {
-        const cells = cellsOf(text, delimiter);
+        const text = isRowPerLine ? withoutOpenQuote(line, delimiter) : line;
+        const cells = cellsOf(text, { delimiter, relax_quotes: isRowPerLine });
         const names = cells.map(comparable);
         const places = wanted.map(({ name }) => {
           if (!isNumbered) return names.indexOf(comparable(name));
@@ -48,9 +50,10 @@ export function findHeader(path: string, head: Buffer, wanted: readonly Wanted[]
         });
         const found = places.filter((place) => place >= 0).length;
         if (found === wanted.length) {
-          if (isNumbered) return { encoding, delimiter, line: 0, cells, places };
+          const header = { encoding, delimiter, lineEnd, cells, places };
+          if (isNumbered) return { ...header, line: 0 };
           const twice = places.find((place) => names.includes(names[place]!, place + 1));
-          if (twice === undefined) return { encoding, delimiter, line: i + 1, cells, places };
+          if (twice === undefined) return { ...header, line: i + 1 };
           throw new FileError(path, i + 1, `two columns are named ${shown(cells[twice]!)}`);
         }
         const lead = found - (nearest?.found ?? 0) || cells.length - (nearest?.cells.length ?? 0);
@@ -59,9 +62,9 @@ export function findHeader(path: string, head: Buffer, wanted: readonly Wanted[]
     }
   }
   if (nearest === undefined) throw new FileError(path, null, 'is empty, or no CSV file');
-  const { option, name } = wanted[nearest.places.indexOf(-1)]!;
+  const { name, hint } = wanted[nearest.places.indexOf(-1)]!;
   const has = nearest.cells.slice(0, 30).map(shown).join(', ');
-  const problem = `there is no column ${shown(name)} among ${has}: name the right one by ${option}`;
+  const problem = `there is no column ${shown(name)} among ${has}: ${hint}`;
   throw new FileError(path, nearest.line, problem);
 }
 
@@ -70,16 +73,17 @@ function encodingsOf(head: Buffer): readonly string[] {
   if ((head[0] === 0xff && head[1] === 0xfe) || head[1] === 0) return ['utf-16le'];
   if ((head[0] === 0xfe && head[1] === 0xff) || head[0] === 0) return ['utf-16be'];
   try {
-    new TextDecoder('utf-8', { fatal: true }).decode(head, { stream: true });
+    // A head may end inside a character.
+    if (!isUtf8(head)) new TextDecoder('utf-8', { fatal: true }).decode(head, { stream: true });
     return ['utf-8'];
   } catch {
     return [...LEGACY_ENCODINGS, 'utf-8'];
   }
 }
 
-function cellsOf(line: string, delimiter: string): string[] {
+function cellsOf(line: string, options: Options): string[] {
   try {
-    return parse(line, { ...CSV_OPTIONS, delimiter })[0] ?? [];
+    return parseRows(line, options)[0] ?? [];
   } catch {
     // The line is a title, or has another delimiter.
     return [];

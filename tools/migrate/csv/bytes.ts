@@ -1,0 +1,77 @@
+import { createReadStream } from 'node:fs';
+import { pipeline, type TransformOptions } from 'node:stream';
+import { createGunzip, type ZlibOptions } from 'node:zlib';
+import { FileError } from './file-error.ts';
+
+/** The header must lie within this many bytes. */
+export const HEAD_BYTES = 65_536;
+const LINE_FEED = 0x0a;
+const GZIP = Buffer.of(0x1f, 0x8b);
+/** Files of .xlsx and .ods, and those of .xls, begin with these bytes. */
+const WORKBOOKS = [Buffer.from('PK\u0003\u0004'), Buffer.of(0xd0, 0xcf, 0x11, 0xe0)];
+
+type Chunks = AsyncGenerator<Buffer, void, undefined>;
+
+export interface Bytes {
+  /** The first bytes, by which the form of the file is found. */
+  readonly head: Buffer;
+  /** Yields all bytes, those of the head too. */
+  readonly all: AsyncIterable<Buffer>;
+}
+
+/** Opens a file, plain or gzipped. It is read only once, so that it may be a pipe. */
+export async function openBytes(path: string): Promise<Bytes> {
+  const raw = await withHead(chunksOf(path));
+  const beginsWith = (mark: Buffer) => raw.head.subarray(0, mark.length).equals(mark);
+  if (WORKBOOKS.some(beginsWith))
+    throw new FileError(path, null, 'is a workbook or an archive: save it as CSV');
+  return beginsWith(GZIP) ? withHead(unzipped(path, raw.all)) : raw;
+}
+
+async function* chunksOf(path: string): Chunks {
+  try {
+    yield* createReadStream(path);
+  } catch (cause) {
+    throw new FileError(path, null, `cannot be read: ${(cause as Error).message}`, { cause });
+  }
+}
+
+async function* unzipped(path: string, chunks: AsyncIterable<Buffer>): Chunks {
+  // zlib drops the output of a cut chunk if it knows that chunk to be the last, so none is queued.
+  const options: TransformOptions = { writableHighWaterMark: 1 };
+  const gunzip = createGunzip(options as ZlibOptions);
+  let line = 1;
+  const count = (chunk: Buffer) => {
+    for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, at + 1)) line++;
+    return chunk;
+  };
+  try {
+    // An error of either stream comes out where the last one is read.
+    for await (const chunk of pipeline(chunks, gunzip, () => {})) yield count(chunk);
+  } catch (cause) {
+    if (cause instanceof FileError) throw cause;
+    const { code, message } = cause as NodeJS.ErrnoException;
+    if (code !== 'Z_BUF_ERROR')
+      throw new FileError(path, null, `its gzip data is corrupt: ${message}`, { cause });
+    for (let rest = gunzip.read(); rest !== null; rest = gunzip.read()) count(rest);
+    throw new FileError(path, line, 'its gzip data is cut short inside this line', { cause });
+  }
+}
+
+async function withHead(chunks: Chunks): Promise<Bytes> {
+  let head = Buffer.alloc(0);
+  while (head.length < HEAD_BYTES) {
+    const { done, value } = await chunks.next();
+    if (done) break;
+    head = Buffer.concat([head, value]);
+  }
+  async function* all() {
+    try {
+      yield head;
+      yield* chunks;
+    } finally {
+      await chunks.return();
+    }
+  }
+  return { head, all: all() };
+}

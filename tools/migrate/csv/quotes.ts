@@ -1,0 +1,31 @@
+import { type Options, parse } from 'csv-parse/sync';
+
+/** This keeps a quote that is never closed from pulling the rest of a file into one row. */
+const ROW_BYTES_MAX = 65_536;
+
+/** Parses rows that end in line feeds. Throws `CsvError` for a misplaced quote. */
+export function parseRows(text: string, options: Options): string[][] {
+  return parse(text, {
+    max_record_size: ROW_BYTES_MAX,
+    record_delimiter: '\n',
+    relax_column_count: true,
+    relax_quotes: true,
+    trim: true,
+    ...options,
+  });
+}
+
+/** If the last quote of a line opens a cell, escapes it, so that it is read as text. */
+export function withoutOpenQuote(line: string, delimiter: string): string {
+  const at = line.lastIndexOf('"');
+  let start = at;
+  while (line[start - 1] !== delimiter && line[start - 1]?.trim() === '') start -= 1;
+  if (start !== 0 && line[start - 1] !== delimiter) return line;
+  try {
+    parseRows(line, { delimiter });
+    return line;
+  } catch {
+    const end = `${line}${delimiter}`.indexOf(delimiter, at);
+    return `${line.slice(0, at)}""${line.slice(at, end)}"${line.slice(end)}`;
+  }
+}

@@ -1,0 +1,110 @@
+import { TextDecoder } from 'node:util';
+import { CsvError } from 'csv-parse/sync';
+import { FileError } from './file-error.ts';
+import { type Form, findHeader, type Header } from './header.ts';
+import { parseRows, withoutOpenQuote } from './quotes.ts';
+
+const PIECE_BYTES = 65_536;
+/** This keeps a file without line ends from becoming one string. */
+const LINE_CHARACTERS_MAX = 2 ** 20;
+
+export interface Row {
+  /** The line in which the row begins. */
+  readonly line: number;
+  /** All cells of the row, which may be fewer or more than the header has. */
+  readonly cells: readonly string[];
+  /** The cells of the wanted columns. One that a short row lacks is empty. */
+  readonly fields: readonly string[];
+  /** False for a last row without a line end. */
+  readonly isEnded: boolean;
+}
+
+/**
+ * Turns the bytes of a CSV file of any size into rows, and hands those below the header to `take`,
+ * except for empty ones. Throws `FileError` for the first fault.
+ */
+export class CsvReader {
+  readonly header: Header;
+  readonly #path: string;
+  readonly #isRowPerLine: boolean;
+  readonly #take: (row: Row) => void;
+  readonly #decoder: TextDecoder;
+  /** The text that is not yet a whole row, and the line in which it begins. */
+  #rest = '';
+  #line = 1;
+
+  /** The encoding and the header are found in `head`. It must be given to `write` as well. */
+  constructor(path: string, head: Buffer, form: Form, take: (row: Row) => void) {
+    this.header = findHeader(path, head, form);
+    this.#path = path;
+    this.#isRowPerLine = form.isRowPerLine;
+    this.#take = take;
+    this.#decoder = new TextDecoder(this.header.encoding);
+  }
+
+  write(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = this.#decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true });
+      // DOS and mainframes end a file with Ctrl-Z, and each of joined files may have its mark.
+      const text = this.#rest + piece.replaceAll('\u001a', '').replaceAll('\ufeff', '');
+      // A carriage return waits for the line feed that may follow it.
+      const end = text.endsWith('\r') ? -1 : text.length;
+      this.#readLines(text.slice(0, end));
+      this.#rest += text.slice(end);
+      if (this.#rest.length > LINE_CHARACTERS_MAX) throw this.#refusal();
+    }
+  }
+
+  end(): void {
+    this.#readLines(this.#rest);
+    if (this.#parse([this.#rest], false).length > 0) throw this.#refusal();
+  }
+
+  #readLines(text: string): void {
+    const lines = text.split(this.header.lineEnd);
+    const last = lines.pop()!;
+    this.#rest = [...this.#parse(lines, true), last].join('\n');
+  }
+
+  /** Takes the rows of these lines. Returns the lines of a last row whose quote is still open. */
+  #parse(lines: string[], isEnded: boolean): string[] {
+    const { delimiter, line: headerLine } = this.header;
+    this.#line += lines.splice(0, headerLine + 1 - this.#line).length;
+    // csv-parse takes several times as long, and adds nothing where there is no quote.
+    if (!lines.some((line) => line.includes('"'))) {
+      for (const line of lines) {
+        const cells = line.split(delimiter).map((cell) => cell.trim());
+        this.#takeRow(cells, 1, isEnded);
+      }
+      return [];
+    }
+    const first = this.#line;
+    const text = this.#isRowPerLine ? lines.map((one) => withoutOpenQuote(one, delimiter)) : lines;
+    const on_record = (cells: string[]) => {
+      const height = cells.join('').split('\n').length;
+      if (height > 1 && this.#isRowPerLine) throw this.#refusal();
+      this.#takeRow(cells, height, isEnded);
+      return null;
+    };
+    try {
+      parseRows(`${text.join('\n')}\n`, { delimiter, on_record });
+    } catch (cause) {
+      if (!(cause instanceof CsvError)) throw cause;
+      if (cause.code !== 'CSV_QUOTE_NOT_CLOSED') throw this.#refusal({ cause });
+    }
+    return lines.slice(this.#line - first);
+  }
+
+  #takeRow(cells: readonly string[], height: number, isEnded: boolean): void {
+    if (cells.some((cell) => cell !== '')) {
+      const fields = this.header.places.map((place) => cells[place]?.trim() ?? '');
+      this.#take({ line: this.#line, cells, fields, isEnded });
+    }
+    this.#line += height;
+  }
+
+  #refusal(options?: ErrorOptions): FileError {
+    const problem = 'this row has a quote that is not closed where its field ends, or has no end';
+    return new FileError(this.#path, this.#line, problem, options);
+  }
+}
