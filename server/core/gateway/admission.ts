@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { Pace, type PaceOptions } from '../../../proto/flow/pace.ts';
 import { EvenkeelError } from '../error.ts';
 import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
@@ -184,8 +185,12 @@ export class Admission {
       this.#release(entry);
       entry.state = 'overdue';
     }
+    const isAllFree = this.#costUnderWay === 0 && this.#costInReserve === 0;
+    invariant(this.#begun.size > 0 || isAllFree, 'requests that have ended still count as begun');
     for (const share of this.#shares.values()) {
       for (const [connection, queue] of share.queues) {
+        invariant(queue.waiting === queue.entries.length, 'a queue has lost count of its requests');
+        invariant(queue.isInLine || queue.waiting === 0, 'requests wait without a turn');
         if (queue.isInLine) this.#refuseLate(queue, nowMs);
         else share.queues.delete(connection);
       }
@@ -193,7 +198,9 @@ export class Admission {
       // This takes connections out of the line that have nothing waiting.
       share.turns.current();
       const hasGone = share.cost === 0 && nowMs - share.askedMs >= CALLER_PRESENT_MS;
-      if (hasGone) this.#shares.delete(share.caller);
+      if (!hasGone) continue;
+      invariant(share.costUnderWay === 0 && share.waitingCost === 0, 'a caller goes with requests');
+      this.#shares.delete(share.caller);
     }
     this.#next();
   }
@@ -281,6 +288,7 @@ export class Admission {
   }
 
   #begin(entry: Entry, state: 'underWay' | 'inReserve', nowMs: number): void {
+    invariant(entry.state === 'waiting', 'a request begins twice, or after it has left');
     entry.state = state;
     entry.begunMs = nowMs;
     this.#countBegun(entry, entry.cost);
@@ -340,7 +348,8 @@ export class Admission {
     while (this.#free > 0) {
       const share = this.#turns.current();
       if (share === undefined || !this.#mayBegin(share)) return;
-      const queue = share.turns.current()!;
+      const queue = share.turns.current();
+      invariant(queue !== undefined, 'a caller has its turn, and none of its connections waits');
       const entry = queue.entries.shift()!;
       share.credit -= entry.cost;
       queue.credit -= entry.cost;

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import {
   AccountFlag,
   RECORD_WORDS,
@@ -143,6 +144,7 @@ export class EventRequest implements RequestHandle {
     flags: number,
     answered: (results: Uint32Array) => void,
   ): void {
+    invariant(unit !== NO_UNIT, 'events are proposed before their unit is known');
     this.#proposed += 1;
     const sent = this.#context.router.proposeOrFail(
       unit,
@@ -160,6 +162,7 @@ export class EventRequest implements RequestHandle {
   /** Looks for the missing units once nothing else is left to do. */
   #findHomes(): void {
     const events = this.#withoutUnit;
+    invariant(events.length <= this.#unsettled, 'events that have a result wait for a unit');
     if (events.length === 0 || events.length < this.#unsettled) return;
     this.#withoutUnit = [];
     events.sort((a, b) => a - b);
@@ -239,6 +242,7 @@ export class EventRequest implements RequestHandle {
     for (let i = 0; i < events.length; ) {
       const first = events[i]!;
       const end = i + (this.#hasChains ? chainEnd(this.#records, this.#count, first) - first : 1);
+      invariant(events[end - 1] === first + (end - i) - 1, 'a chain was sent in part');
       if (this.#mustGoOverUnits(results, i, end, first)) {
         const chain = events.slice(i, end);
         for (const event of chain) this.#crossing.add(event);
@@ -302,9 +306,12 @@ export class EventRequest implements RequestHandle {
       }
     }
     this.#unsettled -= to - from;
+    invariant(this.#unsettled >= 0, 'an event has got two results');
   }
 
   #finish(): void {
+    const isIdle = this.#sent.size === 0 && this.#withoutUnit.length === 0;
+    invariant(isIdle, 'a request is finished while some of its events are under way');
     const [records, results] = [this.#records, this.#results];
     if (this.#kind === 'accounts') {
       const rest = {

@@ -73,6 +73,14 @@ function accountsOf(...ledgers: number[]): Uint32Array {
 }
 
 describe('UnitGateway', () => {
+  it('throws on a write whose count is wrong, and does not count it', () => {
+    const { gateway } = setUp();
+    const create = (count: number) => () => gateway.createAccounts(accountsOf(5), count, () => {});
+    expect(create(0)).toThrow('no events');
+    expect(create(2)).toThrow('fewer records than events');
+    expect(gateway.load).toEqual({ requests: 0, bytes: 0 });
+  });
+
   it('answers what needs no unit too, but never before the caller has its handle', () => {
     const { registry, gateway } = setUp();
     registry.topology = TOPOLOGY;

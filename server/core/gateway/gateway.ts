@@ -1,5 +1,6 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
-import { RuleVersion } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { EvenkeelError } from '../error.ts';
@@ -253,6 +254,7 @@ export class UnitGateway implements Gateway {
       this.#open.delete(fail);
       this.#bytes -= bytes;
       this.#requests -= 1;
+      invariant(this.#requests > 0 || this.#bytes === 0, 'the gateway holds bytes of no request');
       this.#callRoom();
     };
     const finish: GatewayDone = (error, words) => {
@@ -319,6 +321,9 @@ export class UnitGateway implements Gateway {
     balances: boolean,
     done: GatewayDone,
   ): RequestHandle {
+    // The codec has checked what the client sent.
+    invariant(count > 0, 'a request has no events');
+    invariant(records.length >= count * RECORD_WORDS, 'a request has fewer records than events');
     return this.#start(records.byteLength, done, (finish) => {
       const begin = () => {
         const request = new EventRequest(this.#context, kind, records, count, balances, finish);

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { EvenkeelError } from '../error.ts';
 import type { RouterDone, SentRequest } from '../peers/router.ts';
 import { renewed } from '../renewed.ts';
@@ -30,7 +31,10 @@ export class OpenRequests {
 
   /** Nobody here knows whether the requests were done, but another server may. */
   failAll(why: string): void {
-    for (const fail of this.#fails) fail(new EvenkeelError('outcome_unknown', why));
+    for (const fail of this.#fails) {
+      fail(new EvenkeelError('outcome_unknown', why));
+      invariant(!this.#fails.has(fail), 'a request stays open after it has failed');
+    }
   }
 
   /** Adds a request that `send` hands to the router. `done` gets the answer, or an error. */

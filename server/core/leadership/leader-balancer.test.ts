@@ -73,6 +73,16 @@ function setUp() {
 }
 
 describe('Balance', () => {
+  it('can pause a second unit only for an urgent transfer', () => {
+    const { units, moved } = setUp();
+    const transfers = new LeadershipTransfers(SELF);
+    transfers.begin(units[0]!, PREFERRED);
+    expect(() => transfers.begin(units[1]!, PREFERRED)).toThrow('begins beside another');
+    expect(units[1]!.isPaused).toBe(false);
+    transfers.begin(units[1]!, PREFERRED, true);
+    expect(moved).toEqual([2]);
+  });
+
   it('hands every unit over, though consensus asks anew each 300 ms who is there', () => {
     const { state, moved, run } = setUp();
     run(LEADER_BALANCE_STEADY_MS + 2_000, () => {

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import {
   CAUGHT_UP_ENTRIES,
@@ -121,6 +122,7 @@ export class LeaderBalancer {
   }
 
   #begin(unit: LedUnit, to: ServerId, nowMs: number): void {
+    invariant(this.#current === null, 'the balancer loses track of a transfer');
     this.#current = { unit, giveUpMs: nowMs + LEADER_BALANCE_GIVE_UP_MS };
     this.#options.transfers.begin(unit, to);
   }

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from '../replication/group.ts';
 
@@ -42,6 +43,8 @@ export class LeadershipTransfers {
    * An urgent transfer doesn't wait until the unit is quiet, so some requests must be asked again.
    */
   begin(unit: LedUnit, to: ServerId, isUrgent = false): void {
+    invariant(to !== 0 && to !== this.#self, 'leadership is moved to no other server');
+    invariant(isUrgent || this.#underWay.size === 0, 'a planned transfer begins beside another');
     const { term } = unit.group.raft;
     unit.isPaused = true;
     this.#underWay.set(unit.unit, { unit, to, term, isAsked: isUrgent });
@@ -62,6 +65,7 @@ export class LeadershipTransfers {
   askWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
     if (transfer === undefined || transfer.isAsked || !unit.quiet) return;
+    invariant(isLeading(transfer), 'a transfer is asked for after its term of leadership');
     transfer.isAsked = true;
     unit.group.raft.transferLeadership(transfer.to);
   }
@@ -77,6 +81,7 @@ export class LeadershipTransfers {
 
   /** The unit's servers then elect a leader among themselves. */
   resign(unit: LedUnit): void {
+    invariant(unit.group.raft.role === 'leader', 'a server resigns from what it does not lead');
     const transfer = this.#underWay.get(unit.unit);
     if (transfer !== undefined) this.#end(transfer);
     unit.group.raft.resign();

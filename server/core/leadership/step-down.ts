@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { votes } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { CAUGHT_UP_ENTRIES, SICK_LEADERLESS_MS_MAX, STEP_DOWN_GIVE_UP_MS } from '../limits.ts';
@@ -75,6 +76,7 @@ export class StepDown {
 
   #stay(unit: LedUnit): void {
     if (this.#giveUpMs.delete(unit.unit)) this.#transfers.cancel(unit);
+    invariant(this.#transfers.targetOf(unit) === 0, 'a sick server has a transfer without an end');
   }
 }
 

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { Heartbeat, HeartbeatReply, ServerId } from '../../../consensus/types.ts';
 import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
 
@@ -34,6 +35,7 @@ export class Envelopes {
   }
 
   beat(unit: number, { to, term, commit, readContext }: Heartbeat): void {
+    invariant(term > 0, 'a group leads in term 0');
     this.#of(to).beats.push(unit, term, commit, readContext);
     this.#hasSome = true;
   }

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { Message, ServerId } from '../../../consensus/types.ts';
 import type { Clock } from '../clock.ts';
 import { wallMs } from '../clock.ts';
@@ -111,6 +112,7 @@ export class PeerPort {
 
   /** The message goes through another server while the line to the receiver is cut. */
   send(to: ServerId, message: RequestMessage | ReplyMessage): void {
+    invariant(to !== this.#options.self, 'a message for this server is sent to the network');
     this.#relay.send(to, message);
   }
 

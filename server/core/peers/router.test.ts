@@ -73,6 +73,16 @@ function subBatch(mark: number, bodyWords = 1): Uint32Array {
 }
 
 describe('Router', () => {
+  it('never gives one result to several requests', () => {
+    const { state, router, propose, later } = setUp();
+    propose('a');
+    propose('b');
+    later(0);
+    const { message } = state.sent[0]!;
+    const answer = () => router.answer(2, message, 0, 2, ReplyOutcome.done, Uint32Array.of(1));
+    expect(answer).toThrow('one result answers several requests');
+  });
+
   it('sends the proposals of one turn to the leader in one message and tells their answers apart', () => {
     const { state, router, answers, propose, reply } = setUp();
     propose('a', subBatch(10));

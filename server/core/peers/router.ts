@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { ENTRY_BYTES_FULL } from '../../../ledger/layout.ts';
 import {
@@ -217,6 +218,7 @@ export class Router {
     outcome: number,
     words: Uint32Array,
   ): void {
+    invariant(outcome !== ReplyOutcome.done || count === 1, 'one result answers several requests');
     const { self } = this.#options;
     const leader = outcome === ReplyOutcome.done ? 0 : this.#options.hint(request.unit);
     const reply: ReplyMessage = {
@@ -246,6 +248,8 @@ export class Router {
       const ref = (message.ref + i) >>> 0;
       const pending = this.#sent.get(ref);
       if (pending === undefined) continue; // The request was answered before, or cancelled.
+      invariant(pending.ref === ref, 'a request is kept under the ref of another');
+      invariant(pending.state !== 'ended', 'a request that has ended is answered');
       if (message.outcome === ReplyOutcome.done) {
         this.#end(pending);
         this.#noteAnswerTime(pending);
@@ -439,7 +443,8 @@ export class Router {
     for (const { unit, sentTo: to, ref } of this.#cancelled) {
       const key = `${unit}/${to}`;
       const found = refsOf.get(key) ?? { unit, to, refs: [] };
-      found.refs.push(ref!);
+      invariant(ref !== null, 'a request is cancelled at a server that never got it');
+      found.refs.push(ref);
       refsOf.set(key, found);
     }
     this.#cancelled = [];
@@ -463,8 +468,14 @@ export class Router {
 
   /** The refs of several proposals must be consecutive. */
   #sendNow(unit: number, to: ServerId, requests: readonly PendingRequest[], now: number): void {
+    invariant(to !== 0, 'a request is sent to no server');
+    let nextRef: number | null = null;
     for (const pending of requests) {
+      invariant(pending.state !== 'sent', 'a request was queued twice');
       pending.ref ??= this.#takeRef();
+      // The leader counts refs on from the first, so after a gap results would go to other callers.
+      invariant(nextRef === null || pending.ref === nextRef, 'the refs of a message have a gap');
+      nextRef = (pending.ref + 1) >>> 0;
       pending.state = 'sent';
       pending.sentTo = to;
       if (pending.tries === 0) pending.firstSentMs = now;
