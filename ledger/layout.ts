@@ -1,10 +1,27 @@
 /**
+ * ledger/ is double-entry bookkeeping for one unit, which is a shard of the accounts, as a
+ * deterministic state machine. It knows nothing of Raft, networks or disks, and has no clock: time
+ * comes with each entry. Replicas that apply the same entries give the same results and hold the
+ * same balances, and compare digests to find out if they don't (digest.ts, comparison.ts).
+ *
+ * Each movement debits one account and credits another of the same ledger by the same amount. An
+ * account's id decides its unit (slot.ts; spread.ts has the exception), and a clearing account
+ * stands in for the accounts of another unit. So debits equal credits in every unit and ledger
+ * after every entry. A refusal is a status (status.ts). An exception out of apply means a bug or
+ * corrupt data, and the process must stop.
+ *
+ * machine/ applies entries to state/ and ids/, by the rules in accounts/, transfers/ and
+ * crossings/. books/ hands the changes to storage, audit/ makes them provable, and backup/ rebuilds
+ * a unit from its audit records. The files beside this one are the forms and the arithmetic that
+ * they share: entry.ts is what goes in, and fold.ts what comes out. Begin with machine/machine.ts.
+ *
  * The packed forms that travel through the log, the machine and the books are arrays of
  * little-endian 32-bit words, so that no event needs an object and no amount needs a BigInt. A u128
  * takes four words and a u64 two, least significant first. Offsets and sizes count words unless
  * they say bytes.
  *
- * These are formats of the log and the disk: a change needs a new rule version.
+ * These are formats of the log and the disk: a change needs a new rule version. So does a change of
+ * what an entry does, since old entries are replayed and two releases may replicate one unit.
  */
 
 export const WORD_BYTES = 4;

@@ -1,3 +1,23 @@
+/**
+ * This folder has the rules for new accounts. As with transfers, they are tested in a fixed order
+ * and the first that fails names the status. An id that exists is compared with the stored account
+ * before the other fields are judged, so a retry gets `exists` and the first timestamp. Unlike a
+ * transfer's id, that of a refused account is never burnt.
+ *
+ * An account begins with balances of zero, in the unit that owns the slot of its id. It is never
+ * deleted, and its id, ledger and code never change. Timestamps of accounts ascend with their
+ * handles, those of imported ones too, and queries rely on that. Ids whose high 64 bits are all
+ * ones are kept for clearing accounts, which the ledger creates itself (transfers/clearing.ts).
+ *
+ * A spread account has a part in every unit (spread.ts). The unit of its slot decides whether it is
+ * created, and the gateway then owes the other units their parts. No unit knows the whole balance,
+ * so such an account can have no limit.
+ *
+ * A linked chain may create accounts in several units (account-member.ts). While it is undecided, a
+ * unit that waits holds a claim on the id and has no account: no transfer can use what may still
+ * fail, and whoever asks for the same id is told to ask again. machine/chain-over-units.ts has the
+ * protocol.
+ */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, AccountWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';

@@ -1,3 +1,28 @@
+/**
+ * The audit log lets somebody who does not trust the operator check that a unit's history was only
+ * ever appended to, and that balances follow from it. It is a Merkle tree as in RFC 6962 (tree.ts)
+ * with a leaf for each record: a transfer row, a new account, a seal, and so on. Leaves are salted,
+ * so that the hashes in a proof give away nothing of other records.
+ *
+ * The log is derived from the books (source.ts, merge.ts) and is no part of apply. It depends on
+ * nothing but the records and the key of the salts, so all replicas work out the same tree, and one
+ * that restarts goes on from its last stored seal.
+ *
+ * The log also books each record once more, on account states of its own with a hash chain over
+ * each account's postings (postings.ts). A seal's leaf binds the roots of two trees over these
+ * states: one proves an account's balances and that its statement is complete, the other the totals
+ * by ledger and code (state-trees.ts). The totals must equal those that the machine has sealed, or
+ * the log throws `audit_differs` and is of no further use.
+ *
+ * One more log has an entry for each epoch with the heads of all units' logs (epochs.ts). Roots are
+ * published as signed checkpoints in the forms of C2SP (checkpoint.ts, note.ts, cosignature.ts).
+ *
+ * A transfer takes several short hashes, so hasher.ts makes four or eight at once in WebAssembly,
+ * which the *-code.ts files generate.
+ *
+ * The caller feeds records in order, stores hashes and seals, and keeps the keys
+ * (server/node/audit/). What is hashed is frozen: docs/audit-format.md specifies it.
+ */
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,

@@ -1,3 +1,23 @@
+/**
+ * A backup is not a copy of database files. It holds the records of the units' audit logs, in cuts
+ * that each end at the seals of one epoch (cut.ts, block.ts). Those seals are one consistent cut
+ * over all units, and the records can be checked against signed checkpoints. This folder has the
+ * format of a cut and turns records back into books. tools/backup/ stores and checks the files.
+ *
+ * `Rebuild` books the records on an empty `LedgerState`, with the same steps that booked them
+ * first, and gives folds that any books can commit. It tests no rule (rebook.ts): the log holds
+ * only what was allowed, so the outcome does not depend on the rules of the release that restores.
+ * At each seal the totals must equal those in the seal, or it throws.
+ *
+ * Records don't tell all that a unit knew of transfers to other units. So a cut also has each
+ * unit's open crossings, decisions and sequence numbers as of the seal. crossings.ts keeps the
+ * decisions that may be asked for again, and the restored cluster completes what was open, as after
+ * any change of leader.
+ *
+ * The caller gives a unit's blocks in order from the first record on, ends with a seal, and takes
+ * all units to the same epoch. Otherwise their clearing accounts would not agree. docs/backup.md
+ * describes the files.
+ */
 import { kindAt } from '../audit/log.ts';
 import { bytesOf } from '../audit/sum-node.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';

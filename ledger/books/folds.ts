@@ -1,3 +1,25 @@
+/**
+ * This folder is the machine's side of the border to its books, the database that holds a unit's
+ * state as of one index. It does no I/O. server/core/books/books.ts is the contract of the other
+ * side.
+ *
+ * Changes leave in folds. A fold has all that whole entries have changed since the fold before, and
+ * each account once, however often it changed. So a busy account costs one row in a fold. The
+ * caller commits folds in order and reports each with `folded`. Only then may its rows leave
+ * memory, so that every row can be found in memory or in the books at any time. `unfoldedBytes`
+ * tells the caller when to fold, and when to hold back.
+ *
+ * State comes back in two ways. At a start load.ts reads the accounts, the seals and all that is
+ * still open, and derives what is not stored, such as earmarks. Transfers stay in the books, and
+ * the log replays the newer entries. Before each entry missing.ts lists the ids and rows that apply
+ * may need and memory can't tell. That list must cover every look-up of every rule, so a rule that
+ * looks up something new needs a line there. unfolded-rows.ts and unfolded-account-rows.ts give
+ * reads the rows that the books lack so far.
+ *
+ * trial-balance.ts adds up the seals that all units have made of one epoch (state/seals.ts). It
+ * checks that debits equal credits in each unit, and that the clearing accounts of two units differ
+ * by exactly the crossings that were open at that cut (crossings-under-way.ts).
+ */
 import type { Fold } from '../fold.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';

@@ -1,3 +1,28 @@
+/**
+ * A crossing is a transfer between accounts of two units. It takes three steps, each an event in
+ * one unit's log. The unit where it starts, as a rule that of the debit account, tests its side and
+ * reserves the amount (this file). The other unit tests its own side, and books it or refuses
+ * (decide.ts). The first unit then books the transfer or gives the reservation back (complete.ts).
+ * Each side is booked against a clearing account for the other unit, so each unit balances by
+ * itself at every step.
+ *
+ * This is a two-phase commit in which the last participant decides. There is no coordinator to
+ * lose, since the open crossing and the decision are both replicated state, and no account is
+ * locked. No timeout decides anything either: while the other unit is away, the money stays
+ * reserved.
+ *
+ * The ledger sends nothing. The caller reads the open crossings from the machine, asks until it has
+ * an answer, and proposes that (server/core/unit/crossings.ts). Any step may come twice. So
+ * crossings to a unit are numbered, that unit repeats its decision on a number until it hears that
+ * the crossing is complete, and a second completion does nothing. Meanwhile the transfer's id gets
+ * `in_flight` in the unit where it started.
+ *
+ * Other kinds of crossings use the same numbers and steps. The end of a pending transfer is decided
+ * in the unit of its debit account alone, and the other unit can't refuse it (follow-home.ts). If
+ * the amount or the time of the row is not known at the start, the money is earmarked instead of
+ * reserved: it counts against limits but shows in no balance (earmark.ts). So is the money of a
+ * chain over units (chain-member.ts, machine/chain-over-units.ts).
+ */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import {
   CrossingKind,

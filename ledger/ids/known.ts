@@ -1,3 +1,27 @@
+/**
+ * A unit must never book a transfer's id twice, however long ago it was used, and it has more ids
+ * than fit into memory. This folder tells apply what is known of an id, mostly without the disk. An
+ * id is new, or that of a booked row, or that of an open crossing, or burnt: its transfer failed
+ * for a reason that may pass, and must not succeed on a retry.
+ *
+ * Recent rows and burnt ids lie in rings (row-ring.ts) under one hash index (index.ts). They leave
+ * memory oldest first, and only once the books have them, so memory and books together always know
+ * every id. resolved.ts tells which pending transfers the rows in memory have ended, which the
+ * books may not know yet.
+ *
+ * An id that is not in memory may be in the books (left.ts). It is not if it is greater than all
+ * ids that have left, which is the usual case for ids that ascend with time. If many ids come in
+ * another order, a Bloom filter of all ids is filled from the books, a slice at a time (filter.ts).
+ * Both tests may say "maybe" of a new id, but never "no" of one that has left. So they decide only
+ * what is looked up, and replicas may differ in them.
+ *
+ * For each "maybe" the books are asked before the entry is applied (look-up.ts). No id may leave
+ * memory between that question and the end of the entry. If apply needs an answer that was not
+ * asked for, it throws rather than take the id for new.
+ *
+ * The indexes grow a few slots with each change, so that no entry waits for a rehash, and are
+ * seeded, so that a client can't choose ids that collide.
+ */
 import type { OpenPlace } from '../handle.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import {

@@ -1,3 +1,26 @@
+/**
+ * This folder is the ledger's way in. `Machine` is the interface that a server uses, and the other
+ * files take an entry apart and hand each event to its rules. The comment on `Machine` lists the
+ * caller's duties.
+ *
+ * An entry is a list of sub-batches: a client's accounts or transfers, a step of transfers between
+ * units, expiries, a seal, and so on (apply.ts). Its events are applied strictly one after the
+ * other. Event i has the entry's timestamp plus i, gets one result, and sees all that came before
+ * it, so there are no locks. The entry also names the version of the rules that it is applied by.
+ * Indexes must follow without a gap, timestamps must rise, and rules never go back.
+ *
+ * Apply never waits for storage. `missing` first lists the ids and rows that memory can't tell
+ * about, the caller looks them up in the books, and `apply` gets the answers. How much a replica
+ * has in memory changes that list, but never a result.
+ *
+ * A transfer's id is looked at before its accounts and amount, so a retry of a booked transfer gets
+ * `exists` whatever has happened to the accounts since (create-transfers.ts). That is what lets
+ * everything above the ledger deliver at least once.
+ *
+ * Linked events form a chain, which is applied as it comes and undone if one of them fails
+ * (state/chain.ts). A chain over several units uses the same undo as a dry run: each unit but the
+ * last tries its part, takes it back, earmarks the money and asks the next (chain-over-units.ts).
+ */
 import { Folds } from '../books/folds.ts';
 import { loadState } from '../books/load.ts';
 import { missingOf } from '../books/missing.ts';

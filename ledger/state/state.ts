@@ -1,3 +1,25 @@
+/**
+ * `LedgerState` is the memory of one unit's machine. This folder has its data structures, and the
+ * rules that change them are functions in transfers/, accounts/ and crossings/. Accounts, timeouts
+ * and open crossings lie in pages of words rather than in objects, so the garbage collector has
+ * little to walk and growth copies no rows. Apply uses the scratch fields of the state again for
+ * each event, so nothing may keep them.
+ *
+ * All accounts stay in memory (account-store.ts), and are named by handles that count up in the
+ * order of creation. Transfers stay only for a while (ids/). Beside them are the sums by ledger and
+ * code (totals.ts), the deadlines of pending transfers (timeouts.ts), the open crossings and
+ * decisions for each other unit (channels.ts), the money that these have earmarked (earmarks.ts),
+ * and the newest seals, which are the unit's parts of consistent cuts over all units (seals.ts).
+ *
+ * Whoever changes a balance owes the state four things: the account is saved first if a chain is
+ * open, so that the chain can be undone (chain.ts); its total changes with it; the digest takes in
+ * the new value; and the account is marked as changed, or the books never learn of it. The
+ * functions of transfers/posting.ts do all but the first.
+ *
+ * All that decides a result must come back after a restart. It either goes to the books with each
+ * fold, or is derived on loading, as the totals and earmarks are (books/load.ts). Hash seeds and
+ * the places of rows may differ between replicas, and must never decide a result.
+ */
 import { Comparison } from '../comparison.ts';
 import { Digest } from '../digest.ts';
 import { KnownIds } from '../ids/known.ts';

@@ -1,3 +1,27 @@
+/**
+ * This folder has the rules of transfers within one unit, and the steps that book them.
+ * machine/create-transfers.ts calls them for each event, and crossings/ uses the same rules and
+ * steps for one side of a transfer between units.
+ *
+ * A rule gives a status or `OK`. Rules are tested in a fixed order and the first that fails names
+ * the result, so the order is a part of the API and of what replicas must agree on. First come the
+ * timestamp and the id, then a comparison with the stored transfer if the id is taken
+ * (exists-rules.ts), the other fields (field-rules.ts), and the accounts with their ledger,
+ * overflows and limits (this file and amount-rules.ts). No balance changes before all have passed.
+ * The caller burns the id of a transfer that failed for a reason that may pass.
+ *
+ * An account has four balances: debits and credits, each pending and posted. Posted ones only grow.
+ * A pending transfer adds to the pending ones, and ends once: by a post, a void
+ * (resolve-pending.ts) or its timeout (expire.ts). Limits count pending and earmarked amounts as
+ * spent, so what was reserved still fits when it is posted.
+ *
+ * posting.ts changes balances and writes rows. Rows ascend strictly by their timestamp, and each
+ * links to the previous row of both its accounts, so an account's history needs no index.
+ *
+ * plain-transfer.ts is a fast path that repeats the rules and the booking for a transfer without
+ * flags. It books exactly what the general path would, or does nothing. Whoever adds a rule or
+ * changes a row must look there too. docs/transfers.md describes the rules for users.
+ */
 import type { AccountHandle } from '../handle.ts';
 import { Leg, TransferFlag, TransferWord } from '../layout.ts';
 import { EARMARKED, HotWord } from '../state/account-store.ts';

@@ -1,3 +1,26 @@
+/**
+ * server/core/ is all that a server decides. It has no clock, randomness, I/O or promises of its
+ * own. A host passes in a `Clock`, a `Disk`, the `Books`, random numbers and a way to send, and
+ * calls the core; slow work ends in a callback. server/node/ is the host in production and sim/ in
+ * simulations, so the simulator runs the production code and a seed repeats a run exactly.
+ *
+ * The accounts of a cluster are sharded into units, numbered from 1. Each unit is a Raft group
+ * (consensus/) that replicates a ledger machine (ledger/) and keeps its state in a database, its
+ * books. Unit 0, the registry, replicates the `Topology` below: zones, servers, ledgers, and which
+ * servers hold which unit. The functions here give each server the same answer from the same
+ * topology, so servers agree on who should hold and lead a unit without asking each other. A
+ * server's topology may lag behind the registry's, and all users of it must allow for that.
+ *
+ * A write comes in through codec/ and gateway/, is taken to the unit's leader by peers/, is
+ * proposed by unit/, replicated by replication/, made durable by log/, applied, and later written
+ * to books/. reads/ and feed/ answer from the applied state. registry/, placement/, leadership/ and
+ * catch-up/ keep replicas and leaders where they belong, and access/ says who may do what. server/
+ * ties all of it together. The folders import each other in one direction only.
+ *
+ * The files beside this one are what the folders share; limits.ts has the bounds and timeouts. An
+ * `EvenkeelError` has a code that a caller may act on. An exception out of a tick or a turn means
+ * that the state can't be trusted, and the host ends the process. Begin with server/server.ts.
+ */
 import type { ServerId } from '../../consensus/types.ts';
 import { SLOT_COUNT } from '../../ledger/layout.ts';
 

@@ -1,3 +1,20 @@
+/**
+ * A bundle is what an auditor takes away: a folder of records, account states, proofs and
+ * checkpoints for one scope and period, with a verifier that needs no server. This folder has the
+ * forms that the server and the command share. request.ts says what can be asked for and how files
+ * are streamed in parts, and this file writes those files that have a form of their own.
+ * server/node/audit/export/ chooses the content.
+ *
+ * Two things vouch for a bundle. Proofs lead from its entries to signed checkpoints, and from
+ * states and totals to the roots in a seal: they tie the content to the audit logs. The manifest
+ * lists every other file with its size and hash, and is signed: it shows that no file was added,
+ * dropped or changed since the export. It hashes the parts as they pass, so that it needs no file
+ * in memory. The caller adds each file's parts in order, and signs once at the end.
+ *
+ * The cuts of a backup travel in the same parts, under a manifest of the same form. Verifiers that
+ * auditors already have read these bytes, so the forms must not change. docs/audit-format.md
+ * specifies them under "Bundles".
+ */
 import { createHash, type Hash } from 'node:crypto';
 import { toBase64 } from '../base64.ts';
 import type { SignerKey } from '../key.ts';

@@ -1,3 +1,21 @@
+/**
+ * This folder is the model of rights, as plain data and functions. A `Grant` gives a name a role.
+ * For readers and writers it may be limited to a ledger and to ranges of account codes. Grants only
+ * allow and never deny: a name may do what any of its grants allows. Limits on rate and connections
+ * go the other way, and the lowest counts. rights.ts adds up the grants of one name.
+ *
+ * The accounts that a name may read or write form a `Scope` (scope.ts). A scope goes by an
+ * account's ledger and code because these never change. So any replica that has the account gives
+ * the right answer, however far it lags, and a leader needs to be asked only about accounts that
+ * are not known here. A scope is also a flat array of words, so that it can travel with a query and
+ * units can leave rows out before they fill a page.
+ *
+ * Nothing is stored or enforced here. The registry keeps the grants (registry/access-state.ts), and
+ * they must have passed `grantsProblem` before they go into its log. server/node/access/ finds out
+ * who a caller is and checks its role for each call. gateway/scoped-gateway.ts and
+ * feed/scoped-events.ts apply its scopes. Until rights are put in force every caller has
+ * `ALL_RIGHTS`. docs/access.md is the operator's manual.
+ */
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
 export const ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;

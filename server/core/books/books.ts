@@ -1,3 +1,25 @@
+/**
+ * The books are the durable state of one replica of a unit: accounts, transfers, and all else that
+ * a machine needs to start, as of one index of the log. They are both the checkpoint that lets the
+ * log be compacted and the store from which older transfers are read. This folder has their
+ * contract and the checks that all implementations share. server/node/books/ implements it on
+ * SQLite and sim/books/ in memory, and both must pass the *.conformance.ts suites here.
+ *
+ * The books follow the machine, and no client waits for them. They take folds (ledger/fold.ts),
+ * each with all that a run of whole entries has changed, and each beginning where the last one
+ * ended. A commit is atomic but need not be durable: after a power cut the books stand at some
+ * earlier fold, and the log replays the rest. So the caller owes them one commit at a time, and may
+ * drop entries from the log only up to the index that `sync` has reported. fold.ts refuses a fold
+ * that no sound machine can have made, before anything is changed.
+ *
+ * Writes end in a callback, but reads answer at once, because apply needs its look-ups before it
+ * can go on. A read that fails throws. If it looked like "not found", an id could be booked twice.
+ *
+ * Transfers, their history and events are only ever appended. A replica that copies another's books
+ * (copy.ts) therefore needs only the newer ones of these rows, and the other tables whole. Counts
+ * and sums of checksums that don't depend on the borders of folds (sum.ts) then show whether the
+ * result equals the source. catch-up/ has the protocol.
+ */
 import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import type { BooksBuild, BooksReading, BooksState } from './copy.ts';
 

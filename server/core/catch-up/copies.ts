@@ -1,3 +1,29 @@
+/**
+ * A replica that lags behind the start of its leader's log gets the leader's books instead. This is
+ * Raft's InstallSnapshot, but the snapshot message is only an offer and carries no data. Books may
+ * be far larger than memory, so the receiver pulls them in a protocol of its own (`CopyKind` in
+ * peers/messages.ts) while the leader goes on booking.
+ *
+ * The receiver says which rows it has, and builds new books beside those in force
+ * (copy-receiver.ts). If it lacks many of the rows that never change, these come first, in parts,
+ * and each part is kept: a copy that breaks off goes on from there, even from another leader or
+ * after a restart. The rest comes from one state of the leader's books, and the leader keeps its
+ * log from that index on for a while (copy-sender.ts). Chunks are numbered, chained by a CRC and
+ * sent within a window. A server sends one copy and receives one at a time, which bounds the memory
+ * and disk traffic.
+ *
+ * Consensus is given a snapshot to install only when the new books are whole, checked against the
+ * leader's counts and sums, and durable. The group then announces them in the log and flushes, one
+ * rename puts them in force, and the log begins anew behind them (replication/group.ts).
+ *
+ * That order lets a start judge what it finds (start-log.ts). Books may be ahead of their log only
+ * if the log has announced them, or is known to have lost entries. Any other mismatch means that
+ * files were put back from an older copy. The server may then have forgotten votes and
+ * acknowledgements, so it refuses to start.
+ *
+ * The server passes offers and copy messages to `Copies`, ticks it, and tells it of each replica
+ * that is opened or closed for good.
+ */
 import type { ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { CopyMessage } from '../peers/messages.ts';
 import { CopyReceiver, type ReceiverOptions } from './copy-receiver.ts';

@@ -1,3 +1,26 @@
+/**
+ * This folder translates between the protobuf of the client API (proto/evenkeel/v1/) and the packed
+ * words that the rest of the server works on (ledger/layout.ts). A generated decoder would make an
+ * object for every transfer, and more for its fields. So creates and look-ups are read here by
+ * hand, straight into records, and results, records and events are written straight from words
+ * (responses.ts, read-responses.ts, events.ts). Other requests use the generated schemas
+ * (messages.ts). Tags are constants in the code by hand, so a new field must be added here too.
+ *
+ * The bytes may come from anyone. `Reader` checks every length and never recurses, and a decoder
+ * throws `invalid_request` and nothing else, naming the field and the event. What passes has the
+ * form that the gateway relies on, such as 1 to EVENTS_PER_REQUEST_MAX events. Whether a transfer
+ * may be booked is for the ledger to say, with a status for each event.
+ *
+ * Unlike protobuf, the decoders refuse unknown fields: a newer client may be asking for something,
+ * and a server that passed over it would book what was not meant. Only fields from number 1,000 on,
+ * which are hints, are skipped (reader.ts).
+ *
+ * A `Writer` does not grow. Each encoder works out the largest size that its answer can have, and
+ * `finish` throws if that was too small. Statuses that servers use among themselves must not reach
+ * an encoder, which throws on them.
+ *
+ * Messages between servers are encoded elsewhere, in server/node/peers/.
+ */
 import {
   AccountWord,
   EVENTS_PER_REQUEST_MAX,

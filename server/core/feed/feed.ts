@@ -1,3 +1,27 @@
+/**
+ * A feed tells a client all that happens in one unit, in order: new accounts, transfers, and the
+ * ends of pending transfers, with the balances after each. There is no queue or outbox behind it.
+ * Events are worked out from the accounts and transfer rows that the unit keeps anyway, through the
+ * same code as reads/. So a feed can begin at any time in the past, and a slow reader makes nothing
+ * pile up.
+ *
+ * A position is two timestamps, those of the last account and the last row passed (cursor.ts). All
+ * replicas have the same rows and apply only what is committed. So any replica can serve a feed, a
+ * cursor from one is good on another, and no event is ever taken back. A replica may lag: whoever
+ * must know that it has seen everything confirms that the replica is current, and then uses
+ * `markEnd`.
+ *
+ * There is no order between units. A transfer between two units makes an event in each, with the
+ * side that this unit holds. Rows that only reserve or release money for such a transfer make no
+ * event, nor does the creation of a clearing account.
+ *
+ * Rows don't store balances, so running-balances.ts carries them from row to row in a table of
+ * fixed size, and looks up those that are not in it.
+ *
+ * The caller pulls. It calls `next` while `hasNews` and its client takes more; each call does a
+ * limited amount of work and may give nothing. It also applies the client's scope
+ * (scoped-events.ts). server/node/services/watch.ts does both.
+ */
 import {
   AccountWord,
   BALANCES_WORDS,

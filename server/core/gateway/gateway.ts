@@ -1,3 +1,30 @@
+/**
+ * The gateway lets any server take any request. It splits a request by unit, has the router
+ * (peers/router.ts) take each part to that unit's leader, and puts the answers back into the order
+ * of the request. api.ts is the interface that the gRPC services see.
+ *
+ * The gateway keeps nothing durable and books nothing itself. If its server dies, the client sends
+ * the same ids to another one, and the units tell what was done already. So a cancelled request may
+ * still take effect, and a server that is cut off can end all open requests with `outcome_unknown`
+ * (open-requests.ts).
+ *
+ * A write is an `EventRequest`. routing.ts picks the unit of each event: for a transfer that is as
+ * a rule the unit of its debit account, and for a post or void that names none all units are asked
+ * first. The events for one unit travel together and in order, and a linked chain is never split.
+ * Between units there is no order. An event that meets an unfinished transfer between units is sent
+ * again after a pause, with its chain. Each event gets exactly one final result, and the client is
+ * answered when all have theirs.
+ *
+ * Each unit answers a read linearizably, but a read of several units is no snapshot. Only the trial
+ * balance is taken at one consistent cut (trial-balance.ts).
+ *
+ * Two layers stand in front. `Doors` admit as much work as is answered in good time, share that
+ * among callers, and refuse or delay the rest before any of it has begun (admission.ts).
+ * `ScopedGateway` confines a caller to the accounts that its grants cover.
+ *
+ * Callers pass records that codec/ has checked, leave each admission ticket when its request has
+ * ended, and call `runDue` in every turn.
+ */
 import { invariant } from '../../../consensus/invariant.ts';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';

@@ -1,3 +1,29 @@
+/**
+ * Raft elects some leader. This folder sees to it that the leader is on a suitable server, and that
+ * a dead or slow one is replaced soon. It only tells consensus when to hand over, resign or
+ * campaign, so a wrong judgement here costs time and never a commit. There is no coordinator: each
+ * server gives away what it leads, by what it knows itself.
+ *
+ * `Health` is that knowledge. The watchdog calls this server sick for a while after its event loop
+ * or disk has stalled, its disk is full, its clock is far from the others', or the like
+ * (watchdog.ts). peer-views.ts keeps what peers say of themselves with their heartbeats.
+ *
+ * A healthy server runs the `LeaderBalancer`. It moves one unit at a time to the unit's preferred
+ * server, out of a drained zone, or away before an orderly stop. It pauses the unit and lets its
+ * entries in flight be applied first. A sick server runs `StepDown` instead. It hands all its units
+ * over at once, resigns where that takes too long, and does not campaign. It does so only if a peer
+ * is clearly better, for leaders that wander make an overloaded cluster slower, and it campaigns
+ * after all if a group stays without a leader.
+ *
+ * The two never run together: a change of health cancels the transfers under way. Every transfer
+ * goes through `LeadershipTransfers` and has a deadline, so a paused unit always resumes.
+ *
+ * When a peer's process is known to have ended, its groups don't wait for an election timeout.
+ * Their voters campaign one after the other, in an order that avoids split votes
+ * (campaign-order.ts).
+ *
+ * The server calls `Health.tick` and then `Leadership.step` in every tick, before the groups tick.
+ */
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../log-line.ts';
 import type { Topology } from '../topology.ts';

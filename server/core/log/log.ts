@@ -1,3 +1,29 @@
+/**
+ * All Raft groups of a server share one write-ahead log, so that one sync serves them all. Records
+ * of all units are interleaved in segment files. In memory each unit has the positions of its own
+ * entries (unit-log.ts), which is what consensus reads. An appended record shows at once, and is
+ * durable after the next `flush`. The comment on `Log` lists the caller's duties.
+ *
+ * The design turns on telling two kinds of damage apart. A crash tears the last flush: nobody was
+ * told of those records, and they may be dropped. Corruption, here called rot, hits records that
+ * were acknowledged, and to drop those in silence could undo a commit. So records are chained by
+ * their CRCs, no flush writes into a block that holds durable records, and each flush writes a mark
+ * that says how far the log was durable (mark.ts). A bad record below the mark is rot, and one
+ * above it is a torn tail.
+ *
+ * After rot the log keeps what lies before the damage. A unit that may have lost entries is marked
+ * as recovering, and votes for no log that may lack them until it has them again
+ * (consensus/recover.ts). Terms and votes are also kept in a file of their own, three times over
+ * (votes.ts), so that rot takes back no vote.
+ *
+ * Each segment begins with the state of all units, and so can be read without those before it.
+ * Segments are removed oldest first, once no unit needs their entries. When the log has grown to
+ * more than twice its live bytes, the live entries of the oldest segment are copied to the end, so
+ * that an idle unit does not hold on to old files (cleaning.ts).
+ *
+ * The log uses nothing but `Disk`, which lets the simulator tear and corrupt its files. Read
+ * format.ts for the layout, writer.ts for the order of writes, and recovery.ts for the start.
+ */
 import { encodeMembership } from '../../../consensus/membership.ts';
 import type { Entry, HardState, LogPosition, SnapshotMark } from '../../../consensus/types.ts';
 import type { Disk, DiskDone } from '../disk.ts';

@@ -1,3 +1,28 @@
+/**
+ * This folder has the messages between servers (messages.ts) and the way of a request to the leader
+ * of a unit. Connections and the wire format are in server/node/peers/. All that is assumed of them
+ * is that a message arrives unchanged, if at all: it may be lost, late or doubled.
+ *
+ * The `Router` therefore delivers at least once. It asks the leader that the local replica knows,
+ * or that a refusal or the unit's placement names (leader-lookup.ts), and asks again after a
+ * refusal, a timeout, a lost connection or a change of leader. It does not give up by itself,
+ * unless the caller has asked to hear of a full disk: whoever loses interest must cancel. A request
+ * to this very server takes the same path, without the network.
+ *
+ * A request is named by its sender's epoch, which is new with each process, and a ref. The ref
+ * stays the same until the request is refused, so a leader recognises a repeat, and a late answer
+ * to an earlier try still counts. Proposals with consecutive refs share one message and are
+ * answered one by one. The caller is answered at most once, but its request may be carried out
+ * twice, so only requests for which that does no harm may be sent.
+ *
+ * Messages come in through `PeerPort`. It also packs the heartbeats of all groups into one envelope
+ * for each peer (envelopes.ts), so that their number does not grow with the units. Envelopes carry
+ * the sender's health and clock too, which leadership/ goes by. While the line to a peer is cut,
+ * requests and replies go through a third server (relay.ts). Raft messages never do.
+ *
+ * A peer may be broken or of another release. The host checks each message with `messageProblem`
+ * first, and drops the connection rather than let consensus see an impossible one.
+ */
 import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { ENTRY_BYTES_FULL } from '../../../ledger/layout.ts';

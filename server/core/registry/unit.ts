@@ -1,3 +1,28 @@
+/**
+ * The registry is the cluster's metadata: its zones and servers, the placements of units, the
+ * ledgers and the grants. It is unit 0, a Raft group like the others, with a replica on every
+ * server. Its entries are few and are JSON (entry.ts). So it has no books and is never compacted:
+ * each start replays the whole log into a `RegistryState` (state.ts).
+ *
+ * The first leader proposes the topology from its configuration. From then on the log counts, and a
+ * server whose configuration contradicts it on the units, a server's zone or a ledger stops with
+ * `topology_differs`. A ledger never changes, and the id of a removed server is never used again.
+ *
+ * A change is judged in two places. The leader refuses by what only it can see, such as which
+ * servers answer, before it proposes. Apply depends on the log alone, so that all replicas agree
+ * (change-refusal.ts has both kinds). For the layout the leader does all the deciding (placement/)
+ * and logs the result, and it decides nothing while an earlier change of the cluster is on its way.
+ * Requests may come twice: those about rights and the layout carry an id, and a repeated one to add
+ * a ledger or a server finds it there.
+ *
+ * The registry only says what shall be. Each unit's leader changes its own members (replication/),
+ * each server opens and deletes its own replicas (server/holdings.ts), and the registry's leader
+ * begins the next move when it hears that one is done (mover.ts).
+ *
+ * The rest of the server reads its local replica, which may lag. Whoever needs the newest state
+ * asks the leader, or calls `confirmCurrent`. An entry of an unknown kind ends the process, so a
+ * new kind may be written only once all servers can read it (server-releases.ts).
+ */
 import { type Entry, EntryKind, type ServerId } from '../../../consensus/types.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import type { Log } from '../log/log.ts';

@@ -1,3 +1,25 @@
+/**
+ * consensus/ is a step machine that leaves all effects to its caller. This folder is that caller,
+ * for ledger units and for the registry alike. A `Group` writes its Raft's entries and hard state
+ * to the server's shared log, sends its messages, and feeds committed entries to a `StateMachine`.
+ *
+ * It keeps the order that consensus/types.ts demands without blocking. What must wait for the disk
+ * is handed to the server as an `AfterFlush`, and the server gives these back in order once the log
+ * is flushed. So many groups share one sync. Entries are applied in order and without a gap, as far
+ * as the machine is ready. A leader is `serving` only once it has committed an entry of its own
+ * term and applied all that is committed, for until then its state may be stale.
+ *
+ * There are no snapshot files: the books are the snapshot. compaction.ts drops only entries that
+ * the books hold durably, and within a limit keeps those that a peer in touch still lacks. A
+ * replica that lags further copies the books (catch-up/).
+ *
+ * Members change by reconciliation. The registry says what shall be, and each group's leader takes
+ * the next step towards it (membership-reconciler.ts): a new server joins as a learner and gets a
+ * vote once it has caught up. No plan is stored, so none is lost with a leader. A change names the
+ * registry's entry that it follows, which keeps a leader with an older registry from undoing it.
+ * placed-members.ts gives the steps for a unit with a placement. next-members.ts gives those for a
+ * group on all servers, whose voters are chosen so that any one zone may be lost, if that can be.
+ */
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { type Output, Raft, type Refusal } from '../../../consensus/raft.ts';
 import {

@@ -1,3 +1,27 @@
+/**
+ * This folder assembles a server from the other parts of server/core/ (parts.ts) and decides in
+ * which order they run. A server has one thread of logic and does nothing by itself. Its host hands
+ * it inputs (messages, ticks, client requests, completions of the disk) and then calls `turn`.
+ *
+ * An input mostly just changes memory and marks the unit that it concerns. The turn then visits the
+ * marked units, in ascending order and in a limited number of rounds (rounds.ts): requests go to
+ * leaders, leaders propose, and each group's output is carried out. At the end the heartbeats of
+ * all groups leave together, and one flush of the log begins for all units. The more has come in
+ * since the last turn, the more shares one entry, one message and one sync, while an idle server
+ * adds no delay.
+ *
+ * Nothing that rests on a record of the log is said before that record is durable. `Flushes` runs
+ * one flush at a time and holds back votes and acknowledgements until the flush that covers them
+ * has ended. For the same reason a server takes no part in the cluster until its first flush has
+ * made durable what it read back, and a failed sync stops it for good.
+ *
+ * A server need not hold every unit. holdings.ts opens the replicas that the registry wants here,
+ * and deletes one only after its group has committed a membership without this server.
+ * directions.ts tells the router whom to ask about the others.
+ *
+ * The host owes the server a `tick` every `tickMs`, a `turn` after inputs and after `wake`, and the
+ * end of the process after `fatal`. environment.ts lists what it must provide.
+ */
 import type { Heartbeat, Message, ServerId } from '../../../consensus/types.ts';
 import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';

@@ -1,3 +1,28 @@
+/**
+ * This folder is one replica of one unit. `LedgerUnit` joins the unit's Raft group
+ * (replication/group.ts) to its ledger machine and books, and takes the requests that routers send
+ * to the unit's leader.
+ *
+ * Every replica applies (applied-state.ts). Before each entry it looks up in the books what the
+ * machine lacks in memory, so that apply itself reads no disk. What was applied goes to the books
+ * in large commits, called folds, one at a time. If the books lag, the leader stops proposing, and
+ * if they lag further the replica stops applying, which bounds the memory.
+ *
+ * The leader also proposes (leader.ts). It packs the waiting sub-batches into an entry and stamps
+ * that with its clock, never with less than before. It does not judge transfers: they are booked or
+ * refused in apply, alike on all replicas. It does check the form of each request
+ * (request-problem.ts), since a committed entry that apply can't read would stop them all. A
+ * proposal is answered once it is applied and its transfers to other units are complete. A read is
+ * answered once a majority has confirmed that this server still leads.
+ *
+ * The leader drives those transfers on (crossings.ts) and lets pending transfers expire
+ * (expiry.ts). It takes both tasks from the machine's state, so its successor goes on where it
+ * ended. All that only the leader holds may be lost: it then answers `notLeader` for what was not
+ * in the log yet and `unknown` for what was, and the router asks again (proposals.ts).
+ *
+ * The server calls `tick` in every tick, `driveCrossings` and `prepare` before it collects the
+ * group's output, and `endTurn` at the end of a turn in which the unit had work.
+ */
 import type { Entry, Message, ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { Machine, MachineOptions, Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
