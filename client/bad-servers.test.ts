@@ -1,5 +1,6 @@
 import http2 from 'node:http2';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import { ClientError } from './error.ts';
 import {
@@ -14,6 +15,8 @@ import { encode } from './testing/schema.ts';
 import { collectStrays } from './testing/strays.ts';
 import type { NewTransfer } from './types.ts';
 
+beforeAll(() => useTurnClock(5));
+
 const TRANSFER: NewTransfer = {
   id: 7n,
   debitAccountId: 1n,
@@ -24,7 +27,8 @@ const TRANSFER: NewTransfer = {
 };
 const SERVER = { id: 4, zone: 'hz1', address: 'a:1', peerAddress: 'a:2' };
 
-const SHORT = { retryWindowMs: 500, stallTimeoutMs: 150, silenceTimeoutMs: 150 };
+/** The window is long enough for each call to get its turn: a client starts with eight at a time. */
+const SHORT = { retryWindowMs: 1_000, stallTimeoutMs: 150, silenceTimeoutMs: 150 };
 
 /** These are all calls of the client. */
 const READS: Readonly<Record<string, (client: EvenkeelClient) => Promise<unknown>>> = {
@@ -257,7 +261,7 @@ describe('nothing is thrown outside a promise', () => {
   it('when a connection would stand only after its time-out', async () => {
     const { address } = await serve();
     const strays = collectStrays();
-    const options = { silenceTimeoutMs: 1, retryWindowMs: 100 };
+    const options = { silenceTimeoutMs: 2, retryWindowMs: 100 };
     const clients = Array.from(
       { length: 20 },
       () => new EvenkeelClient({ addresses: [address], ...options }),

@@ -1,11 +1,14 @@
 import { createServer, type Server as NetServer } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import { ClientError } from './error.ts';
 import type { ClientOptions } from './options.ts';
 import { FakeBooks, FakeServer } from './testing/fake-server.ts';
 import type { NewTransfer } from './types.ts';
+
+beforeEach(() => useTurnClock());
 
 const cleanups: (() => void)[] = [];
 afterEach(() => {
@@ -47,10 +50,6 @@ async function code(promise: Promise<unknown>): Promise<string> {
   );
   expect(error).toBeInstanceOf(ClientError);
   return (error as ClientError).code;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 describe('requests with one response', () => {
@@ -247,6 +246,7 @@ describe('single transfers', () => {
   });
 
   it('go to the next server when one accepts connections and says nothing at all', async () => {
+    useTurnClock(5);
     const dead = await deadServer();
     const other = await serve();
     const client = connect([dead, other], { stallTimeoutMs: 100 });

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import { FakeServer } from './testing/fake-server.ts';
 import { collectStrays } from './testing/strays.ts';
@@ -24,7 +25,7 @@ async function underWay() {
     client.transfer(transfer(1)),
     client.createTransfers([transfer(2)]),
   ]);
-  await expect.poll(() => server.received).toBe(2);
+  await until(() => server.received === 2);
   return { server, client, calls };
 }
 

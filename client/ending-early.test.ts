@@ -1,10 +1,13 @@
 import { getEventListeners } from 'node:events';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import type { CallOptions, ClientOptions } from './options.ts';
 import { swallowingServer } from './testing/bad-servers.ts';
 import { FakeServer } from './testing/fake-server.ts';
 import type { NewTransfer } from './types.ts';
+
+beforeEach(() => useTurnClock());
 
 const transfer = (id: number): NewTransfer => ({
   id: BigInt(id),
@@ -46,13 +49,13 @@ it.each(Object.entries(WRITES))('%s may be booked if it is ended once sent', asy
   server.silent = true;
   const { signal, abort } = aborting();
   const aborted = ask(client, 1, { signal });
-  await expect.poll(() => server.received).toBe(1);
+  await until(() => server.received === 1);
   abort();
   await expect(aborted).rejects.toMatchObject({ code: 'outcome_unknown', cause: 'enough' });
   await expect(ask(client, 2, { timeoutMs: 100 })).rejects.toMatchObject({
     code: 'outcome_unknown',
   });
-  await expect.poll(() => [...server.books.booked.keys()]).toEqual([1n, 2n]);
+  expect([...server.books.booked.keys()]).toEqual([1n, 2n]);
   expect(listeners(signal)).toBe(0);
 });
 
@@ -61,7 +64,7 @@ it('a read is done for nobody if it is ended', async () => {
   server.silent = true;
   const { signal, abort } = aborting();
   const aborted = client.lookupTransfers([1n], { signal });
-  await expect.poll(() => server.received).toBe(1);
+  await until(() => server.received === 1);
   abort();
   await expect(aborted).rejects.toMatchObject({ code: 'aborted', cause: 'enough' });
   await expect(client.lookupTransfers([1n], { timeoutMs: 20 })).rejects.toMatchObject({
@@ -102,7 +105,7 @@ it.each(Object.entries(CALLS))('%s gives its place back', async (_, ask) => {
   const { signal, abort } = aborting();
   const ids = Array.from({ length: 100 }, (_, i) => i + 2);
   const all = Promise.allSettled(ids.map((id) => ask(client, id, { signal, timeoutMs: 60_000 })));
-  await expect.poll(() => server.received).toBeGreaterThan(1);
+  await until(() => server.received > 1);
   expect(listeners(signal)).toBe(1);
   abort();
   expect((await all).every(({ status }) => status === 'rejected')).toBe(true);
@@ -115,12 +118,13 @@ it.each(Object.entries(CALLS))('%s gives its place back', async (_, ask) => {
 
 it('leaves no timer behind', async () => {
   const { client } = await serve();
-  const timers = () => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
-  const before = timers();
+  const before = vi.getTimerCount();
   const { signal } = new AbortController();
   const asked = Object.values(CALLS).map((ask) => ask(client, 1, { signal, timeoutMs: 1e9 }));
   await Promise.all(asked);
-  await expect.poll(timers).toBeLessThanOrEqual(before);
+  // Periodic checks stop when they next find nothing to do.
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(vi.getTimerCount()).toBeLessThanOrEqual(before);
   expect(listeners(signal)).toBe(0);
 });
 

@@ -1,9 +1,12 @@
 import { status } from '@grpc/grpc-js';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import type { ClientOptions } from './options.ts';
 import { FakeServer, nothingDone } from './testing/fake-server.ts';
 import type { NewTransfer } from './types.ts';
+
+beforeEach(() => useTurnClock());
 
 const transfer = (id: bigint): NewTransfer => ({
   id,
@@ -46,12 +49,16 @@ it('asks again after the time that the server names', async () => {
 });
 
 it('says overloaded, for nothing was begun, when its time is over', async () => {
-  const { server, client } = await connect({ retryWindowMs: 200 });
+  // The pauses are then 20, 40, 80 and 160 ms. A try that the deadline cut short would leave the
+  // outcome unknown.
+  const random = vi.spyOn(Math, 'random').mockReturnValue(0.5);
+  onTestFinished(() => random.mockRestore());
+  const { server, client } = await connect({ retryWindowMs: 250 });
   refuse(server, Number.POSITIVE_INFINITY);
   await expect(client.createTransfers([transfer(1n)])).rejects.toMatchObject({
     code: 'overloaded',
   });
-  expect(server.books.booked.size).toBe(0);
+  expect([server.received, server.books.booked.size]).toEqual([4, 0]);
 });
 
 it('never sends a transfer that has waited for its turn until its time was over', async () => {
@@ -86,7 +93,7 @@ it('waits with further calls while answers are late, and closes without them', a
   const calls = Array.from({ length: 200 }, (_, i) =>
     client.createTransfers([transfer(BigInt(i + 1))]),
   );
-  await expect.poll(() => server.received).toBeGreaterThan(0);
+  await until(() => server.received > 0);
   client.close();
   const ends = await Promise.allSettled(calls);
   expect(ends.every(({ status: how }) => how === 'rejected')).toBe(true);

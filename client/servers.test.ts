@@ -1,10 +1,13 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import type { ClientEvent } from './events.ts';
 import type { ClientOptions } from './options.ts';
 import { rawServer } from './testing/bad-servers.ts';
 import { FakeBooks, FakeServer } from './testing/fake-server.ts';
 import type { NewTransfer } from './types.ts';
+
+beforeEach(() => useTurnClock());
 
 const transfer = (id: number): NewTransfer => ({
   id: BigInt(id),
@@ -86,7 +89,8 @@ it.each([
   const server = await serve();
   const client = connect([server.address], { onEvent });
   expect((await client.transfer(transfer(1))).ok).toBe(true);
-  await expect.poll(() => warn.mock.calls).toEqual([[new Error('of the listener')]]);
+  await until(() => warn.mock.calls.length > 0);
+  expect(warn.mock.calls).toEqual([[new Error('of the listener')]]);
 });
 
 it('connects to the first server that answers', async () => {

@@ -1,10 +1,13 @@
 import { Metadata, type ServerWritableStream, status } from '@grpc/grpc-js';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { formatServers, Trailer } from '../proto/trailers.ts';
 import { EvenkeelClient } from './client.ts';
 import type { ClientOptions } from './options.ts';
 import { FakeServer } from './testing/fake-server.ts';
 import { encode, type Plain } from './testing/schema.ts';
+
+beforeEach(() => useTurnClock());
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 
@@ -173,7 +176,7 @@ describe('watching', () => {
     for await (const event of client.watch({ unit: 1, signal: aborting.signal })) {
       if (event.timestamp === 3n) aborting.abort();
     }
-    while (cancelled < 2) await new Promise((resolve) => setTimeout(resolve, 2));
+    await until(() => cancelled >= 2);
     for await (const _ of client.watch({ unit: 1, signal: aborting.signal })) throw new Error('?');
   });
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Rhythm } from '../../proto/flow/rhythm.ts';
+import { until, useTurnClock } from '../../proto/testing/clock.ts';
 import { GREETING, http2Server, rawServer } from '../testing/bad-servers.ts';
 import { FakeServer } from '../testing/fake-server.ts';
 import type { CallEnd } from './call-end.ts';
@@ -32,6 +33,8 @@ describe('frames', () => {
 });
 
 describe('a connection', () => {
+  beforeEach(() => useTurnClock());
+
   async function open(address: string) {
     const ended = Promise.withResolvers<void>();
     let unusable = 0;
@@ -80,10 +83,11 @@ describe('a connection', () => {
     const live = await open((await liveServer()).address);
     void ask(live);
     await wait(SILENCE_MS);
-    const untilMs = performance.now() + 5 * SILENCE_MS;
-    while (performance.now() < untilMs) {
-      // This process is busy and hears nothing.
-    }
+    // After a pause of the process the time has jumped, and an overdue timer fires once.
+    const now = performance.now.bind(performance);
+    const jumped = vi.spyOn(performance, 'now').mockImplementation(() => now() + 5 * SILENCE_MS);
+    onTestFinished(() => jumped.mockRestore());
+    vi.advanceTimersByTime(SILENCE_MS / 2);
     await wait(SILENCE_MS / 4);
     expect([live.unusable(), live.connection.opened]).toEqual([0, true]);
   });
@@ -104,7 +108,7 @@ describe('a connection', () => {
     const events = { onMessage: () => {}, onEnd: (end: CallEnd) => ends.push(end) };
     live.connection.call('/evenkeel.v1.Ledger/Nothing', events).finish();
     const deadline = live.connection.call('/evenkeel.v1.Ledger/SubmitTransfers', events, 30);
-    while (ends.length < 2) await wait(5);
+    await until(() => ends.length >= 2);
     expect(ends.map((end) => end.code)).toEqual([12, 4]);
     deadline.cancel();
     await wait(20);
@@ -115,7 +119,7 @@ describe('a connection', () => {
     const server = await liveServer();
     const live = await open(server.address);
     const end = ask(live);
-    await wait(30);
+    await until(() => server.streams === 1);
     server.kill();
     expect((await end).code).toBe(14);
     await live.ended;
