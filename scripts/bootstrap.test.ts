@@ -170,14 +170,17 @@ describe('the lock', () => {
     leaveLock(`${hostname()}-${process.pid}-x`, 0);
     const waiting = start('node', 'main.ts');
     const end = finish(waiting);
-    await new Promise((resolve) => setTimeout(resolve, 800));
+    const [said] = await once(waiting.stderr!, 'data');
+    expect(String(said)).toContain('another bootstrap is running here');
+    // It looks at the lock several times meanwhile.
+    await new Promise((resolve) => setTimeout(resolve, 500));
     expect(existsSync(join(root, 'npm-calls'))).toBe(false);
     rmSync(lock(), { recursive: true });
     expect((await end).code).toBe(0);
   });
 
   it('is given back when an install is interrupted', async () => {
-    writeFileSync(join(root, 'npm-sleeps'), '5');
+    writeFileSync(join(root, 'npm-sleeps'), '30');
     const child = start('node', 'main.ts');
     const end = finish(child);
     await until(() => existsSync(join(root, 'npm-calls')));

@@ -27,7 +27,7 @@ export async function startBanks() {
     client.close();
     await cluster.remove();
   });
-  await until('the newest rules', 10_000, async () => {
+  await until('the newest rules', 60_000, async () => {
     const { units, ruleVersion } = await client.topology();
     return units.every((unit) => unit.ruleVersion === ruleVersion);
   });

@@ -7,8 +7,8 @@ import {
   TransferFlag,
   TransferStatus,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { until } from '../../../proto/testing/clock.ts';
 import { slotOwners } from '../../core/topology.ts';
-import { until } from '../services/testing/harness.ts';
 import { GuardedCluster, numberOf, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 

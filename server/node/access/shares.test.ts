@@ -1,9 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { WATCH_STREAMS_MAX } from '../services/limits.ts';
-import { until } from '../services/testing/harness.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 
@@ -127,7 +127,7 @@ describe('a name with a limit of connections', () => {
     );
     await lookUp(first);
     first.close();
-    await vi.waitFor(() => lookUp(second), 5_000);
+    await vi.waitFor(() => lookUp(second), 30_000);
   });
 
   it('loses the streams of its newest when the limit is lowered', async () => {

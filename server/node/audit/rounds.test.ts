@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { until } from '../../../proto/testing/clock.ts';
 import { Rounds } from './rounds.ts';
 import type { CosignedHead, LogHead } from './signing/cosignature.ts';
 
@@ -61,7 +62,7 @@ describe('rounds of checkpoints', () => {
   it('sign all units but the one that no other server has come to yet', async () => {
     const isLate = ({ log }: LogHead) => log === 5;
     const signed = start((heads) => Promise.resolve(heads.map((head) => !isLate(head))));
-    await expect.poll(() => signed.size).toBe(UNITS.length - 1);
+    await until(() => signed.size === UNITS.length - 1);
     expect(signed.has(5)).toBe(false);
   });
 
@@ -71,14 +72,14 @@ describe('rounds of checkpoints', () => {
         ? Promise.reject(new Error('deadline exceeded'))
         : Promise.resolve(heads.map(() => true)),
     );
-    await expect.poll(() => signed.has(100)).toBe(true);
+    await until(() => signed.has(100));
     expect(signed.has(5)).toBe(false);
   });
 
   it('ask a server of its own logs alone, and sign none that no other zone keeps', async () => {
     const cosign = vi.fn((heads: readonly LogHead[]) => Promise.resolve(heads.map(() => true)));
     const signed = start(cosign, undefined, undefined, undefined, (_, log) => log > 97);
-    await expect.poll(() => signed.has(100)).toBe(true);
+    await until(() => signed.has(100));
     expect([...signed]).toEqual([98, 99, 100]);
     expect(cosign.mock.calls.flat(2).map(({ log }) => log)).toEqual([98, 99, 100]);
   });
@@ -106,7 +107,7 @@ describe('rounds of checkpoints', () => {
       (heads) => Promise.resolve(heads.map(() => true)),
       () => new Promise(() => {}),
     );
-    await expect.poll(() => signed.size).toBe(UNITS.length);
+    await until(() => signed.size === UNITS.length);
   });
 
   it('ask with the newest head, not the same once more, where another has signed a larger tree', async () => {
@@ -121,7 +122,7 @@ describe('rounds of checkpoints', () => {
       1,
       () => size++,
     );
-    await expect.poll(() => signed.size).toBe(UNITS.length);
+    await until(() => signed.size === UNITS.length);
     expect(asked.length).toBeGreaterThan(1);
   });
 });

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from '../../../proto/testing/clock.ts';
 import type { Disk } from '../../core/disk.ts';
 import { Log, type LogIdentity } from '../../core/log/log.ts';
 import { NodeDisk } from './disk.ts';
@@ -90,19 +91,19 @@ describe('NodeDisk', () => {
     const payload = new Uint8Array(500).fill(5);
     let log = Log.open(disk, IDENTITY, options);
     log.append(7, [{ term: 1, index: 1, kind: 1, payload }]);
-    await flush(log);
+    await flush(log, disk);
     log.append(7, [{ term: 1, index: 2, kind: 1, payload }]);
     log.setHardState(7, { term: 1, vote: 2, commit: 1 });
-    await flush(log);
+    await flush(log, disk);
     disk.close();
 
     disk = new NodeDisk(join(folder, 'log'));
     log = Log.open(disk, IDENTITY, options);
     expect(log.unit(7).entries(1, 3, 1e9)).toMatchObject([{ payload }, { payload }]);
     expect(log.unit(7).hardState()).toEqual({ term: 1, vote: 2, commit: 1 });
-    await flush(log);
+    await flush(log, disk);
     log.append(7, [{ term: 1, index: 3, kind: 1, payload }]);
-    await flush(log);
+    await flush(log, disk);
     disk.close();
     const file = join(folder, 'log', 'log-00000001.seg');
     expect(readFileSync(file).length % 4096).toBe(0);
@@ -112,7 +113,7 @@ describe('NodeDisk', () => {
     log = Log.open(disk, IDENTITY, options);
     expect(log.rot?.message).toContain('log_rotten: log-00000001.seg at byte 12288');
     expect(log.unit(7).recovering).toBe(true);
-    await flush(log);
+    await flush(log, disk);
     disk.close();
 
     disk = new NodeDisk(join(folder, 'log'));
@@ -172,9 +173,9 @@ function write(disk: Disk, name: string, offset: number, chunks: Uint8Array[]): 
 }
 
 /** Also waits for the closing mark, so that the file can be closed. */
-async function flush(log: Log): Promise<void> {
+async function flush(log: Log, disk: NodeDisk): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     log.flush((error) => (error ? reject(error) : resolve()));
   });
-  await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => !disk.busy);
 }

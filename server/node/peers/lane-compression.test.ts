@@ -1,5 +1,6 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
+import { until } from '../../../proto/testing/clock.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 import { FrameDecoder } from './decode-frame.ts';
 import { PLAIN_LINK } from './emulation.ts';
@@ -21,7 +22,6 @@ const COPY: PeerMessage = {
   body,
 };
 
-const until = (holds: () => boolean) => vi.waitUntil(holds, { interval: 2, timeout: 10_000 });
 const nothing = () => {};
 let close = nothing;
 afterEach(() => close());

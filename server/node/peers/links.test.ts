@@ -12,6 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
+import { useTurnClock } from '../../../proto/testing/clock.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 import { RELEASE } from '../../core/release.ts';
 import { bind } from '../net/bind.ts';
@@ -31,9 +32,11 @@ import {
   type Hello,
   otherDisk,
 } from './handshake.ts';
-import { STRANGERS_MAX } from './limits.ts';
+import { HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
+
+beforeEach(() => useTurnClock(5));
 
 const CLUSTER = '0123456789abcdef0123456789abcdef';
 const ZONES = ['', 'hz1', 'hz2', 'sh1'];
@@ -43,7 +46,7 @@ const diskOf = (id: number): string => `${id}`.repeat(32);
 interface Node {
   readonly id: number;
   readonly links: PeerLinks;
-  readonly received: { from: number; message: PeerMessage; atMs: number }[];
+  readonly received: { from: number; message: PeerMessage }[];
   readonly events: string[];
   readonly logs: string[];
   /** Ends everything as if the process had died, so that nobody listens any more. */
@@ -84,7 +87,7 @@ async function startNode(
     logEnd: () => 0,
     peers,
     tls: null,
-    receive: (from, message) => received.push({ from, message, atMs: performance.now() }),
+    receive: (from, message) => received.push({ from, message }),
     onPeerDown: (peer) => events.push(`down ${peer}`),
     onPeerUp: (peer) => events.push(`up ${peer}`),
     log: (level, text, fields) => logs.push(`${level} ${text} ${JSON.stringify(fields ?? {})}`),
@@ -214,10 +217,10 @@ describe('messages', () => {
     const ports = await freePorts(2);
     const one = await startNode(1, ports);
     one.links.send(2, request(1));
-    await sleep(600);
+    vi.advanceTimersByTime(HELD_UNCONNECTED_MS + 1);
     one.links.send(2, request(2));
     expect(one.links.stats()[0]!.lanes[1]).toMatchObject({ queued: 1, dropped: 1 });
-    await sleep(600);
+    vi.advanceTimersByTime(HELD_UNCONNECTED_MS + 1);
     const two = await startNode(2, ports);
     await until(() => isConnected(one));
     one.links.send(2, request(3));
@@ -474,15 +477,17 @@ describe('the emulated network', () => {
         { name: 'hz2', city: 'b' },
       ]),
     );
-    const latenciesMs: number[] = [];
-    for (let i = 1; i <= 20; i += 1) {
-      const sentMs = performance.now();
-      one.links.send(2, request(i));
-      one.links.flush();
-      await until(() => two.received.length === i);
-      latenciesMs.push(two.received[i - 1]!.atMs - sentMs);
-    }
-    expect(Math.min(...latenciesMs)).toBeGreaterThanOrEqual(8);
+    const bulk = () => one.links.stats()[0]!.lanes[1]!;
+    useTurnClock(0);
+    one.links.send(2, request(1));
+    one.links.flush();
+    vi.advanceTimersByTime(7);
+    one.links.flush();
+    expect(bulk()).toMatchObject({ queued: 1, frames: 0 });
+    vi.advanceTimersByTime(1);
+    expect(bulk()).toMatchObject({ queued: 0, frames: 1 });
+    useTurnClock();
+    await until(() => two.received.length === 1);
   });
 
   test('cut one way loses messages that way only', async () => {
@@ -556,10 +561,7 @@ describe('with TLS', () => {
   const apps = issueCa('apps');
   beforeEach(() => {
     pki = new TestPki();
-    closers.push(
-      () => pki.remove(),
-      () => vi.useRealTimers(),
-    );
+    closers.push(() => pki.remove());
   });
   const refusalAt = (node: Node) => node.links.stats()[0]!.refusal;
   const named = (commonName: string, hosts: string[], uses: Use[], ca: Pair | null = pki.ca) =>
@@ -756,7 +758,7 @@ describe('with TLS', () => {
     const [one, two] = await startBoth(tls, await pki.open(2));
     await until(() => isConnected(one) && isConnected(two));
     one.events.length = 0;
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 400 * DAY_MS });
+    vi.setSystemTime(Date.now() + 400 * DAY_MS);
     const newer = issueCa('newer', validFor(800, vi.getRealSystemTime()));
     pki.writeCas('ca', pki.ca, newer);
     await tls.reload();
@@ -765,7 +767,7 @@ describe('with TLS', () => {
     await until(() => two.received.length === 1);
     expect(one.events).toEqual([]);
 
-    vi.useRealTimers();
+    vi.setSystemTime(vi.getRealSystemTime());
     pki.writeCas('ca', newer);
     pki.writeServer(1, newer);
     await tls.reload();

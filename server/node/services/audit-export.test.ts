@@ -2,6 +2,7 @@ import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { until } from '../../../proto/testing/clock.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { type Exporting, ExportStreams } from './audit-export.ts';
@@ -102,7 +103,7 @@ describe('an export by gRPC', () => {
     expect(audit.made).toBeGreaterThan(ahead);
     expect(audit.closed).toBe(0);
     await pieces.return(undefined);
-    await expect.poll(() => audit.closed).toBe(1);
+    await until(() => audit.closed === 1);
   });
 
   it('gives each piece, and then ends', async () => {
@@ -119,7 +120,7 @@ describe('an export by gRPC', () => {
     const refused = calls.export(address, ALL, leave).next();
     await expect(refused).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     await others[0]!.return(undefined);
-    await expect.poll(() => audit.closed).toBe(1);
+    await until(() => audit.closed === 1);
     const next = calls.export(address, ALL, leave);
     expect((await next.next()).done).toBe(false);
     for (const one of [...others, next]) await one.return(undefined);

@@ -1,11 +1,14 @@
 import { connect, createServer, type Socket } from 'node:net';
 import { Client, credentials, status } from '@grpc/grpc-js';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { until, useTurnClock } from '../../../proto/testing/clock.ts';
 import { READS_UNDER_WAY } from '../../core/limits.ts';
 import { WATCH_STREAMS_MAX } from './limits.ts';
 import { SERVER_OPTIONS } from './register.ts';
-import { account, Harness, transfer, until } from './testing/harness.ts';
+import { account, Harness, transfer } from './testing/harness.ts';
 import { framed, RawClient } from './testing/raw-client.ts';
+
+beforeEach(() => useTurnClock(5));
 
 /** The server pings ten times as often as in production. */
 function impatient(): typeof SERVER_OPTIONS {

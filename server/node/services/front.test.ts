@@ -1,10 +1,11 @@
 import { constants } from 'node:http2';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../../proto/testing/clock.ts';
 import type { FrontLimits } from './front.ts';
 import { CALLS_PER_CONNECTION_MAX } from './limits.ts';
 import { SERVER_OPTIONS } from './register.ts';
-import { Harness, until } from './testing/harness.ts';
+import { Harness } from './testing/harness.ts';
 import { framed, type RawCall, RawClient } from './testing/raw-client.ts';
 
 const NEVER_MS = 2 ** 30;

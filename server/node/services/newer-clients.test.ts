@@ -3,8 +3,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { useTurnClock } from '../../../proto/testing/clock.ts';
 import { definitionOf } from './definitions.ts';
 import { account, Harness, transfer } from './testing/harness.ts';
+
+beforeAll(() => useTurnClock());
 
 /** Each request is one that the server answers. Calls that are not listed need no field. */
 const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {

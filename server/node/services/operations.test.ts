@@ -1,6 +1,7 @@
 import { service as healthService } from 'grpc-health-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Harness, until } from './testing/harness.ts';
+import { until } from '../../../proto/testing/clock.ts';
+import { Harness } from './testing/harness.ts';
 
 let server: Harness;
 beforeEach(async () => {

@@ -1,10 +1,11 @@
 import { status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { until, useTurnClock } from '../../../proto/testing/clock.ts';
 import { bytesOf } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { REQUEST_BYTES_MAX } from './limits.ts';
 import { NEXT_PAGE } from './testing/fake-gateway.ts';
-import { account, Harness, transfer, until } from './testing/harness.ts';
+import { account, Harness, transfer } from './testing/harness.ts';
 
 /** The last party but one is that of spread accounts. */
 const SPREAD_ID = ((2n ** 64n - 2n) << 64n) | 1n;
@@ -211,11 +212,15 @@ describe('the Ledger service', () => {
   });
 
   it('cancels at the gateway when the deadline of the client passes', async () => {
+    onTestFinished(useTurnClock(0));
     server.gateway.holding = true;
     const options = { deadline: Date.now() + 60 };
-    await expect(
-      server.call('Ledger/LookupAccounts', { ids: [[1]] }, options),
-    ).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
+    const answer = server.call('Ledger/LookupAccounts', { ids: [[1]] }, options);
+    await until(() => server.gateway.held.length === 1);
+    vi.advanceTimersByTime(59);
+    expect(server.gateway.cancelled).toBe(0);
+    vi.advanceTimersByTime(1);
+    await expect(answer).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     await until(() => server.gateway.cancelled === 1);
   });
 

@@ -1,8 +1,11 @@
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until, useTurnClock } from '../../../proto/testing/clock.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { STREAM_REQUESTS_MAX } from './limits.ts';
-import { account, Harness, transfer, until } from './testing/harness.ts';
+import { account, Harness, transfer } from './testing/harness.ts';
+
+beforeEach(() => useTurnClock());
 
 let server: Harness;
 beforeEach(async () => {
@@ -165,6 +168,7 @@ describe('back-pressure', () => {
     for (const stream of streams) {
       for (let id = 1; id <= 100; id += 1) stream.send(server.transfers(id));
     }
+    await until(() => server.gateway.started >= 2);
     await new Promise((resolve) => setTimeout(resolve, 50));
     // Each stream gets in one message, for the server looks for room after each.
     expect(server.gateway.started).toBe(2);

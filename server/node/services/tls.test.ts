@@ -4,6 +4,8 @@ import { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { until } from '../../../live/until.ts';
+import { useTurnClock } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { hostAndPort } from '../net/host-and-port.ts';
 import { type Pair, Use } from '../tls/certificate.ts';
@@ -28,7 +30,6 @@ beforeEach(() => {
   pki = new TestPki();
 });
 afterEach(() => {
-  vi.useRealTimers();
   harness.stop();
   pki.remove();
 });
@@ -161,12 +162,15 @@ describe('a client', () => {
     const server = clientOf(issueServer(pki.ca, ['server-2'], validFor(1)));
     expect([await errorOf(client), await errorOf(server)]).toEqual([null, null]);
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * DAY_MS });
+    onTestFinished(() => void vi.useRealTimers());
     expect((await errorOf(client))?.details).toMatch(/expired at/);
     expect(await errorOf(server)).toBeNull();
   });
 });
 
 describe("the users' port", () => {
+  beforeEach(() => useTurnClock());
+
   it('speaks TLS 1.3 alone and resumes no session, with new files too', async () => {
     await start();
     for (let round = 0; round < 2; round += 1) {
@@ -209,7 +213,7 @@ describe("the users' port", () => {
     const points = [0, 1, 4, 5, ...Array.from({ length: 30 }, (_, i) => 100 * (i + 1))];
     await Promise.all(points.map((bytes) => breakOff(bytes, stop)));
     expect(await errorOf(clientOf(odd({})))).toBeNull();
-    await expect.poll(() => harness.front.connections, { timeout: 5_000 }).toBe(1);
+    await until('one connection', 5_000, () => harness.front.connections === 1);
   });
 
   it('hangs up on garbage', async () => {
@@ -255,6 +259,6 @@ describe("the users' port", () => {
       socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
       await closed(socket);
     }
-    await expect.poll(() => harness.front.connections).toBe(0);
+    await until('no connection', 1_000, () => harness.front.connections === 0);
   });
 });

@@ -1,8 +1,10 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from '../../../proto/testing/clock.ts';
 import { encodeCursor } from '../../core/feed/cursor.ts';
 import { WATCH_STREAMS_MAX } from './limits.ts';
-import { Harness, until } from './testing/harness.ts';
+import { Harness } from './testing/harness.ts';
 
 let server: Harness;
 beforeEach(async () => {
@@ -92,12 +94,8 @@ describe('WatchEvents', () => {
     const watch = server.watch({ unit: 1 });
     watch.call.pause();
     // The transport itself takes some messages ahead.
-    let asked = -1;
-    await until(() => {
-      const stands = asked === server.feeds.asked && asked > 0;
-      asked = server.feeds.asked;
-      return stands;
-    }, 100);
+    await until(() => server.feeds.asked > 0);
+    for (let asked = 0; asked !== server.feeds.asked; await sleep(100)) asked = server.feeds.asked;
     expect(server.feeds.asked).toBeLessThan(4_000);
     watch.call.resume();
     await until(() => watch.events.length === 8_000);

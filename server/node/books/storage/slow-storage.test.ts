@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   AccountWord,
@@ -15,6 +14,7 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { TransferStatus } from '../../../../ledger/status.ts';
+import { until } from '../../../../proto/testing/clock.ts';
 import { IN_FLIGHT_ENTRIES_MAX, UNFOLDED_BYTES_SLOW } from '../../../core/limits.ts';
 import { RELEASE } from '../../../core/release.ts';
 import { Server } from '../../../core/server/server.ts';
@@ -61,7 +61,7 @@ afterEach(async () => {
   setSlowness(throttle, 1);
   turns.stop();
   server.stop();
-  while (disk.busy) await sleep(1);
+  await until(() => !disk.busy);
   disk.close();
   await storage.close();
   rmSync(folder, { recursive: true });
@@ -119,10 +119,6 @@ function startServer(): Server {
     },
   );
   return started;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(1);
 }
 
 async function createAccounts(): Promise<void> {

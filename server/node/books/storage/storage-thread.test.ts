@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { receiveMessageOnPort } from 'node:worker_threads';
 import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { until } from '../../../../proto/testing/clock.ts';
 import { commit } from '../../../core/books/books.conformance.ts';
 import { emptyFold, FoldMaker } from '../../../core/books/books.fixture.ts';
 import { booksFile, openToWrite } from '../file/connection.ts';
@@ -162,13 +163,13 @@ describe('another program that locks the books', () => {
           isDone = true;
         });
         await commit(two, emptyFold(2, 0, 1));
-        await vi.waitFor(() => expect(one.isLocked).toBe(true), 10_000);
+        await until(() => one.isLocked);
         expect([isDone, two.isLocked, one.index()]).toEqual([false, false, 0]);
         const text = `another program has locked ${one.file}, so the books of unit 1 wait`;
         expect(log.mock.calls).toEqual([['warn', expect.stringContaining(text), { unit: 1 }]]);
         holder.stdin!.end();
         await waiting;
-        await vi.waitFor(() => expect(one.isLocked).toBe(false));
+        await until(() => !one.isLocked);
         await commit(one, emptyFold(1, 1, 2));
         expect(log).toHaveBeenLastCalledWith('info', 'the books of unit 1 go on', { unit: 1 });
       } finally {

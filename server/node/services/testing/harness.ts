@@ -223,11 +223,6 @@ export class SubmitCall {
   }
 }
 
-/** Waits until the condition holds. The test's own time limit ends the wait. */
-export async function until(holds: () => boolean, everyMs = 2): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, everyMs));
-}
-
 export class WatchCall {
   readonly call: ClientReadableStream<Buffer>;
   readonly events: Plain[] = [];
