@@ -69,3 +69,48 @@ test('bench day refuses more due borrowers than its rounds can have', async () =
   expect(end.code).toBe(2);
   expect(end.stderr).toContain('--due makes 500 borrowers due');
 });
+
+const FEW = '--units 1 --accounts 100';
+const ONCE = '--rounds 1 --seconds 1';
+
+/**
+ * Each preset at its smallest size, with the keys of its JSON. Plain `bench` and `day` run above, and
+ * `peers` and `failover` in files of their own. `access`, `calibrate` and `overload` are left out,
+ * because their fixed phases take about a minute each.
+ */
+const PRESETS: Readonly<Record<string, string>> = {
+  'audit --accounts 100 --rounds 1':
+    'events_per_second bytes_per_account full_seal_ms small_seal_ms longest_pause_ms',
+  [`backup ${FEW} ${ONCE} --transfers 1 --rate 20`]:
+    'ok whole added alone_ms beside_backup_ms p99_ratios restore_seconds acknowledged acknowledged_lost wrong',
+  [`catch-up ${FEW} --transfers 1 --rate 20`]:
+    'transfers units log_keep_mib copied_units seconds seconds_until_ready load_per_second latency_ms',
+  'disbursements --units 3 --rate 10 --seconds 3':
+    'units per_second seconds disbursed partial acknowledged_lost wrong lost_zone latency_ms',
+  [`export ${FEW} --transfers 1`]:
+    'transfers accounts export server_mib_more verify statement_export statement_verify bundle_mb',
+  [`feed FOLDER ${FEW} ${ONCE} --rate 1000`]:
+    'feed_name alone beside_stalled_target catching_up following',
+  [`growth ${FEW} --transfers 100000 --turns 1 --seconds 1`]:
+    'transfers fill_seconds books_bytes_per_transfer empty grown rate_ratios',
+  'institutions --institutions 2':
+    'institutions loans open_ms close_one_seconds rows_compared close_all_seconds work_all_seconds check_all_seconds wrong ok',
+  'machine --accounts 100 --batches 4 --grow-to 1024':
+    'plain_per_second mixed_per_second garbage_bytes_per_transfer bytes_per_account longest_pause_ms fold_us_per_transfer',
+  'rooms --units 1 --rate 20 --seconds 1':
+    'ok units perSecond servers acknowledged failed pauseMs phases timeline stays wrong',
+  [`shares ${FEW} ${ONCE} --batch 10 --rate 1000`]:
+    'batch granted_per_second lookups transfers greedy_alone_per_second greedy_beside_per_second',
+};
+
+test.for(Object.entries(PRESETS))(
+  'bench %s prints its JSON keys',
+  { timeout: 180_000 },
+  async ([words, keys]) => {
+    const end = await bench(`${words.replace('FOLDER', tempFolder(onTestFinished))} --json`);
+    expect(end.code, end.stderr + end.stdout).toBe(0);
+    expect(Object.keys(JSON.parse(end.stdout)).sort()).toEqual(keys.split(' ').sort());
+    // JSON writes null for NaN, such as a ratio of phases without requests.
+    expect(end.stdout).not.toContain('null');
+  },
+);
