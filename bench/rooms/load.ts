@@ -3,11 +3,11 @@ import { Told } from '../../live/checks/told.ts';
 import { Draw } from '../failover/draw.ts';
 import type { Asked } from '../failover/gaps.ts';
 import { sendAtRate } from '../runner/loops.ts';
-import type { FailoverAccounts, Offer } from './accounts.ts';
+import type { RoomsAccounts } from './accounts.ts';
 
 interface LoadOptions {
   readonly clients: readonly EvenkeelClient[];
-  readonly accounts: FailoverAccounts;
+  readonly accounts: RoomsAccounts;
   readonly units: number;
   readonly perSecond: number;
 }
@@ -44,7 +44,7 @@ export class SteadyLoad {
   }
 
   async #ask(unit: number, dueMs: number): Promise<void> {
-    const { transfer, units } = this.#coveredOffer(unit);
+    const { transfer, units } = this.#options.accounts.offer(unit, this.#draw);
     const seen: Asked = { units, dueMs, answeredMs: null };
     this.asked.push(seen);
     try {
@@ -54,13 +54,6 @@ export class SteadyLoad {
       else this.failures.push(`${transfer.id} was refused: ${result.status}`);
     } catch (error) {
       this.failures.push(`${transfer.id} failed: ${(error as Error).message}`);
-    }
-  }
-
-  #coveredOffer(unit: number): Offer {
-    for (;;) {
-      const offer = this.#options.accounts.offer(unit, this.#draw);
-      if (!offer.mustFail) return offer;
     }
   }
 }

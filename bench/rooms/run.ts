@@ -9,7 +9,7 @@ import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { FailoverAccounts } from './accounts.ts';
+import { RoomsAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';
 import { phaseOf, type RoomsReport, type Span, timelineOf } from './report.ts';
 import { Stays } from './stays.ts';
@@ -28,7 +28,7 @@ const WARM_UP_MS = 3_000;
 /** Takes real servers from three rooms to five and back under load, and checks their books. */
 export function benchRooms(options: RoomsOptions): Promise<RoomsReport> {
   return onCluster(options, { zones: 3, grows: true }, async (cluster, clients) => {
-    const accounts = await FailoverAccounts.create(clients[0]!);
+    const accounts = await RoomsAccounts.create(clients[0]!);
     // Further servers would start on machines of their own, so their start is not measured.
     options.progress('starting two more servers, which wait to be added');
     const joiners = await cluster.startJoiners(FURTHER_ZONES);
@@ -46,7 +46,7 @@ export function benchRooms(options: RoomsOptions): Promise<RoomsReport> {
   });
 }
 
-async function checked(cluster: LocalCluster, accounts: FailoverAccounts, { told }: SteadyLoad) {
+async function checked(cluster: LocalCluster, accounts: RoomsAccounts, { told }: SteadyLoad) {
   await new Views(cluster).untilLevel();
   const checks = new Checks(cluster, told);
   const wrong = await checks.compare([...told.acknowledged.keys(), ...told.refused]);

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { FailoverAccounts } from '../../bench/rooms/accounts.ts';
+import { RoomsAccounts } from '../../bench/rooms/accounts.ts';
 import { SteadyLoad } from '../../bench/rooms/load.ts';
 import { accountId } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
@@ -32,7 +32,7 @@ async function start() {
   onTestFinished(() => cluster.stop());
   await cluster.start();
   const clients = clientsOf(cluster, { retryWindowMs: STEP_MS });
-  const accounts = await FailoverAccounts.create(clients[0]!);
+  const accounts = await RoomsAccounts.create(clients[0]!);
   const load = new SteadyLoad({ clients, accounts, units: UNITS, perSecond: 40 });
   cluster.once('stopping', () => void load.stop());
   const where = ['--servers', cluster.addresses.join(',')];
