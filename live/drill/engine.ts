@@ -1,3 +1,4 @@
+import type { ClientOptions } from '../../client/index.ts';
 import type { Finding } from '../../sim/check/checker.ts';
 import {
   type CheckResult,
@@ -17,19 +18,13 @@ import { LiveLoad, type LoadSetup } from './load.ts';
 import { Operator } from './operator.ts';
 import { watchView } from './standing.ts';
 
-/** Each server is asked so often how it stands. */
-const LOOK_MS = 100;
-/** A server that does not say by then how it stands is left out. */
-const ANSWER_MS_MAX = 400;
-const IMPATIENT = {
-  retryWindowMs: ANSWER_MS_MAX,
-  stallTimeoutMs: ANSWER_MS_MAX,
-  silenceTimeoutMs: ANSWER_MS_MAX,
-};
 export const NO_SERVER_BREAKS = 'no server breaks';
 
 /** The part of a plan that describes the cluster, the accounts and the clients. */
-export type Setup = LoadSetup & Pick<Plan, 'topology' | 'weights'>;
+export interface Setup extends LoadSetup, Pick<Plan, 'topology' | 'weights'> {
+  /** Settings of the clients that ask the servers for their state. */
+  readonly viewing?: Omit<ClientOptions, 'addresses'>;
+}
 
 export type EngineOptions = Pick<WithClusterOptions, 'dataDir' | 'command' | 'signal' | 'onWait'>;
 
@@ -53,7 +48,6 @@ export function withEngine<T>(
   return withCluster(cluster, async (created) => {
     const engine = new Engine(setup, created);
     await created.start();
-    engine.views.poll(LOOK_MS);
     return work(engine);
   });
 }
@@ -79,7 +73,9 @@ export class Engine {
     const nowMs = () => this.nowMs();
     this.setup = setup;
     this.cluster = cluster;
-    this.views = new Views(cluster, IMPATIENT, (view, pid) => watchView(this.#watch, view, pid));
+    this.views = new Views(cluster, setup.viewing, (view, pid) =>
+      watchView(this.#watch, view, pid),
+    );
     this.load = new LiveLoad(cluster, setup, client, nowMs);
     this.operator = new Operator(client);
     this.faults = new LiveFaults({

@@ -19,6 +19,15 @@ import { readLogs, recorded, type Said } from './logs.ts';
 import { settle, unitsAway } from './settle.ts';
 
 const POLL_MS = 50;
+/** Each server is asked so often how it stands. */
+const LOOK_MS = 100;
+/** A server that does not say by then how it stands is left out. */
+const ANSWER_MS_MAX = 400;
+const IMPATIENT = {
+  retryWindowMs: ANSWER_MS_MAX,
+  stallTimeoutMs: ANSWER_MS_MAX,
+  silenceTimeoutMs: ANSWER_MS_MAX,
+};
 const PROGRESS_MS = 1_000;
 const ATTEMPTS_MAX = 3;
 
@@ -32,7 +41,7 @@ export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
 export function runLive(plan: Plan, { progress, ...options }: LiveOptions): Promise<RunRecord> {
   progress.step(`${plan.drill}: starting ${TOPOLOGIES[plan.topology].length} servers`);
   const onWait = (text: string) => progress.update(text);
-  return withEngine(plan, { ...options, onWait }, (engine) =>
+  return withEngine({ ...plan, viewing: IMPATIENT }, { ...options, onWait }, (engine) =>
     new LiveRun(plan, engine, progress).record(),
   );
 }
@@ -77,7 +86,8 @@ class LiveRun {
       durationMs,
       load: { perSecond },
     } = this.#plan;
-    const { load } = this.#engine;
+    const { load, views } = this.#engine;
+    views.poll(LOOK_MS);
     await this.#home();
     await load.createAccounts();
     this.#progress.step('warming up');

@@ -24,7 +24,7 @@ export type Goal = (typeof GOALS)[number];
 
 /**
  * Waits until a cluster whose load has ended and whose faults are healed is as it should be; names
- * what was not within its bound.
+ * what was not within its bound. 'led', 'home' and 'equal' need polled views.
  */
 export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promise<CheckResult> {
   const { setup: plan, cluster, load, views } = run;
@@ -71,10 +71,7 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
   for (const goal of goals) {
     const { what, seconds, done } = steps[goal];
     const endMs = run.nowMs() + seconds * 1_000;
-    while (!done() && run.nowMs() < endMs) {
-      await sleep(POLL_MS);
-      await views.look();
-    }
+    while (!done() && run.nowMs() < endMs) await sleep(POLL_MS);
     if (!done()) findings.push({ check: LIVENESS, text: `not within ${seconds} s: ${what}` });
     if (goal === 'answered') answeredMs = run.nowMs();
   }
