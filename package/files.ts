@@ -17,7 +17,7 @@ const thread = (name: string, path: string) =>
 
 /** The command itself, which runs its servers as processes of their own. */
 export const MAIN = code('cmd/main');
-export const PLAN_CHILD = code('cmd/drill/plan-child');
+export const PLAN_CHILD = code('tools/swarm/plan-child');
 
 export const SERVER_MAIN = code('cmd/servers/main');
 export const SERVER_BUNDLE = new URL('.server-bundle/', ROOT);

@@ -4,9 +4,9 @@ import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import type { Founding } from '../../tools/backup/restore/restore.ts';
+import { CLIENT_FILE, serversIn, writeClusterFiles } from '../../tools/init/cluster-files.ts';
+import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { CLIENT_FILE, serversIn, writeClusterFiles } from '../init/cluster-files.ts';
-import { configsOf, type LayoutFlags } from '../init/configs.ts';
 
 /** A new cluster, and what its operator does with it. */
 export interface DescribedFounding extends Founding {

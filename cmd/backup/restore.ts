@@ -3,13 +3,13 @@ import type { Command } from 'commander';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import { Chain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
+import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
+import { CONFIG_DIR, DATA_DIR } from '../../tools/init/systemd-unit.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { configsOf, type LayoutFlags } from '../init/configs.ts';
 import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
-import { CONFIG_DIR, DATA_DIR } from '../init/systemd-unit.ts';
 import {
   type BackupFlags,
   onBackup,

@@ -1,13 +1,14 @@
 import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { readInput } from '../../live/demo/input.ts';
+import { runDemo } from '../../live/demo/run.ts';
 import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { readInput } from './input.ts';
+import { SERVER_COMMAND } from '../servers/server-command.ts';
 import { reportText } from './report.ts';
-import { runDemo } from './run.ts';
 
 interface Flags {
   readonly input?: string;
@@ -41,6 +42,7 @@ async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
       expected,
       rate,
       dataDir: folder.path,
+      command: SERVER_COMMAND,
       progress,
       signal,
     });

@@ -1,31 +1,5 @@
-/** What a demo has shown; the `--json` line holds exactly this. */
-export interface DemoReport {
-  readonly rows: number;
-  /** How many rows left the balance that the bank had recorded. */
-  readonly balances_exact: number;
-  /** The largest difference to a recorded balance, in minor units. */
-  readonly balance_off_max: number;
-  readonly acknowledged: number;
-  /** How many acknowledged transfers a zone's books don't hold. */
-  readonly acknowledged_lost: number;
-  /** How many transfers stand more than once in a zone's books. */
-  readonly duplicates: number;
-  readonly zones_equal: boolean;
-  /** The rate is null where the window is shorter than 5 s. */
-  readonly transfers_per_second: {
-    readonly before: number | null;
-    readonly during: number | null;
-    readonly after: number | null;
-  };
-  readonly longest_gap_ms: number;
-  readonly ok: boolean;
-}
-
-export interface Expectation {
-  /** How many balances are as recorded by plain addition of the book itself. */
-  readonly balancesExact: number;
-  readonly balanceOffMax: number;
-}
+import type { Expectation } from '../../live/demo/input.ts';
+import type { DemoReport } from '../../live/demo/run.ts';
 
 /** Tells people what the demo has shown. */
 export function reportText(

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { boundsFor } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
+import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
+import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import type { PlanResult, PlanTask } from './plan-child.ts';
 import { addPlanFlags, commandOf, type PlanFlags, planOf } from './plan-flags.ts';
-import { runPlans } from './plan-pool.ts';
 
 interface Flags extends PlanFlags {
   readonly jobs: string;

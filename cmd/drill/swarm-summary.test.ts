@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
-import type { PlanResult } from './plan-child.ts';
+import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { planOf } from './plan-flags.ts';
 import { summaryOf, summaryText } from './swarm-summary.ts';
 

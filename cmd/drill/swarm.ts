@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
 import { drawPlan } from '../../sim/plan/draw.ts';
+import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
+import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import type { PlanResult, PlanTask } from './plan-child.ts';
-import { runPlans } from './plan-pool.ts';
 import { hasFailed, summaryOf, summaryText } from './swarm-summary.ts';
 
 interface Flags {

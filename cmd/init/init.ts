@@ -3,20 +3,20 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
-import { addAdministrator } from '../access/administrators.ts';
 import {
   CERTS_FOLDER,
   CLIENT_FILE,
   CONFIG_FILE,
   serversIn,
   writeClusterFiles,
-} from './cluster-files.ts';
-import { configsOf, type LayoutFlags, SECRET_FILE } from './configs.ts';
+} from '../../tools/init/cluster-files.ts';
+import { configsOf, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
+import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import { addAdministrator } from '../access/administrators.ts';
 import { initJoiner, type JoinFlags } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
-import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from './systemd-unit.ts';
 
 const EXAMPLE = `
 Users reach a server at PORT (7401), Prometheus 30 above it, and other servers 100 above it.

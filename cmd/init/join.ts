@@ -7,12 +7,12 @@ import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { writeWhole } from '../../server/node/files/whole-file.ts';
 import { issueServer } from '../../server/node/tls/issue.ts';
 import { readPair, writePair } from '../../server/node/tls/pem.ts';
+import { CERTS_FOLDER, CONFIG_FILE } from '../../tools/init/cluster-files.ts';
+import { parsePlace, SECRET_FILE, SERVER_PAIR } from '../../tools/init/configs.ts';
+import { UNIT_FILE } from '../../tools/init/systemd-unit.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { parseServerId } from '../cluster/change.ts';
-import { CERTS_FOLDER, CONFIG_FILE } from './cluster-files.ts';
-import { parsePlace, SECRET_FILE, SERVER_PAIR } from './configs.ts';
-import { UNIT_FILE } from './systemd-unit.ts';
 
 export interface JoinFlags {
   readonly join: string;

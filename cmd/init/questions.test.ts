@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
+import { configsOf } from '../../tools/init/configs.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { configsOf } from './configs.ts';
 import { askForLayout } from './questions.ts';
 
 const FLAGS = { units: '4', configDir: '/etc', dataDir: '/data', administrator: ['admin'] };

@@ -2,9 +2,9 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { isAddress } from '../../server/core/address.ts';
 import { configSchema } from '../../server/node/config/schema.ts';
+import { checkPlaces } from '../../tools/init/configs.ts';
 import { InterruptedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { checkPlaces } from './configs.ts';
 
 export const DEFAULT_ADMINISTRATOR = 'admin';
 

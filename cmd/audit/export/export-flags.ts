@@ -7,6 +7,7 @@ import type {
 import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { readTextFile } from '../../../server/node/text/text-file.ts';
+import { writeBundle } from '../../../tools/audit-reports/bundle/write-bundle.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { addValue } from '../../../tools/terminal/parse.ts';
@@ -15,7 +16,6 @@ import { toJson } from '../../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
-import { writeBundle } from './write-bundle.ts';
 
 const EPOCH = /^\d{1,7}$/;
 

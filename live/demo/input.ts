@@ -2,11 +2,16 @@ import type { Book } from '../../tools/migrate/book/book.ts';
 import { parseBook, readBook } from '../../tools/migrate/book/csv.ts';
 import { generateBook } from '../../tools/migrate/generate/generate.ts';
 import { compareBalances, expectedBalances } from '../../tools/migrate/replay/balances.ts';
-import type { Expectation } from './report.ts';
 
 /** A run without --input books so many generated rows, which takes 40 s at 2,000 rows/s. */
 const GENERATED_ROWS = 80_000;
 const GENERATED_SEED = 1;
+
+export interface Expectation {
+  /** How many balances are as recorded by plain addition of the book itself. */
+  readonly balancesExact: number;
+  readonly balanceOffMax: number;
+}
 
 export interface DemoInput {
   readonly book: Book;

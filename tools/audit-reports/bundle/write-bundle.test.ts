@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
-import { parsePoint } from './export-flags.ts';
 import { writeBundle } from './write-bundle.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'evenkeel-write-bundle-'));
@@ -51,20 +50,5 @@ describe('a bundle that comes in pieces', () => {
   it.runIf(existsSync('/proc/self'))('takes no folder where none can be made', async () => {
     const made = writeBundle('/proc/evenkeel-bundle', pieces('MANIFEST'), () => {});
     await expect(made).rejects.toThrow(/can't be a bundle's folder/);
-  });
-});
-
-describe('the end of a period', () => {
-  it.each([
-    ['12', { epoch: 12 }],
-    ['9999999', { epoch: 9_999_999 }],
-    ['19700102', { timeNs: 172_799_999_999_999n }],
-    ['1970-01-02', { timeNs: 172_799_999_999_999n }],
-  ])('%s is an epoch or a time', (text, point) => {
-    expect(parsePoint('--to', text, 'end')).toEqual(point);
-  });
-
-  it('is nothing else', () => {
-    expect(() => parsePoint('--to', 'yesterday', 'end')).toThrow(/--to: 'yesterday'/);
   });
 });

@@ -1,11 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { checkBooks } from '../../live/checks/check-books.ts';
-import { Views } from '../../live/checks/views.ts';
-import { clientsOf } from '../../live/cluster/clients.ts';
-import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
-import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { withCluster } from '../../live/cluster/with-cluster.ts';
 import type { BookRow } from '../../tools/migrate/book/book.ts';
 import { compareBalances } from '../../tools/migrate/replay/balances.ts';
 import { bookThrough, openAccounts } from '../../tools/migrate/replay/open.ts';
@@ -13,16 +7,46 @@ import type { Clock, Rate } from '../../tools/migrate/replay/pacer.ts';
 import { replayBook } from '../../tools/migrate/replay/replay-book.ts';
 import { AnswerLog } from '../../tools/migrate/replay/window.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
-import { SERVER_COMMAND } from '../servers/server-command.ts';
-import type { DemoReport, Expectation } from './report.ts';
+import { checkBooks } from '../checks/check-books.ts';
+import { Views } from '../checks/views.ts';
+import { clientsOf } from '../cluster/clients.ts';
+import { consoleUrlOf } from '../cluster/cluster-plan.ts';
+import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { withCluster } from '../cluster/with-cluster.ts';
+import type { Expectation } from './input.ts';
 
 export interface DemoOptions {
   readonly rows: readonly BookRow[];
   readonly expected: Expectation;
   readonly rate: Rate;
   readonly dataDir: string;
+  /** The command that starts a server. */
+  readonly command: readonly string[];
   readonly progress: Progress;
   readonly signal: AbortSignal;
+}
+
+/** What a demo has shown; the `--json` line holds exactly this. */
+export interface DemoReport {
+  readonly rows: number;
+  /** How many rows left the balance that the bank had recorded. */
+  readonly balances_exact: number;
+  /** The largest difference to a recorded balance, in minor units. */
+  readonly balance_off_max: number;
+  readonly acknowledged: number;
+  /** How many acknowledged transfers a zone's books don't hold. */
+  readonly acknowledged_lost: number;
+  /** How many transfers stand more than once in a zone's books. */
+  readonly duplicates: number;
+  readonly zones_equal: boolean;
+  /** The rate is null where the window is shorter than 5 s. */
+  readonly transfers_per_second: {
+    readonly before: number | null;
+    readonly during: number | null;
+    readonly after: number | null;
+  };
+  readonly longest_gap_ms: number;
+  readonly ok: boolean;
 }
 
 export interface DemoOutcome {
@@ -46,9 +70,9 @@ const clock: Clock = { nowMs: () => performance.now(), sleep: (ms) => sleep(ms) 
  * with what was answered.
  */
 export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
-  const { rows, dataDir, progress, signal } = options;
+  const { rows, dataDir, command, progress, signal } = options;
   progress.step(`starting three zones in ${dataDir}`);
-  const servers = { dataDir, units: UNITS, zones: 3, command: SERVER_COMMAND } as const;
+  const servers = { dataDir, units: UNITS, zones: 3, command } as const;
   const onWait = (text: string) => progress.update(text);
   return withCluster({ ...servers, consoles: true, onWait, signal }, async (cluster) => {
     await cluster.start();

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { PLAN_CHILD } from '../../package/files.ts';
-import { InterruptedError } from '../../tools/terminal/exit.ts';
+import { InterruptedError } from '../terminal/exit.ts';
 import type { PlanResult, PlanTask } from './plan-child.ts';
 
 /** A run that takes longer will never end. */

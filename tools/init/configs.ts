@@ -3,8 +3,8 @@ import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { isAddress, PORT_MAX } from '../../server/core/address.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
 /** Each machine has its own pair under this name. */

@@ -1,7 +1,7 @@
 import { type FileHandle, mkdir, open, readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
-import { FailedError, MisuseError } from '../../../tools/terminal/exit.ts';
+import { FailedError, MisuseError } from '../../terminal/exit.ts';
 
 /**
  * Every path in a bundle has this form. Whoever sends one must never reach files outside of its
