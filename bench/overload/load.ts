@@ -7,6 +7,8 @@ const BATCH = 1_000;
 /** Each client with single transfers has so many under way while the most is measured. */
 const SINGLES_IN_FLIGHT = 170;
 const TICK_MS = 20;
+/** A sender that is behind pauses after this time, so that answers and timeouts free its memory. */
+const BURST_MS_MAX = 1_000;
 
 /** What large clients have asked and got. */
 export interface Count {
@@ -22,11 +24,13 @@ export interface Count {
 
 /** Asks for transfers through large clients, one by one and in batches. */
 export class LargeClients {
-  readonly #load: Load;
+  readonly #singles: Load;
+  readonly #batches: Load;
   count: Count = newCount();
 
   constructor(load: Load) {
-    this.#load = load;
+    this.#singles = { ...load, batch: 1 };
+    this.#batches = { ...load, batch: BATCH };
   }
 
   /**
@@ -35,7 +39,7 @@ export class LargeClients {
    */
   async measurePeak(seconds: number): Promise<number> {
     this.count = newCount();
-    const callers = this.#load.clients.flatMap((_, client) =>
+    const callers = this.#singles.clients.flatMap((_, client) =>
       client % 2 === 0 ? [client] : Array.from({ length: SINGLES_IN_FLIGHT }, () => client),
     );
     const ask = (i: number) => this.#ask(callers[i]!, callers[i]! % 2 === 0 ? BATCH : 1);
@@ -50,8 +54,11 @@ export class LargeClients {
     this.count = newCount();
     const startMs = performance.now();
     const dueMs = (asked: number) => (asked * 1_000) / perSecond;
-    for (let asked = 0, number = 0; dueMs(asked) < seconds * 1_000; ) {
-      for (; dueMs(asked) <= performance.now() - startMs; number += 1) {
+    const endMs = seconds * 1_000;
+    const nowMs = () => performance.now() - startMs;
+    for (let asked = 0, number = 0; dueMs(asked) < endMs; ) {
+      const pauseMs = nowMs() + BURST_MS_MAX;
+      for (; dueMs(asked) <= Math.min(nowMs(), endMs) && nowMs() < pauseMs; number += 1) {
         // Batches bring as many transfers as single requests do.
         const size = number % (BATCH + 1) === 0 ? BATCH : 1;
         void this.#ask(2 * number + (size === 1 ? 1 : 0), size);
@@ -72,7 +79,7 @@ export class LargeClients {
     };
     count.asked += size;
     try {
-      await book({ ...this.#load, batch: size }, client, { onSent });
+      await book(size === 1 ? this.#singles : this.#batches, client, { onSent });
       count.booked += size;
       return size;
     } catch (error) {
