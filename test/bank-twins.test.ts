@@ -48,9 +48,7 @@ function storyOf(random: Random) {
 const send = (loan: Loan, { kind, amount }: Deed) =>
   SEND[kind](loan, { id: id(), amount, paysIn: true } as const);
 
-it(`a loan with corrections ends as its twin that had all in time (seed ${seed})`, {
-  timeout: 120_000,
-}, async () => {
+it(`a loan with corrections ends as its twin that had all in time (seed ${seed})`, async () => {
   const random = new Random(seed);
   const { institution, close, work, wrong } = await newBank(PRODUCTS);
   const pairs = await Promise.all(

@@ -236,7 +236,7 @@ describe('a loan', () => {
 });
 
 // The figures are those of example 17.3 of the LOAN procedure in the SAS/ETS User's Guide.
-it('a published loan costs 183,650.70 in 184 payments', { timeout: 240_000 }, async () => {
+it('a published loan costs 183,650.70 in 184 payments', async () => {
   const terms = { ...TERMS, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' };
   const { close, lend } = await newBank([terms]);
   const loan = await lend(240_000_00n, 1, 1, 240_000_00n);

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import { settled } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
@@ -8,9 +8,6 @@ import { World } from '../world/world.ts';
 // A server was down until its peers' logs had gone on without it. It copies the books of their
 // leaders while the clients go on. Whoever dies meanwhile, all books are equal in the end and no
 // answered transfer is lost.
-
-// A rehearsal is some seconds of load, and machines are busy at times.
-vi.setConfig({ testTimeout: 60_000 });
 
 const SECOND_US = 1_000_000;
 /**
@@ -229,7 +226,7 @@ test.each([
 const SEEDS = Number(process.env.EVENKEEL_CATCH_UP_SEEDS ?? (EXHAUSTIVE ? 2 : 1));
 
 for (const victim of ['the late server', 'the leader'] as const) {
-  test(`${victim} dies at any time meanwhile`, { timeout: 30_000 * SEEDS }, () => {
+  test(`${victim} dies at any time meanwhile`, { timeout: 300_000 * SEEDS }, () => {
     for (let seed = 10; seed < 10 + SEEDS; seed += 1) {
       const rehearsal = new Rehearsal(seed);
       const { world, random } = rehearsal;

@@ -1,9 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { World } from '../world/world.ts';
-
-// Much happens in the first test, and machines are busy at times.
-vi.setConfig({ testTimeout: 60_000 });
 
 const SECOND_US = 1_000_000;
 

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { isJoint, votersOf } from '../../consensus/membership.ts';
 import type { ServerId } from '../../consensus/types.ts';
 import { Directions } from '../../server/core/server/directions.ts';
@@ -11,8 +11,6 @@ import { RoomsWorld } from '../testing/rooms-world.ts';
 import { TOPOLOGIES } from '../world/topologies.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
-// The machine does other things too.
-vi.setConfig({ testTimeout: 60_000 });
 
 const REMOTE = 5;
 const OTHER_REMOTE = 6;

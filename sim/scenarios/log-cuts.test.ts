@@ -8,7 +8,7 @@ import { SHORT_LOG, shortRun } from '../testing/short-run.ts';
  * EVENKEEL_OUTCOMES disks a cut (4,096 are all but a few), else a sample.
  */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 
 const OPTIONS: CutOptions = {
   log: SHORT_LOG,

@@ -11,7 +11,7 @@ import { SECTOR_BYTES } from '../world/disk-file.ts';
 
 /** With EVENKEEL_EXHAUSTIVE set each fault strikes at every step and every place, else at some. */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 const STRIDE = EXHAUSTIVE ? 1 : 5;
 
 /** The last flush of a short run lies here in its segment. */

@@ -8,7 +8,7 @@ import type { SimDisk } from '../world/disk.ts';
 
 /** With EVENKEEL_EXHAUSTIVE set all bytes are flipped, else some. */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 
 const OPTIONS = { segmentBytes: RECORDS_OFFSET + 2 * 4096, cacheBytes: 0 };
 /** The head of a header, a mark, a record or the votes takes less than this. */

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { isJoint, isMember, membersOf, votersOnly } from '../../consensus/membership.ts';
 import type { ClusterChange } from '../../server/core/registry/cluster-change.ts';
 import { survivesAnyZone } from '../../server/core/replication/voters.fixture.ts';
@@ -10,8 +10,6 @@ import { World, type WorldOptions } from '../world/world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
-// The tests take simulated minutes, on a machine that does other things too.
-vi.setConfig({ testTimeout: 120_000 });
 const place = (id: number, zone: string): Required<Omit<ServerPlace, 'certName'>> => ({
   id,
   zone,

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { isMember } from '../../consensus/membership.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
 import { RELEASE } from '../../server/core/release.ts';
@@ -11,7 +11,6 @@ import { World, type WorldOptions } from '../world/world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
-vi.setConfig({ testTimeout: 60_000 });
 
 const { common, last } = RuleVersion;
 

@@ -1,11 +1,9 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { votersOf } from '../../consensus/membership.ts';
 import { RoomsWorld } from '../testing/rooms-world.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
-// The tests take simulated minutes, on a machine that does other things too.
-vi.setConfig({ testTimeout: 120_000 });
 
 const ascending = (a: number, b: number) => a - b;
 

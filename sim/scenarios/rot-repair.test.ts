@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { settled } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import type { Host } from '../world/host.ts';
@@ -8,9 +8,6 @@ import { World } from '../world/world.ts';
 // A byte of one server's log rots while it is down. The server comes back without what lay behind,
 // is given it again by its peers, and only then votes. No answered transfer is lost, though another
 // server dies before or after.
-
-// A rehearsal is some seconds of load, and machines are busy at times.
-vi.setConfig({ testTimeout: 60_000 });
 
 const SECOND_US = 1_000_000;
 const ROTTEN = 2;

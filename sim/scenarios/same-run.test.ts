@@ -16,9 +16,7 @@ async function runWith(...flags: string[]): Promise<ReturnType<typeof sameRun>> 
   return JSON.parse(stdout);
 }
 
-it('a seed runs the same in every process, whatever its engine draws', {
-  timeout: 90_000,
-}, async () => {
+it('a seed runs the same in every process, whatever its engine draws', async () => {
   const [one, other] = await Promise.all([
     runWith('--random-seed=1', '--hash-seed=1'),
     runWith('--random-seed=77', '--hash-seed=4242'),

@@ -9,7 +9,7 @@ import { World } from '../world/world.ts';
  * after a few.
  */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 
 /** The seed decides whether the disk keeps nothing, all, or some of what was not synced. */
 const SEED = Number(process.env.EVENKEEL_SEED ?? 0) % 3;

@@ -152,7 +152,7 @@ it('books a hundred times as slow slow the writes down, keep memory under its li
   expect(load.unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
   expect(load.lost()).toBe(0);
   expect(books.load().transferCount).toBe(BATCHES * BATCH);
-}, 120_000);
+});
 
 it('an audit log that lags holds the writes up until it has caught up, and no longer', () => {
   const load = new Load();
@@ -168,4 +168,4 @@ it('an audit log that lags holds the writes up until it has caught up, and no lo
   unit.auditLags = false;
   load.run(20, 'answers again', () => load.answered > answered + 1);
   expect(load.failed).toBe(0);
-}, 120_000);
+});

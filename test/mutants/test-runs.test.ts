@@ -28,4 +28,4 @@ it('tells a bug that no test finds out, and those that prove nothing', async () 
     'test_unfit',
     'nonsense',
   ]);
-}, 120_000);
+});

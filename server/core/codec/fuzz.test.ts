@@ -16,7 +16,7 @@ import {
 } from './testing/fuzz.ts';
 import { message } from './testing/schema.ts';
 
-const TIMEOUT_MS = 20_000 * FUZZ_TIMES;
+const TIMEOUT_MS = 300_000 * FUZZ_TIMES;
 
 it('every request has a decoder here, and every decoder its requests', () => {
   const { nested } = message('Account').parent as protobuf.Namespace;

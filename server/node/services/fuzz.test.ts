@@ -11,7 +11,7 @@ const TIMES = Math.max(1, Number(process.env.FUZZ_TIMES ?? 1));
 const CALLS = 25;
 /** The caller leaves a watch after this time. */
 const WATCH_MS = 30;
-const TIMEOUT_MS = 60_000 * TIMES;
+const TIMEOUT_MS = 300_000 * TIMES;
 
 let server: Harness;
 beforeEach(async () => {

@@ -47,7 +47,6 @@ it.each([0, 1])(
     }
     expect(judged).toBeGreaterThan(100);
   },
-  30_000,
 );
 
 it('accepts nothing that OpenSSL has refused', () => {

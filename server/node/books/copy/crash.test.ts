@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import type { BooksState } from '../../../core/books/copy.ts';
 import { booksFile } from '../file/connection.ts';
@@ -12,9 +12,6 @@ import type { SqliteBooks } from '../storage/sqlite-books.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { CLUSTER, PART_ROWS, UNIT } from '../testing/copying-child.ts';
 import { verifyBooks } from '../verify/verify.ts';
-
-// Processes are slow to start on a busy machine.
-vi.setConfig({ testTimeout: 120_000 });
 
 const TRANSFERS = 12_000;
 

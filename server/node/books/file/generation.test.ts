@@ -2,14 +2,12 @@ import { existsSync, lstatSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { booksFile, prepareFile } from './connection.ts';
 import { dropOtherGenerations, nextGeneration, switchGeneration } from './generation.ts';
-
-vi.setConfig({ testTimeout: 60_000 });
 
 const UNIT = 1;
 let folder: string;

@@ -4,16 +4,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { BURNT_ROW_WORDS, TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { accountsOf, idsOf, transferIdsOf } from '../../../core/books/books.conformance.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { CLUSTER, nextFold, UNIT } from '../testing/committing-child.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
-
-// Processes are slow to start on a busy machine.
-vi.setConfig({ testTimeout: 60_000 });
 
 let folder: string;
 beforeEach(() => {

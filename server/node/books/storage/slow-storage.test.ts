@@ -199,5 +199,4 @@ testIfExhaustive(
     const verified = verifyBooks(join(folder, 'unit-1.sqlite'), () => {});
     expect(verified).toMatchObject({ rows: BATCHES * BATCH, difference: null });
   },
-  120_000,
 );

@@ -24,7 +24,7 @@ import { verifyBooks } from './verify.ts';
 
 /** Many bits of the file are tried if EVENKEEL_EXHAUSTIVE is set, and a few otherwise. */
 const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 
 const UNIT = 2;
 /** The table `meta` is made first, so it has the second page. */

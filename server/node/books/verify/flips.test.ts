@@ -40,7 +40,7 @@ beforeAll(() => {
   addWaitingChanges();
   checked = new CheckedFile(file);
 });
-vi.setConfig({ testTimeout: EXHAUSTIVE ? 3_600_000 : 60_000 });
+if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 afterAll(() => {
   checked.database.close();
   database.close();

@@ -43,4 +43,4 @@ test('books that the machine fills verify, whatever it was asked', () => {
   } finally {
     rmSync(folder, { recursive: true });
   }
-}, 60_000);
+});
