@@ -1,10 +1,12 @@
 import { status } from '@grpc/grpc-js';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import { ClientError, isLastRefusal } from './error.ts';
 import { FakeServer, nothingDone } from './testing/fake-server.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
+
+beforeEach(() => useTurnClock());
 
 const TRANSFER: NewTransfer = {
   id: 7n,
@@ -75,7 +77,7 @@ describe.each(Object.entries(CALLS))('%s, refused since all disks are full', (_,
 });
 
 it('names the cause of an unknown outcome, though the last try ran out of time', async () => {
-  onTestFinished(useTurnClock(5));
+  useTurnClock(5);
   const server = await new FakeServer().start();
   onTestFinished(() => server.kill());
   server.unary.CreateTransfers = () => {
