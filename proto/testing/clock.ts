@@ -1,4 +1,3 @@
-import { syncBuiltinESMExports } from 'node:module';
 import { performance as imported } from 'node:perf_hooks';
 import { vi } from 'vitest';
 
@@ -21,12 +20,11 @@ export function useTurnClock(msPerTurn = 1): () => void {
     const startMs = Math.ceil(performance.now());
     vi.useFakeTimers({
       toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
+      fakeNodeBuiltins: true,
     });
     // Vitest replaces only the global object, and starts it at 0.
     const elapsedMs = performance.now.bind(performance);
     imported.now = performance.now = () => startMs + elapsedMs();
-    // Named imports of node:timers/promises follow only after this.
-    syncBuiltinESMExports();
   }
   real.clearInterval(driver);
   if (msPerTurn > 0) driver = real.setInterval(() => vi.advanceTimersByTime(msPerTurn), 1);
@@ -34,7 +32,6 @@ export function useTurnClock(msPerTurn = 1): () => void {
     real.clearInterval(driver);
     vi.useRealTimers();
     Reflect.deleteProperty(imported, 'now');
-    syncBuiltinESMExports();
   };
 }
 
