@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import {
   barriersOf,
   openPage,
@@ -24,6 +25,7 @@ test('the console shows 256 units, on a phone too', { timeout: 240_000 }, async 
     zones: 1,
     consoles: true,
     command: SERVER_COMMAND,
+    overrides: { consensus: TOLERANT },
   });
   onTestFinished(() => {
     // Sealing and closing so many books would take longer than the test.

@@ -9,6 +9,7 @@ import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { STREAMS_MAX } from '../../tools/feed/limits.ts';
 import { postgresTarget } from '../../tools/feed/postgres/target.ts';
 import { transferAt } from '../../tools/feed/testing/events.ts';
@@ -183,7 +184,12 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
 
   describe('of a cluster that changes', { timeout: 900_000 }, () => {
     async function start(layout: Omit<LocalClusterOptions, 'zones' | 'command'>) {
-      const cluster = await LocalCluster.create({ ...layout, zones: 3, command: SERVER_COMMAND });
+      const cluster = await LocalCluster.create({
+        ...layout,
+        zones: 3,
+        command: SERVER_COMMAND,
+        overrides: { consensus: TOLERANT },
+      });
       onTestFinished(() => cluster.stop());
       await cluster.start();
       return cluster;

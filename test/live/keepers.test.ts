@@ -8,6 +8,7 @@ import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { connect } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -29,6 +30,7 @@ test('streams, exports and backups find a unit that lives on some servers, and m
     zones: 3,
     serversPerZone: [2, 2, 1],
     command: SERVER_COMMAND,
+    overrides: { consensus: TOLERANT },
   });
   onTestFinished(() => cluster.stop());
   await cluster.start();

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { checkoutFiles } from '../sources.ts';
 import { connect, UNITS } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
@@ -42,6 +43,7 @@ async function start() {
     zones: 3,
     leaderWeights: [1, 0, 0],
     command: SERVER_COMMAND,
+    overrides: { consensus: TOLERANT },
   });
   onTestFinished(() => cluster.stop());
   await cluster.start();

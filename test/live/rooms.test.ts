@@ -12,6 +12,7 @@ import { clientsOf } from '../../live/cluster/clients.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
@@ -28,6 +29,7 @@ async function start() {
     zones: 3,
     grows: true,
     command: SERVER_COMMAND,
+    overrides: { consensus: TOLERANT },
   });
   onTestFinished(() => cluster.stop());
   await cluster.start();
