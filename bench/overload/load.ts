@@ -1,14 +1,12 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { book, type Load } from '../runner/load.ts';
 import { afterSeconds, closedLoop, reasonOf } from '../runner/loops.ts';
+import { openLoop } from '../runner/open-loop.ts';
 
 /** Half of the clients send batches of this size, the others single transfers. */
 const BATCH = 1_000;
 /** Each client with single transfers has so many under way while the most is measured. */
 const SINGLES_IN_FLIGHT = 170;
 const TICK_MS = 20;
-/** A sender that is behind pauses after this time, so that answers and timeouts free its memory. */
-const BURST_MS_MAX = 1_000;
 
 /** What large clients have asked and got. */
 export interface Count {
@@ -52,20 +50,16 @@ export class LargeClients {
    */
   async offer(perSecond: number, seconds: number): Promise<void> {
     this.count = newCount();
-    const startMs = performance.now();
-    const dueMs = (asked: number) => (asked * 1_000) / perSecond;
-    const endMs = seconds * 1_000;
-    const nowMs = () => performance.now() - startMs;
-    for (let asked = 0, number = 0; dueMs(asked) < endMs; ) {
-      const pauseMs = nowMs() + BURST_MS_MAX;
-      for (; dueMs(asked) <= Math.min(nowMs(), endMs) && nowMs() < pauseMs; number += 1) {
-        // Batches bring as many transfers as single requests do.
-        const size = number % (BATCH + 1) === 0 ? BATCH : 1;
-        void this.#ask(2 * number + (size === 1 ? 1 : 0), size);
-        asked += size;
-      }
-      await sleep(TICK_MS);
-    }
+    const count = Math.ceil(perSecond * seconds);
+    let requests = 0;
+    await openLoop(perSecond, { count, paceMs: TICK_MS }, (transfer) => {
+      // A batch is followed by as many single transfers. It leaves when its first one falls due.
+      const place = transfer % (2 * BATCH);
+      if (place > 0 && place < BATCH) return;
+      if (place === 0) void this.#ask(2 * requests, BATCH);
+      else void this.#ask(2 * requests + 1, 1);
+      requests += 1;
+    });
   }
 
   /** Returns the number of transfers that were booked. */

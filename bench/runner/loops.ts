@@ -10,7 +10,7 @@
 import { BankError } from '../../bank/index.ts';
 import { ClientError } from '../../client/index.ts';
 import { RefusedError } from '../accounts.ts';
-import { openLoop } from '../open-loop.ts';
+import { openLoop } from './open-loop.ts';
 import type { Timings } from './timings.ts';
 
 export interface Throughput {
