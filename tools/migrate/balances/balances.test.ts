@@ -180,3 +180,7 @@ test.each<[string | Buffer, RegExp]>([
 ])('%j is refused', async (content, refusal) => {
   expect(await read(content)).toMatch(refusal);
 });
+
+test.each(['\u001a', '\ufeff'])('refuses an amount with %j inside', async (mark) => {
+  expect(await read(`account,day,balance\n1,2026-01-02,1${mark}00\n`)).toMatch(/^old\.csv:2: /);
+});

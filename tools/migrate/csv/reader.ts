@@ -7,6 +7,12 @@ import { parseRows, withoutOpenQuote } from './quotes.ts';
 const PIECE_BYTES = 65_536;
 /** This keeps a file without line ends from becoming one string. */
 const LINE_CHARACTERS_MAX = 2 ** 20;
+/**
+ * DOS and mainframes end a file with Ctrl-Z, and each of joined files may begin with a byte-order
+ * mark. Inside a line either is a sign of damage, and stays so that its field is refused.
+ */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-Z is what is looked for.
+const FILE_MARKS = /^[\u001a\ufeff]+|(?<!\u001a)\u001a+$/g; // oxlint-disable-line no-control-regex
 
 export interface Row {
   /** The line in which the row begins. */
@@ -45,8 +51,7 @@ export class CsvReader {
   write(bytes: Buffer): void {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const piece = this.#decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true });
-      // DOS and mainframes end a file with Ctrl-Z, and each of joined files may have its mark.
-      const text = this.#rest + piece.replaceAll('\u001a', '').replaceAll('\ufeff', '');
+      const text = this.#rest + piece;
       // A carriage return waits for the line feed that may follow it.
       const end = text.endsWith('\r') ? -1 : text.length;
       this.#readLines(text.slice(0, end));
@@ -67,7 +72,8 @@ export class CsvReader {
   }
 
   /** Takes the rows of these lines. Returns the lines of a last row whose quote is still open. */
-  #parse(lines: string[], isEnded: boolean): string[] {
+  #parse(marked: readonly string[], isEnded: boolean): string[] {
+    const lines = marked.map((line) => line.replace(FILE_MARKS, ''));
     const { delimiter, line: headerLine } = this.header;
     this.#line += lines.splice(0, headerLine + 1 - this.#line).length;
     // csv-parse takes several times as long, and adds nothing where there is no quote.
