@@ -22,6 +22,7 @@ const SLOW = [
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
   // Very many cases.
+  'ledger/audit/published-proofs.test.ts',
   'server/core/codec/fuzz.test.ts',
   'test/random-bundles.test.ts',
   'tools/migrate/generate/*.test.ts',

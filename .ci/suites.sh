@@ -41,18 +41,29 @@ conda() {
 
 outputs=$(mktemp -d)
 trap 'rm -rf "$outputs"' EXIT
-passed=0 failed=0 summary=()
+passed=0 failed=0 summary=() running=''
+
+# timeout gives a suite a process group of its own, which the terminal's Ctrl-C does not reach.
+stop() {
+  [[ -z $running ]] || { kill -TERM "$running"; wait "$running"; }
+  exit "$1"
+}
+trap 'stop 130' INT
+trap 'stop 143' TERM HUP
 
 # suite NAME COMMAND: runs one suite. The output of one that fails stays in $outputs/NAME.
 suite() {
   local name=$1 command=$2 start=$SECONDS code line
   echo "=== $name: $command"
-  {
-    timeout --kill-after=10 $SUITE_SECONDS_MAX bash -c "$command" </dev/null
-  } > >(tee "$outputs/$name") 2>&1
-  code=$?
+  exec 3> >(tee "$outputs/$name")
+  local tee=$!
+  timeout --kill-after=10 $SUITE_SECONDS_MAX bash -c "$command" </dev/null >&3 2>&1 3>&- &
+  running=$!
+  exec 3>&-
+  wait $running
+  code=$? running=''
   # tee ends with the suite, unless a process that the suite left behind holds its pipe open.
-  timeout 2 tail --pid=$! --sleep-interval=0.05 --follow /dev/null
+  timeout 2 tail --pid=$tee --sleep-interval=0.05 --follow /dev/null
   case $code in
   0) line="PASS $name ($((SECONDS - start)) s)" && rm -f "$outputs/$name" ;;
   124 | 137) line="FAIL $name ($((SECONDS - start)) s: timeout)" ;;
