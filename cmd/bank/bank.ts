@@ -8,7 +8,7 @@ import {
 } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -33,7 +33,7 @@ export function register(program: Command): void {
 function readCharter(file: string): Charter {
   let json: unknown;
   try {
-    json = JSON.parse(readTextFile(file));
+    json = readJsonFile(file);
   } catch (cause) {
     const why = (cause as Error).message.replace(/\s+/g, ' ');
     throw new MisuseError(`${file} can't be read as JSON: ${why}`, { cause });

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import type * as Zod from 'zod';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** zod has a hundred modules, so only a command that is given such a file loads it. */
@@ -31,7 +31,7 @@ export function readClientFile(file: string): ClientFile {
     new MisuseError(`EVENKEEL_CLIENT ${file}: ${why}`, { cause });
   let value: unknown;
   try {
-    value = JSON.parse(readTextFile(file));
+    value = readJsonFile(file);
   } catch (error) {
     throw wrong((error as Error).message, error);
   }

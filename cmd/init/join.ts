@@ -1,10 +1,11 @@
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { writeWhole } from '../../server/node/files/whole-file.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { issueServer } from '../../server/node/tls/issue.ts';
 import { readPair, writePair } from '../../server/node/tls/pem.ts';
 import { CERTS_FOLDER, CONFIG_FILE } from '../../tools/init/cluster-files.ts';
@@ -72,7 +73,7 @@ function newestIn(root: string): { folder: string; config: ConfigInput } {
 
 function readConfig(file: string): ConfigInput {
   try {
-    const config = JSON.parse(readFileSync(file, 'utf8')) as ConfigInput;
+    const config = readJsonFile(file) as ConfigInput;
     const { zones } = checkConfig(config, file);
     return { ...config, zones: [...zones] };
   } catch (cause) {

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogsPlace } from '../../server/node/audit/export/open-logs.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
 
 const CLUSTER_FILE = 'cluster.json';
 const SECRET_FILE = 'audit-secret.txt';
@@ -105,7 +106,7 @@ function readCluster(root: string): ClusterFile | null {
   if (!existsSync(file)) return null;
   let value: unknown;
   try {
-    value = JSON.parse(readFileSync(file, 'utf8'));
+    value = readJsonFile(file);
   } catch (cause) {
     throw foreign(`${file} can't be read: ${(cause as Error).message}`);
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseJson } from '../../server/core/json-text.ts';
 import { isSpread, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isOrder, SHARE } from './faults.ts';
@@ -86,9 +87,10 @@ export function parsePlan(input: unknown): Plan {
 export function parsePlanText(text: string): Plan {
   let input: unknown;
   try {
-    input = JSON.parse(text);
+    input = parseJson(text);
   } catch (error) {
-    throw new PlanError([`it is no JSON: ${(error as Error).message}`]);
+    const { message } = error as Error;
+    throw new PlanError([error instanceof SyntaxError ? `it is no JSON: ${message}` : message]);
   }
   return parsePlan(input);
 }

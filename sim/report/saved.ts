@@ -1,6 +1,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { z } from 'zod';
 import { EvenkeelError } from '../../server/core/error.ts';
+import { parseJson } from '../../server/core/json-text.ts';
 import type { Bounds } from '../drills/drill.ts';
 import { Outcome, type RequestLog } from '../load/request-log.ts';
 import { parsePlan } from '../plan/parse.ts';
@@ -9,6 +10,8 @@ import type { Judged } from './report.ts';
 
 /** The report can be made again from a saved run, also by a later release. */
 const FORMAT = 'evenkeel run 1';
+/** The requests are packed into a few strings, and don't count. */
+const VALUES_MAX = 10_000_000;
 
 /** The error says why a file is no saved run. */
 export class SavedRunError extends EvenkeelError {
@@ -107,7 +110,7 @@ function checkRequests({ count, dueMs, unit, outcome }: RequestLog, units: numbe
 function parse(text: string): z.infer<typeof SAVED> {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseJson(text, VALUES_MAX);
   } catch (error) {
     throw new SavedRunError((error as Error).message, error);
   }

@@ -11,12 +11,16 @@ import {
 import { epochEntry } from '../../ledger/audit/epochs.ts';
 import { leafHash } from '../../ledger/audit/hash.ts';
 import { BACKUP_FORMAT, CutFile } from '../../ledger/backup/cut.ts';
+import { parseJson } from '../../server/core/json-text.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
 import { bundleName, originOf } from '../../server/node/audit/signing/keys.ts';
 import { type ListedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
 import type { Store } from './store/store.ts';
+
+/** This leaves room for as many units, ledgers and grants as a cluster can have. */
+const ABOUT_VALUES_MAX = 2_000_000;
 
 /** The small files of a cut, which say what all others must be. */
 export type CutTexts = Readonly<Record<'about' | 'checkpoint' | 'policy' | 'manifest', Uint8Array>>;
@@ -30,9 +34,12 @@ export function fingerprintOf(bytes: Uint8Array): string {
 export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
   let value: { format?: unknown } | null;
   try {
-    value = JSON.parse(Buffer.from(bytes).toString()) as typeof value;
+    value = parseJson(Buffer.from(bytes).toString(), ABOUT_VALUES_MAX) as typeof value;
   } catch (error) {
-    throw changed(`${folder}/${CutFile.about} is no JSON`, error);
+    throw changed(
+      `${folder}/${CutFile.about} can't be read as JSON: ${(error as Error).message}`,
+      error,
+    );
   }
   if (typeof value?.format === 'number' && value.format > BACKUP_FORMAT) {
     const what = `${folder} has format ${value.format}, and this release knows ${BACKUP_FORMAT}`;

@@ -1,9 +1,9 @@
 import { createPublicKey, type webcrypto } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
 import { EvenkeelError } from '../../core/error.ts';
+import { parseJson } from '../../core/json-text.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { plainText } from '../text/text-file.ts';
+import { loadSmallFile, plainText } from '../text/text-file.ts';
 
 /** The public keys of the identity provider, from a file that may change while the server runs. */
 export class TokenKeys {
@@ -58,14 +58,15 @@ export class TokenKeys {
 }
 
 async function textOf(file: string): Promise<string> {
-  return plainText(await readFile(file)).toString();
+  return plainText(await loadSmallFile(file)).toString();
 }
 
 function keysOf(text: string): JWTVerifyGetKey {
   let set: JSONWebKeySet;
   try {
-    set = JSON.parse(text) as JSONWebKeySet;
-  } catch {
+    set = parseJson(text) as JSONWebKeySet;
+  } catch (error) {
+    if (error instanceof RangeError) throw error;
     // The parser's own text quotes the file, which may be a secret that was put here by mistake.
     throw new Error('it is no JSON');
   }

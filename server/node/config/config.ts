@@ -2,7 +2,8 @@ import type { z } from 'zod';
 import { whyNoLease } from '../../../consensus/config.ts';
 import { isAddress } from '../../core/address.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { readTextFile } from '../text/text-file.ts';
+import { parseJson } from '../../core/json-text.ts';
+import { readJsonFile } from '../text/text-file.ts';
 import { addressesOf, isLoopback, linkProblems, problemsOf } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
 import { type Environment, withoutServiceLinks } from './service-links.ts';
@@ -148,7 +149,7 @@ function fromText(schema: z.ZodType, value: string | number | boolean): unknown 
   if (typeof value !== 'string') return value;
   const { type } = unwrapped(schema);
   if (type === 'string' || type === 'enum') return value;
-  if (type === 'array') return JSON.parse(value) as unknown;
+  if (type === 'array') return parseJson(value);
   if (type === 'number' && value.trim() !== '' && Number.isFinite(Number(value)))
     return Number(value);
   if (type === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
@@ -171,7 +172,7 @@ function put(into: Record<string, unknown>, path: readonly string[], value: unkn
 function readFile(file: string): Record<string, unknown> {
   let value: unknown;
   try {
-    value = JSON.parse(readTextFile(file));
+    value = readJsonFile(file);
   } catch (cause) {
     throw badConfig(file, [(cause as Error).message], cause);
   }

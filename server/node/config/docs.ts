@@ -34,6 +34,7 @@ const INTRODUCTION = `# Configuration of a server
 | the same on all servers | \`clusterId\`, \`zones\`, \`servers\`, \`units\` and \`consensus\`. A server whose \`zones\`, \`units\` or places are not as the cluster was made with does not start (\`topology_differs\`) |
 | the environment goes before the file | \`EVENKEEL_CONSENSUS_HEARTBEAT_MS=50\` sets \`consensus.heartbeatMs\`; lists are written as JSON |
 | an unknown field is refused | in the file and in the environment. The variables that Kubernetes adds for a Service named \`evenkeel\` or \`evenkeel-…\`, such as \`EVENKEEL_SERVICE_HOST\` and \`EVENKEEL_PORT_7401_TCP\`, are ignored |
+| a field that is given twice is refused | with its line. The file may have [4 MiB](limits.md#files-that-people-write) |
 | \`servers\` are those that the cluster began with | \`evenkeel member add\` brings in more. A new server has \`join\`, itself and the addresses of the others |
 | \`ledgers\` only seed a new cluster | from then on \`evenkeel ledger add\` adds more, and \`evenkeel ledger list\` shows them. A configuration may name fewer. It adds none: the server says at its start which ones nobody has added. One that it defines with another currency or scale is refused (\`topology_differs\`), for amounts would be read wrong |
 

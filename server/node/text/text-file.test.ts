@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { plainText, readTextFile } from './text-file.ts';
+import { loadSmallFile, plainText, readJsonFile, readTextFile } from './text-file.ts';
 
 const TEXT = '{\n  "zone": "Zürich"\n}\n';
 const utf16 = Buffer.from(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le');
@@ -41,4 +41,19 @@ test('text in another encoding is refused with its line, never read as other let
   expect(() => read(Buffer.from(TEXT, 'latin1'))).toThrow(
     /line 2 is no UTF-8 text: save it as UTF-8/,
   );
+});
+
+test('a file above the limit is refused, and so is a device that never ends', async () => {
+  const limit = 4 * 2 ** 20;
+  const refusal = 'it is larger than 4 MiB';
+  expect(read(Buffer.alloc(limit, ' '))).toHaveLength(limit);
+  expect(await loadSmallFile(join(folder, 'text'))).toHaveLength(limit);
+  expect(() => read(Buffer.alloc(limit + 1, '['))).toThrow(refusal);
+  expect(() => readJsonFile('/dev/zero')).toThrow(refusal);
+  await expect(loadSmallFile('/dev/zero')).rejects.toThrow(refusal);
+});
+
+test('a JSON file with a key given twice is refused with its line, however it is saved', () => {
+  read(Buffer.from('\ufeff{\r"dataDir": "a",\r"dataDir": "b"}', 'utf16le'));
+  expect(() => readJsonFile(join(folder, 'text'))).toThrow('line 3: the key "dataDir" is given');
 });

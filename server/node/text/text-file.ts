@@ -1,21 +1,61 @@
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
+import { parseJson } from '../../core/json-text.ts';
 
+const MIB = 2 ** 20;
+/** The largest files that make sense, with 4,096 terms or ledgers, take 1.5 MiB as UTF-16. */
+const TEXT_BYTES_MAX = 4 * MIB;
+const PIECE_BYTES = 65_536;
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const UTF8_MARK = Buffer.of(0xef, 0xbb, 0xbf);
 const UTF16_MARK = Buffer.of(0xff, 0xfe);
 const UTF16_SWAPPED_MARK = Buffer.of(0xfe, 0xff);
 
+/** Reads a JSON file that a person has written. Throws as `readTextFile` and `parseJson` do. */
+export function readJsonFile(path: string): unknown {
+  return parseJson(readTextFile(path));
+}
+
 /**
  * Reads a text file as people keep it, whatever program has saved it. Throws if it can't be read,
- * or is in another encoding: letters must never be guessed.
+ * is too large, or is in another encoding: letters must never be guessed.
  */
-export function readTextFile(path: string): string {
-  const bytes = plainText(readFileSync(path));
+export function readTextFile(path: string, bytesMax: number = TEXT_BYTES_MAX): string {
+  const bytes = plainText(readSmallFile(path, bytesMax));
   const line = firstLineNotUtf8(bytes);
   if (line === null) return bytes.toString('utf8');
   throw new Error(`${path}: line ${line} is no UTF-8 text: save it as UTF-8`);
+}
+
+/** Throws RangeError above the limit. A pipe or a device has no size, and is read up to there. */
+export function readSmallFile(path: string, bytesMax: number = TEXT_BYTES_MAX): Buffer {
+  const file = openSync(path, 'r');
+  try {
+    if (fstatSync(file).size > bytesMax) throw tooLarge(bytesMax);
+    const piece = Buffer.allocUnsafe(PIECE_BYTES);
+    const pieces: Buffer[] = [];
+    let length = 0;
+    for (let count = readSync(file, piece); count > 0; count = readSync(file, piece)) {
+      length += count;
+      if (length > bytesMax) throw tooLarge(bytesMax);
+      pieces.push(Buffer.from(piece.subarray(0, count)));
+    }
+    return Buffer.concat(pieces);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Does as `readSmallFile` without blocking, for files that a running server reads again. */
+export async function loadSmallFile(path: string): Promise<Buffer> {
+  const bytes = Buffer.concat(await createReadStream(path, { end: TEXT_BYTES_MAX }).toArray());
+  if (bytes.length > TEXT_BYTES_MAX) throw tooLarge(TEXT_BYTES_MAX);
+  return bytes;
+}
+
+function tooLarge(bytesMax: number): RangeError {
+  return new RangeError(`it is larger than ${bytesMax / MIB} MiB, the limit for such a file`);
 }
 
 /**

@@ -1,8 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { plainText } from '../text/text-file.ts';
+import { loadSmallFile, plainText } from '../text/text-file.ts';
 import { badCertificate, type Chain, type Pair } from './certificate.ts';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
@@ -74,9 +73,12 @@ async function readKey(file: string): Promise<KeyObject> {
 
 async function readText(file: string): Promise<string> {
   try {
-    return plainText(await readFile(file)).toString('latin1');
+    return plainText(await loadSmallFile(file)).toString('latin1');
   } catch (cause) {
-    const { code } = cause as NodeJS.ErrnoException;
-    throw badCertificate(`${file} can't be read (${code}): check its path and rights`, cause);
+    const { code, message } = cause as NodeJS.ErrnoException;
+    throw badCertificate(
+      `${file} can't be read (${code ?? message}): check its path and rights`,
+      cause,
+    );
   }
 }

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Ledger } from '../../../client/index.ts';
+import { parseJson } from '../../../server/core/json-text.ts';
 import { ledgerProblem } from '../../../server/core/registry/ledger-definition.ts';
+import { readSmallFile } from '../../../server/node/text/text-file.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 
 const U32 = z.int().min(0).max(0xffff_ffff);
@@ -104,7 +106,7 @@ export function ledgerOf({ ledgers }: Bundle, number: number): Ledger {
 
 function readText(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readSmallFile(path).toString();
   } catch (error) {
     throw noBundle(error);
   }
@@ -113,7 +115,7 @@ function readText(path: string): string {
 function parseForm(folder: string, text: string): z.infer<typeof FORM> {
   let json: unknown;
   try {
-    json = JSON.parse(text);
+    json = parseJson(text);
   } catch (error) {
     throw noBundle(error);
   }
