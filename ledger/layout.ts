@@ -141,8 +141,13 @@ export const RuleVersion = {
   accountChanges: 17,
   /** The books go over to format 13, which older servers don't open. */
   rowBlocks: 18,
+  /**
+   * Money moves as before. A server that knows these rules reads the registry's entry that makes
+   * four eyes strict (registry/access-state.ts).
+   */
+  strictFourEyes: 19,
   /** This release can apply no newer rules. */
-  last: 18,
+  last: 19,
 } as const;
 
 /**
