@@ -1,5 +1,5 @@
 import type { Day } from '../basics/dates.ts';
-import { chargeableOf, rounded } from '../interest/accrual.ts';
+import { chargeableOf, correctedOn, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
@@ -8,20 +8,28 @@ export interface Standing extends LoanBalances {
   readonly today: Day;
   readonly terms: Terms | undefined;
   readonly chargedThrough: Day;
-  /** A repayment would now be charged about this much first: the interest of the closed days since. */
+  /**
+   * The closed days since have cost about this much, with what today's corrections have changed. It
+   * is below 0 if the borrower is to be credited.
+   */
   readonly uncharged: bigint;
+  /** Principal, fees and interest together, whether it is charged or not. */
+  readonly owed: bigint;
 }
 
 export async function standingOf(loan: Loan): Promise<Standing> {
-  const { contract } = loan;
   const present = await loan.institution.present({ isFresh: true });
+  const { contract } = loan;
   const { today } = present;
   const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
   const { through, carried } = read!.charged;
   const first = Math.min(through + 1, today);
-  const parts = chargeableOf(present.terms, contract, read!.principal, first, today - 1);
+  const parts =
+    carried +
+    chargeableOf(present.terms, contract, read!.principal, first, today - 1) +
+    correctedOn(present.terms, contract, read!.principal, today);
   const terms = termsOn(present.terms, contract.product, today);
-  const uncharged =
-    first === today ? 0n : rounded(parts + carried, terms?.rounding ?? 'carry').amount;
-  return { ...balances, today, terms, chargedThrough: through, uncharged };
+  const uncharged = rounded(parts, terms?.rounding ?? 'carry').amount;
+  const owed = balances.principal + balances.fees + balances.interest + uncharged;
+  return { ...balances, today, terms, chargedThrough: through, uncharged, owed };
 }

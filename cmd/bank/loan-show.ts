@@ -31,18 +31,23 @@ export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<
     return;
   }
   const money = (minor: bigint) => moneyText(institution, minor);
-  const since = formatDay(chargedThrough + 1);
+  const unchargedNote =
+    amounts.uncharged < 0n
+      ? 'the next charge credits it'
+      : `of the closed days from ${formatDay(chargedThrough + 1)} on`;
+  const orLast = facts.dueDay > 28 ? ', or on its last' : '';
   console.log(
     [
       `borrower ${party} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
-      `  product ${facts.product}: ${facts.rate} and a margin of ${facts.margin}, ${facts.dayCount}, due on day ${facts.dueDay} of each month`,
+      `  product ${facts.product}: ${facts.rate} and a margin of ${facts.margin}, ${facts.dayCount}, due on day ${facts.dueDay} of each month${orLast}`,
       table([
         ...accounts.map(([label, minor, name]) => [
           `  ${label}`,
           money(minor),
           `account ${formatId(loan.account(name))}`,
         ]),
-        ['  interest not charged', money(amounts.uncharged), `of the closed days from ${since} on`],
+        ['  interest not charged', money(amounts.uncharged), unchargedNote],
+        ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
       ]),
     ].join('\n'),
   );
