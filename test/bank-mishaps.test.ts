@@ -306,6 +306,7 @@ it('a limit that would fill the account for credit granted is refused', async ()
 it('a closer is told its result, though later days were closed meanwhile', async () => {
   const { institution, close } = await newBank();
   const { diary } = institution;
+  await institution.fixOpening(FIRST);
   const enter = diary.enter.bind(diary);
   diary.enter = async (...entries) => {
     diary.enter = enter;

@@ -18,6 +18,7 @@ const PRODUCTS = [
   { ...TERMS, ...terms, product: i + 1 },
   { ...TERMS, ...terms, product: i + 1, from: '2024-02-03', rate: '17.3%' },
 ]);
+const NEGATIVE = { ...TERMS, product: 4, rate: '-7.5%' };
 const SEND = { draw, repayment: repay, fee: chargeFee };
 
 interface Deed<Kind = keyof typeof SEND> {
@@ -50,11 +51,11 @@ const send = (loan: Loan, { kind, amount }: Deed) =>
 
 it(`a loan with corrections ends as its twin that had all in time (seed ${seed})`, async () => {
   const random = new Random(seed);
-  const { institution, close, work, wrong } = await newBank(PRODUCTS);
+  const { institution, close, work, wrong } = await newBank([...PRODUCTS, NEGATIVE]);
   const pairs = await Promise.all(
     Array.from({ length: PAIRS }, async () => {
       const story = storyOf(random);
-      const asked = { product: 1 + random.below(3), dueDate: 1 + random.below(28), margin: 0 };
+      const asked = { product: 1 + random.below(4), dueDate: 1 + random.below(31), margin: 0 };
       const open = async (unit: number) => {
         const party = await client.partyIn(unit);
         return (await openLoan(institution, { ...asked, party, limit: 10n ** 9n })).loan;

@@ -54,9 +54,8 @@ describe('an institution', () => {
     expect((await open()).unlistedTerms).toMatchObject([{ from: FIRST + 1, rate: 7_200_000 }]);
     for (const addedTerms of [1, 0])
       expect(await open('72%')).toMatchObject({ addedTerms, unlistedTerms: [] });
-    await close(0);
-    expect(await refusal(open('720%'))).toBe('terms_differ');
     await close(1);
+    expect(await refusal(open('720%'))).toBe('terms_differ');
     expect([await institution.today(), (await standingOf(loan)).uncharged]).toEqual([
       FIRST + 2,
       3_00n,

@@ -14,14 +14,23 @@ export function formatDay(day: Day): string {
   return new Date(day * DAY_MS).toISOString().slice(0, 10);
 }
 
-/** Throws `bad_input`, with the name of the field, unless the text is a date after 1970-01-01. */
+/**
+ * Reads 2026-01-31 or 20260131. Throws `bad_input`, with the name of the field, unless the text is a
+ * date after 1970-01-01.
+ */
 export function parseDay(field: string, text: string): Day {
-  const day = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(text) / DAY_MS : Number.NaN;
-  if (day > 0 && formatDay(day) === text) return day;
+  const extended = text.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
+  const day = /^\d{4}-\d\d-\d\d$/.test(extended) ? Date.parse(extended) / DAY_MS : Number.NaN;
+  if (day > 0 && formatDay(day) === extended) return day;
   throw new BankError(
     'bad_input',
     `${field}: ${JSON.stringify(text)} is no date after 1970-01-01; write it as 2026-01-31`,
   );
+}
+
+/** Node takes most abbreviations for zones that few would expect: BST for Dhaka, CST for Chicago. */
+export function isAmbiguousZone(timeZone: string): boolean {
+  return /^(?!UTC|GMT|WET|CET|EET)[a-z]{3}$/i.test(timeZone);
 }
 
 /** The calendar shows this date in the time zone. Throws RangeError if there is no such zone. */

@@ -44,6 +44,7 @@ export async function closeDay(
     // The cut is taken after the day before was seen closed, so cuts ascend with their days.
     const balance = await takeCut([...open.keys()]);
     await inParallel([...open], INSTITUTIONS_AT_ONCE, async ([institution, first]) => {
+      await institution.fixOpening(first);
       if ((await enter(institution, first, closing.day, balance)) === 'created')
         won.add(institution);
     });
@@ -64,8 +65,8 @@ async function openDays(
 ): Promise<Map<Institution, Day>> {
   const open = new Map<Institution, Day>();
   await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    const { ledger, timeZone, firstDay } = institution;
     const today = await institution.today();
+    const { ledger, timeZone, firstDay } = institution;
     const [asked, next] = [formatDay(day), `${formatDay(today)} for ${ledger.currency}`];
     if (day > dateIn(timeZone, nowMs))
       throw new BankError(

@@ -1,8 +1,9 @@
 import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
-import { type Day, partsOf } from '../basics/dates.ts';
+import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
+import { dueDatesOn } from '../interest/accrual.ts';
 import { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { Charging } from './charging.ts';
@@ -20,8 +21,9 @@ export interface WorkedDay {
 }
 
 /** Gives the first closed day whose totals and charges are not known to be booked, or today. */
-export async function firstUnworkedDay({ diary, firstDay }: Institution): Promise<Day> {
-  return ((await diary.newest(TransferCode.worked)) ?? firstDay - 1) + 1;
+export async function firstUnworkedDay(institution: Institution): Promise<Day> {
+  const worked = await institution.diary.newest(TransferCode.worked);
+  return worked === null ? (await institution.readSetUp()).firstDay : worked + 1;
 }
 
 /**
@@ -50,7 +52,7 @@ async function workDay(
   pace: WorkPace | undefined,
 ): Promise<WorkedDay> {
   const interest = new DayInterest(present.terms, day);
-  const dueDate = partsOf(day + 1).date;
+  const dueDates = dueDatesOn(day + 1);
   const charging = new Charging(day, present, pace?.charges);
   const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
@@ -61,7 +63,7 @@ async function workDay(
       if (loan === null) continue;
       seen.loans += 1;
       interest.addLoan(loan, debitBalance(account));
-      if (loan.contract.dueDate === dueDate) due.push(loan);
+      if (dueDates.includes(loan.contract.dueDate)) due.push(loan);
     }
     await charging.add(due);
     tell(seen.loans);

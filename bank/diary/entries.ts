@@ -29,7 +29,12 @@ export interface ClosingBalance {
   readonly balance: bigint;
 }
 
+/** No file can name this product. */
+export const GUARD_PRODUCT = 0;
+
 const TEXT_BYTES = 16;
+/** A rate's sign is this bit of the day count's byte, so that earlier releases fail on it. */
+const NEGATIVE = 0x80;
 
 export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);
@@ -47,9 +52,15 @@ export function transferOf(ledger: number, { page, ...entry }: Entry): NewTransf
   };
 }
 
-export function openingEntries(firstDay: Day, timeZone: string): Entry[] {
+/** The newest of these holds. Once one is fixed, the first day can't be corrected any more. */
+export function openingEntry(firstDay: Day, isFixed: boolean): Entry {
+  const userData128 = isFixed ? 1n : 0n;
+  return { code: TransferCode.opening, page: SET_UP_PAGE, userData32: firstDay, userData128 };
+}
+
+export function timeZoneEntries(timeZone: string): Entry[] {
   const bytes = Buffer.from(timeZone);
-  const parts = Array.from({ length: Math.ceil(bytes.length / TEXT_BYTES) }, (_, i) => {
+  return Array.from({ length: Math.ceil(bytes.length / TEXT_BYTES) }, (_, i) => {
     const part = Buffer.alloc(TEXT_BYTES);
     bytes.copy(part, 0, i * TEXT_BYTES);
     return {
@@ -59,15 +70,12 @@ export function openingEntries(firstDay: Day, timeZone: string): Entry[] {
       userData128: BigInt(`0x${part.toString('hex')}`),
     };
   });
-  return [
-    { code: TransferCode.opening, page: SET_UP_PAGE, userData32: firstDay, userData128: 0n },
-    ...parts,
-  ];
 }
 
-/** `page` is the set-up page, in the order of booking. */
+/** `page` is the set-up page, in the order of booking. The newest name holds. */
 export function timeZoneOf(page: readonly Transfer[]): string {
-  const parts = page.filter(({ code }) => code === TransferCode.timeZone);
+  const all = page.filter(({ code }) => code === TransferCode.timeZone);
+  const parts = all.slice(all.findLastIndex(({ userData32 }) => userData32 === 0));
   const hex = parts.map(({ userData128 }) =>
     userData128.toString(16).padStart(2 * TEXT_BYTES, '0'),
   );
@@ -77,12 +85,12 @@ export function timeZoneOf(page: readonly Transfer[]): string {
 /** From the lowest bit on: 32 bits each for rate and product, then a byte for each other choice. */
 export function termsEntry({ product, from, rate, dayCount, rounding, repayment }: Terms): Entry {
   const bytes = [
-    DAY_COUNTS.indexOf(dayCount),
+    DAY_COUNTS.indexOf(dayCount) | (rate < 0 ? NEGATIVE : 0),
     ROUNDINGS.indexOf(rounding),
     ...repayment.map((debt) => DEBTS.indexOf(debt)),
   ];
   const choices = bytes.reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n);
-  const userData128 = (choices << 64n) | (BigInt(product) << 32n) | BigInt(rate);
+  const userData128 = (choices << 64n) | (BigInt(product) << 32n) | BigInt(Math.abs(rate));
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
 
@@ -95,11 +103,17 @@ export function termsOf({
   return {
     product: bits(32, 32),
     from,
-    rate: bits(0, 32),
-    dayCount: DAY_COUNTS[bits(64, 8)]!,
+    rate: bits(64, 8) & NEGATIVE ? -bits(0, 32) : bits(0, 32),
+    dayCount: DAY_COUNTS[bits(64, 8) & ~NEGATIVE]!,
     rounding: ROUNDINGS[bits(72, 8)]!,
     repayment: DEBTS.map((_, i) => DEBTS[bits(80 + 8 * i, 8)]!),
   };
+}
+
+/** Terms of `GUARD_PRODUCT` in which no choice is valid: an earlier release can't compute with them. */
+export function guardEntry(from: Day): Entry {
+  const userData128 = 0xff_ffff_ffffn << 64n;
+  return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
 
 /** Says that a day is closed by the cut of this epoch, which stands on the page of `cutDay`. */

@@ -21,7 +21,7 @@ const termsSchema = z.strictObject({
   product: z.int().min(1).max(U32_MAX),
   from: z.string(),
   rate: z.string(),
-  dayCount: z.enum(DAY_COUNTS),
+  dayCount: z.string().transform(dayCountName).pipe(z.enum(DAY_COUNTS)),
   rounding: z.enum(ROUNDINGS).default('carry'),
   repayment: z
     .array(z.enum(DEBTS))
@@ -70,19 +70,34 @@ export function parseCharter(json: unknown): Charter {
   return { ledger: { number: ledger, currency: name, scale }, timeZone, firstDay, terms };
 }
 
-/** Reads a yearly rate such as "8.25%" as millionths. A bare number could mean a hundred times more. */
+/**
+ * Reads a yearly rate such as "8.25%", "8,25 %" or "-0.5%" as millionths. A bare number could mean a
+ * hundred times more. "1,000%" is the only rate in range whose comma could separate thousands.
+ */
 export function parseRate(field: string, text: string): number {
-  const [, whole, decimals = ''] = /^(\d{1,4})(?:\.(\d{1,4}))? ?%$/.exec(text) ?? [];
-  const rate = Number(`${whole}${decimals.padEnd(4, '0')}`);
-  if (rate <= RATE_MAX) return rate;
+  const plain = text.normalize('NFKC').trim().replace('\u2212', '-');
+  const [, sign, whole, decimals = ''] =
+    /^([+-]?)(?!1,000 ?%)(\d{1,4})(?:[.,](\d{1,4}))? ?%$/.exec(plain) ?? [];
+  const size = Number(`${whole}${decimals.padEnd(4, '0')}`);
+  if (size <= RATE_MAX) return sign === '-' && size > 0 ? -size : size;
   throw new BankError(
     'bad_input',
-    `${field}: ${JSON.stringify(text)} is no yearly rate; write it as 8.25%, with up to four decimals, and 1000% at most`,
+    `${field}: ${JSON.stringify(text)} is no yearly rate; write it as 8.25%, with up to four decimals, from -1000% to 1000%`,
   );
 }
 
 export function formatRate(rate: number): string {
   return `${rate / 10_000}%`;
+}
+
+/** Contracts also write Act/360, Actual/365 (Fixed), ACT/365F and ACT/ACT ISDA. */
+function dayCountName(text: string): string {
+  return text
+    .normalize('NFKC')
+    .toUpperCase()
+    .replace(/[\s()]/g, '')
+    .replaceAll('ACTUAL', 'ACT')
+    .replace(/(?<=^ACT\/365)F(IXED)?$|(?<=^ACT\/ACT)ISDA$/, '');
 }
 
 function isTimeZone(timeZone: string): boolean {

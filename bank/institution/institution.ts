@@ -7,10 +7,11 @@ import {
   unitOfAccount,
 } from '../../client/index.ts';
 import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
-import type { Day } from '../basics/dates.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
-import { SET_UP_PAGE, termsOf, timeZoneOf } from '../diary/entries.ts';
+import { openingEntry, SET_UP_PAGE } from '../diary/entries.ts';
+import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
 import type { Terms } from '../interest/terms.ts';
 
 /** An institution stands so at one moment. */
@@ -26,9 +27,10 @@ export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
   readonly diary: Diary;
-  readonly firstDay: Day;
-  readonly timeZone: string;
   readonly #units: Topology['units'];
+  #setUp: SetUp;
+  /** The newest closed day that `today` has seen. */
+  #lastClosed: Day | null = null;
   #present: Present | null = null;
 
   /** Resolves with null if the ledger is no institution. */
@@ -60,8 +62,20 @@ export class Institution {
     this.ledger = ledger;
     this.diary = new Diary(client, ledger.number);
     this.#units = units;
-    this.firstDay = setUp.find(({ code }) => code === TransferCode.opening)!.userData32;
-    this.timeZone = timeZoneOf(setUp);
+    this.#setUp = setUpOf(setUp);
+  }
+
+  /** It can be corrected until a day is closed, and `today` reads it again until then. */
+  get firstDay(): Day {
+    return this.#setUp.firstDay;
+  }
+
+  get formerFirstDays(): readonly Day[] {
+    return this.#setUp.formerFirstDays;
+  }
+
+  get timeZone(): string {
+    return this.#setUp.timeZone;
   }
 
   get units(): number[] {
@@ -78,20 +92,51 @@ export class Institution {
   }
 
   async today(): Promise<Day> {
-    return ((await this.diary.newest(TransferCode.closed)) ?? this.firstDay - 1) + 1;
+    const closed = await this.diary.newest(TransferCode.closed);
+    if (this.#lastClosed === null && !this.#setUp.isFixed) await this.readSetUp();
+    if (closed === null) return this.firstDay;
+    this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
+    return closed + 1;
+  }
+
+  /** Says whether `today` has seen this day closed. */
+  hasClosed(day: Day): boolean {
+    return this.#lastClosed !== null && day >= this.firstDay && day <= this.#lastClosed;
+  }
+
+  async readSetUp(): Promise<SetUp> {
+    const read = setUpOf(await this.diary.page(SET_UP_PAGE));
+    if (read.length > this.#setUp.length) this.#setUp = read;
+    return this.#setUp;
+  }
+
+  /**
+   * Must precede the entry that closes `day`, which `today` has given. The first close and a correction
+   * of the opening compete for one id, so no day is closed under an opening that was corrected.
+   */
+  async fixOpening(day: Day): Promise<void> {
+    if (this.hasClosed(day - 1)) return;
+    const { firstDay, isFixed, nextOpening } = this.#setUp;
+    if (day === firstDay && !isFixed) {
+      await this.diary.enter(0, nextOpening, [openingEntry(day, true)]);
+      await this.readSetUp();
+    }
+    if (day === this.firstDay && this.#setUp.isFixed) return;
+    throw new BankError(
+      'day_not_next',
+      `day: ${this.ledger.currency} was corrected meanwhile, and begins on ${formatDay(this.firstDay)} in ${this.timeZone}; ask again`,
+    );
   }
 
   /** The terms of closed days are final, so they are read anew only for another day, or if asked. */
   async present({ isFresh = false } = {}): Promise<Present> {
     const today = await this.today();
     if (this.#present?.today === today && !isFresh) return this.#present;
-    const entries = (await this.diary.page(SET_UP_PAGE)).filter(
-      ({ code }) => code === TransferCode.terms,
-    );
+    const { entered } = await this.readSetUp();
     const terms = await Promise.all(
-      entries
-        .sort((a, b) => a.userData32 - b.userData32)
-        .map((entry) => this.#termsInForce(entry, today)),
+      entered
+        .toSorted((a, b) => a.terms.from - b.terms.from)
+        .map((one) => this.#termsInForce(one, today)),
     );
     this.#present = { today, terms: terms.sort((a, b) => a.from - b.from) };
     return this.#present;
@@ -103,10 +148,13 @@ export class Institution {
   }
 
   /** Terms that were entered while their day was being closed hold from the next one that was open. */
-  async #termsInForce(entry: Transfer, today: Day): Promise<Terms> {
-    const terms = termsOf(entry);
+  async #termsInForce({ terms, timestamp }: EnteredTerms, today: Day): Promise<Terms> {
     let from = Math.max(terms.from, this.firstDay);
-    while (from < today && (await this.diary.closed(from)).enteredTimestamp < entry.timestamp)
+    while (
+      from < today &&
+      this.hasClosed(from) &&
+      (await this.diary.closed(from)).enteredTimestamp < timestamp
+    )
       from += 1;
     return { ...terms, from };
   }

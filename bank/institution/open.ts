@@ -1,10 +1,11 @@
 import { AccountFlag, chain, type EvenkeelClient, isChainDone } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
-import { type Day, formatDay } from '../basics/dates.ts';
+import { OwnCode, ownAccountId } from '../basics/chart.ts';
+import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
-import { openingEntries, SET_UP_PAGE, termsEntry, termsOf } from '../diary/entries.ts';
-import type { Terms } from '../interest/terms.ts';
+import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
+import type { SetUp } from '../diary/set-up.ts';
+import { type Terms, termsOn } from '../interest/terms.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 
@@ -12,14 +13,22 @@ export interface Opened {
   readonly institution: Institution;
   /** False if the institution was there before. */
   readonly isNew: boolean;
+  /** The call has corrected these fields of an institution that was there. */
+  readonly corrected: readonly ('firstDay' | 'timeZone')[];
+  /** Terms that replace others count too. */
   readonly addedTerms: number;
+  /** The day of these was closed while they were added, so they hold from the next one that was open. */
+  readonly lateTerms: readonly Terms[];
   /** These terms of the institution are yet to begin, and the charter leaves them out. */
   readonly unlistedTerms: readonly Terms[];
 }
 
+/** A change is made anew this often if others come between its read and its booking. */
+const TRIES_MAX = 64;
+
 /**
- * Makes the ledger, its accounts and its products, or adds the terms that it lacks, and replaces those
- * that are yet to begin. The same charter again changes nothing, and completes a call that broke off.
+ * Makes the ledger, its accounts and its products, or adds the terms that it lacks, and corrects what
+ * no closed day rests on. The same charter again changes nothing, and completes a call that broke off.
  */
 export async function openInstitution(client: EvenkeelClient, charter: Charter): Promise<Opened> {
   const { ledger, firstDay, timeZone } = charter;
@@ -28,18 +37,27 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
     client,
     units.map(({ id }) => id),
   );
+  if (isAmbiguousZone(timeZone)) {
+    // An institution that an earlier release opened with an abbreviation may keep it.
+    const hasLedger = (await client.ledgers()).some(({ number }) => number === ledger.number);
+    const known = hasLedger ? await Institution.find(client, ledger, units) : null;
+    if (known?.timeZone !== timeZone)
+      throw new BankError(
+        'bad_input',
+        `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
+      );
+  }
   await client.createLedger(ledger);
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
   if (institution === null) {
     await createOwnAccounts(client, ledger.number);
-    const opening = openingEntries(firstDay, timeZone);
+    const opening = [openingEntry(firstDay, false), ...timeZoneEntries(timeZone)];
     isNew = (await new Diary(client, ledger.number).enter(0, 'the opening', opening)) === 'created';
     institution = (await Institution.find(client, ledger, units))!;
   }
-  assertSame('firstDay', formatDay(institution.firstDay), formatDay(firstDay));
-  assertSame('timeZone', institution.timeZone, timeZone);
-  return { institution, isNew, ...(await addTerms(institution, charter.terms)) };
+  const corrected = await correctOpening(institution, charter);
+  return { institution, isNew, corrected, ...(await addTerms(institution, charter.terms)) };
 }
 
 async function createOwnAccounts(client: EvenkeelClient, ledger: number): Promise<void> {
@@ -53,11 +71,39 @@ async function createOwnAccounts(client: EvenkeelClient, ledger: number): Promis
   if (!isChainDone(results)) throw refused("the institution's own accounts", results);
 }
 
+async function correctOpening(
+  institution: Institution,
+  charter: Charter,
+): Promise<Opened['corrected']> {
+  const { firstDay, timeZone } = charter;
+  if (institution.firstDay === firstDay && institution.timeZone === timeZone) return [];
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const setUp = await institution.readSetUp();
+    const today = await institution.today();
+    const fields = (['firstDay', 'timeZone'] as const).filter((one) => setUp[one] !== charter[one]);
+    if (fields.length === 0) return [];
+    const isFixed = setUp.isFixed || institution.hasClosed(today - 1);
+    if (isFixed) {
+      assertSame('firstDay', formatDay(setUp.firstDay), formatDay(firstDay));
+      // Closed days keep their cuts, so an abbreviation can still give way to the zone that was meant.
+      if (!isAmbiguousZone(setUp.timeZone)) assertSame('timeZone', setUp.timeZone, timeZone);
+      // Terms that are refused must not leave the zone corrected.
+      termsToAdd(setUp, charter.terms, today);
+    }
+    // An earlier release reads both names of the zone as one, and so closes no day by the old opening.
+    const entries = [openingEntry(firstDay, isFixed), ...timeZoneEntries(timeZone)];
+    if ((await institution.diary.enter(0, setUp.nextOpening, entries)) !== 'created') continue;
+    await institution.readSetUp();
+    return fields;
+  }
+  throw keptChanging();
+}
+
 function assertSame(field: string, holds: string, asked: string): void {
   if (holds === asked) return;
   throw new BankError(
     'institution_differs',
-    `${field}: the institution has ${holds}, and that never changes; write that in place of ${asked}`,
+    `${field}: the institution has ${holds}, which its first close has fixed; write that in place of ${asked}`,
   );
 }
 
@@ -65,39 +111,57 @@ function assertSame(field: string, holds: string, asked: string): void {
 async function addTerms(
   institution: Institution,
   asked: readonly Terms[],
-): Promise<Pick<Opened, 'addedTerms' | 'unlistedTerms'>> {
-  const { diary } = institution;
-  const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
-  for (;;) {
+): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms'>> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const today = await institution.today();
-    const entries = (await diary.page(SET_UP_PAGE))
-      .filter(({ code }) => code === TransferCode.terms)
-      .map(termsOf);
-    // A later entry for the same product and day replaces the earlier one.
-    const known = new Map(entries.map((terms) => [keyOf(terms), terms]));
-    const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
-    for (const terms of asked) known.delete(keyOf(terms));
-    const unlistedTerms = [...known.values()].filter(({ from }) => from > today);
-    const name = `terms after ${entries.length}`;
-    if (added.length === 0 || (await diary.enter(0, name, added.map(termsEntry))) === 'created')
-      return { addedTerms: added.length, unlistedTerms };
+    const setUp = await institution.readSetUp();
+    const { added, unlistedTerms } = termsToAdd(setUp, asked, today);
+    if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
+    if ((await institution.diary.enter(0, setUp.nextTerms, added.map(termsEntry))) !== 'created')
+      continue;
+    const now = await institution.present({ isFresh: true });
+    const lateTerms = added.filter(
+      (one) => one.from < now.today && !isSame(one, termsOn(now.terms, one.product, one.from)),
+    );
+    return { addedTerms: added.length, lateTerms, unlistedTerms };
   }
+  throw keptChanging();
+}
+
+/** Throws if the file would change the terms of a closed day. */
+function termsToAdd(
+  { entered }: SetUp,
+  asked: readonly Terms[],
+  today: Day,
+): { added: Terms[]; unlistedTerms: Terms[] } {
+  const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
+  // A later entry for the same product and day replaces the earlier one.
+  const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
+  const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
+  for (const terms of asked) known.delete(keyOf(terms));
+  return { added, unlistedTerms: [...known.values()].filter(({ from }) => from > today) };
 }
 
 /** `known` are the institution's terms for the same product and day. */
 function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day): boolean {
   const { product, from } = terms;
-  if (known === undefined) {
-    if (from >= today) return true;
+  if (isSame(terms, known)) return false;
+  if (from >= today) return true;
+  if (known === undefined)
     throw new BankError(
       'day_closed',
       `terms.${i}.from: ${formatDay(from)} is closed; take ${formatDay(today)} or a later day`,
     );
-  }
-  if (termsEntry(known).userData128 === termsEntry(terms).userData128) return false;
-  if (from > today) return true;
   throw new BankError(
     'terms_differ',
-    `terms.${i}: product ${product} has had other terms since ${formatDay(from)}, which never change; add new ones from a later day`,
+    `terms.${i}: product ${product} has had other terms since ${formatDay(from)}, which is closed; add new ones from ${formatDay(today)} or a later day`,
   );
+}
+
+function isSame(terms: Terms, other: Terms | undefined): boolean {
+  return other !== undefined && termsEntry(terms).userData128 === termsEntry(other).userData128;
+}
+
+function keptChanging(): BankError {
+  return new BankError('refused', 'others kept changing the institution; ask again');
 }

@@ -98,3 +98,14 @@ it('a charge ends on the day before the next due day at the latest', () => {
     day('2024-02-10'),
   ]);
 });
+
+it.each([
+  [29, '2023-02-01', '2023-02-27'],
+  [29, '2024-02-01', '2024-02-28'],
+  [28, '2024-02-01', '2024-02-27'],
+  [30, '2024-02-29', '2024-03-29'],
+  [31, '2024-03-31', '2024-04-29'],
+  [31, '2024-04-30', '2024-05-30'],
+])('with due day %i the charge from %s ends on %s', (dueDate, first, last) => {
+  expect(endOfCharge({ ...PRICING, dueDate }, day(first), day(first) + 99)).toBe(day(last));
+});

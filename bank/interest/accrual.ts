@@ -1,16 +1,18 @@
-import { type Day, partsOf } from '../basics/dates.ts';
+import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
 import { partsOfDay, YEAR_PARTS } from './day-count.ts';
 import { type Rounding, type Terms, termsOn } from './terms.ts';
 
 /** Exact interest is counted in parts, of which a minor unit has this many. Nothing is ever rounded off. */
 export const UNIT_PARTS = BigInt(YEAR_PARTS) * 1_000_000n;
 
+export const DUE_DATE_MAX = 31;
+
 /** A loan's interest rests on these, and on the terms of its product. */
 export interface Pricing {
   readonly product: number;
-  /** The loan pays this many millionths a year on top of its product's rate. */
+  /** The loan pays this many millionths a year on top of its product's rate. It may be below 0. */
   readonly margin: number;
-  /** Interest is charged on this day of each month, 1 to 28. */
+  /** Interest is charged on this day of each month, 1 to 31, or on the last day of a shorter one. */
   readonly dueDate: number;
 }
 
@@ -113,10 +115,16 @@ export function rounded(
     : { amount, carried: 0n, dropped: rest };
 }
 
+/** Loans with these due dates are due on the day. The last day of a month stands for those it lacks. */
+export function dueDatesOn(day: Day): number[] {
+  const { date } = partsOf(day);
+  return date >= 28 && partsOf(day + 1).date === 1 ? daysFrom(date, DUE_DATE_MAX) : [date];
+}
+
 /** No charge goes past a due day, so that late work is rounded as work in time would be. */
 export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
   let day = first;
-  while (day < last && partsOf(day + 1).date !== dueDate) day += 1;
+  while (day < last && !dueDatesOn(day + 1).includes(dueDate)) day += 1;
   return day;
 }
 

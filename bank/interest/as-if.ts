@@ -1,5 +1,5 @@
-import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
-import { costOfDays, type Pricing, rounded } from './accrual.ts';
+import { type Day, daysFrom } from '../basics/dates.ts';
+import { costOfDays, dueDatesOn, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
 /** A borrower has done this, or had it done, on a day. A `draw` below 0 lowers the principal alone. */
@@ -12,6 +12,7 @@ export interface LoanEvent {
 export interface Course {
   /** The principal at the end of each day, from the first one on. */
   readonly principals: readonly bigint[];
+  /** Negative interest that went to the current account counts below 0. */
   readonly paid: Readonly<Record<Debt, bigint>>;
 }
 
@@ -29,10 +30,12 @@ export function courseOf(
   let uncharged = 0n;
   const principals = daysFrom(first, last).map((day) => {
     const today = byDay.get(day) ?? [];
-    if (partsOf(day).date === pricing.dueDate || today.some(({ kind }) => kind === 'repayment')) {
+    const isDue = dueDatesOn(day).includes(pricing.dueDate);
+    if (isDue || today.some(({ kind }) => kind === 'repayment')) {
       const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
       owed.interest += charge.amount;
       uncharged = charge.carried;
+      if (owed.interest < 0n) [paid.interest, owed.interest] = [paid.interest + owed.interest, 0n];
     }
     for (const { kind, amount } of today) {
       if (kind !== 'repayment') {

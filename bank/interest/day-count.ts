@@ -7,7 +7,7 @@ export type DayCount = (typeof DAY_COUNTS)[number];
 /** A year has this many parts. It is divisible by 360, 365 and 366, so each day has a whole number. */
 export const YEAR_PARTS = 1_603_080;
 
-/** Gives the parts of a year from this day to the next. ACT/ACT is that of ISDA. */
+/** Gives the parts of a year from this day to the next. ACT/365 is Fixed, ACT/ACT that of ISDA. */
 export function partsOfDay(dayCount: DayCount, day: Day): number {
   switch (dayCount) {
     case 'ACT/360':

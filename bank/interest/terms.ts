@@ -11,7 +11,7 @@ export const DEBTS = ['fees', 'interest', 'principal'] as const;
 export type Rounding = (typeof ROUNDINGS)[number];
 export type Debt = (typeof DEBTS)[number];
 
-/** A rate is in millionths a year, so this is 1,000 %. */
+/** A rate is in millionths a year, so this is 1,000 %. It may be as far below 0. */
 export const RATE_MAX = 10_000_000;
 
 /** A product has these terms from a day on, until it gets others. */

@@ -30,6 +30,8 @@ export async function chargeThrough(
   const { institution, contract } = loan;
   let charged = atFirst;
   let count = 0;
+  // The caller may have read the open day before the first day was corrected.
+  if (charged.through < last && !institution.hasClosed(last)) await institution.diary.closed(last);
   while (charged.through < last) {
     const { first, amount, next } = chargeAfter({ loan, principal, charged }, last, terms);
     const accrued = institution.own('accrued');
@@ -93,7 +95,7 @@ function chargeAfter(
   return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }
 
-/** What was charged too much goes back to the current account, and pays the interest that is due. */
+/** Negative interest, or what was charged too much, goes to the current account and pays the interest that is due. */
 function refundOf(loan: Loan, amount: bigint): NewTransfer[] {
   const current = loan.account('current');
   return [

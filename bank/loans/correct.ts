@@ -27,9 +27,9 @@ interface Deed extends LoanEvent {
  * once, since the later repayments would have paid it.
  */
 export async function correct(loan: Loan, correction: Correction): Promise<void> {
-  const { institution, contract } = loan;
   const { kind, day, amount } = correction;
-  const today = await institution.today();
+  const today = await loan.institution.today();
+  const { contract } = loan;
   if (day < contract.firstDay || day > today) {
     const range = `${formatDay(contract.firstDay)}, when the loan began, to ${formatDay(today)}`;
     throw new BankError(
@@ -108,8 +108,10 @@ function eventOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null {
   const isOffer =
     debitAccountId === loan.institution.own('cash') && (amount === 0n || amount === userData128);
   if (!isOffer) return null;
+  // The day that a correction names may be a first day that was corrected since.
+  const named = Math.min(Math.max(userData32, loan.contract.firstDay), day);
   return {
-    day: code === TransferCode.repayment ? day : userData32,
+    day: code === TransferCode.repayment ? day : named,
     kind: code === TransferCode.backdatedDraw ? 'draw' : 'repayment',
     amount: userData128,
   };

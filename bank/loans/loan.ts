@@ -12,6 +12,7 @@ import {
 import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { GUARD_PRODUCT } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement, Pricing } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
@@ -36,11 +37,23 @@ export const ACCOUNT_OF_DEBT = {
 /** All borrowers add to the institution's accounts, whose sums end at 2^128, so none may fill them. */
 const AMOUNT_MAX = 10n ** 30n;
 
+/** This bit of `userData128` says that a loan was opened on a former first day when that day came. */
+const ON_FORMER_FIRST_DAY = 1n << 40n;
+
+/**
+ * Earlier releases would misread this pricing. Such a loan is stored under the guard's product, with
+ * which they fail, and has its real product above its margin.
+ */
+export function needsGuard({ margin, dueDate }: Pricing): boolean {
+  return margin < 0 || dueDate > 28;
+}
+
 /** A borrower's credit with one institution. A party has at most one there. */
 export class Loan {
   readonly institution: Institution;
   readonly party: bigint;
-  readonly contract: Contract;
+  readonly #stored: Contract;
+  readonly #isOnFormerFirstDay: boolean;
 
   static async load(institution: Institution, party: bigint): Promise<Loan> {
     const accountId = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal);
@@ -58,26 +71,56 @@ export class Loan {
     const party = account.id >> 64n;
     if (account.id !== borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal))
       return null;
-    return new Loan(institution, party, {
-      product: account.userData32,
-      margin: Number(account.userData64),
-      firstDay: Number(BigInt.asUintN(32, account.userData128)),
-      dueDate: Number(account.userData128 >> 32n),
-    });
+    const { userData32, userData64, userData128 } = account;
+    const contract = {
+      product: userData32 === GUARD_PRODUCT ? Number(userData64 >> 32n) : userData32,
+      margin: Number(BigInt.asIntN(32, userData64)),
+      firstDay: Number(BigInt.asUintN(32, userData128)),
+      dueDate: Number(BigInt.asUintN(8, userData128 >> 32n)),
+    };
+    return new Loan(institution, party, contract, (userData128 & ON_FORMER_FIRST_DAY) !== 0n);
   }
 
-  static userDataOf({ product, margin, firstDay, dueDate }: Contract) {
+  static userDataOf(contract: Contract, isOnFormerFirstDay = false) {
+    const { product, margin, firstDay, dueDate } = contract;
+    const isGuarded = needsGuard(contract);
     return {
-      userData32: product,
-      userData64: BigInt(margin),
-      userData128: (BigInt(dueDate) << 32n) | BigInt(firstDay),
+      userData32: isGuarded ? GUARD_PRODUCT : product,
+      userData64: (BigInt(isGuarded ? product : 0) << 32n) | BigInt.asUintN(32, BigInt(margin)),
+      userData128:
+        (isOnFormerFirstDay ? ON_FORMER_FIRST_DAY : 0n) |
+        (BigInt(dueDate) << 32n) |
+        BigInt(firstDay),
     };
   }
 
-  constructor(institution: Institution, party: bigint, contract: Contract) {
+  constructor(
+    institution: Institution,
+    party: bigint,
+    contract: Contract,
+    isOnFormerFirstDay = institution.formerFirstDays.includes(contract.firstDay) &&
+      institution.hasClosed(contract.firstDay - 1),
+  ) {
     this.institution = institution;
     this.party = party;
-    this.contract = contract;
+    this.#stored = contract;
+    this.#isOnFormerFirstDay = isOnFormerFirstDay;
+  }
+
+  /** A loan that was opened before its institution's first day was corrected begins on the new one. */
+  get contract(): Contract {
+    const { firstDay, formerFirstDays } = this.institution;
+    const hasMoved = !this.#isOnFormerFirstDay && formerFirstDays.includes(this.openedOn);
+    return hasMoved ? { ...this.#stored, firstDay } : this.#stored;
+  }
+
+  /** The loan's ids are derived from this day, which no correction of the first day changes. */
+  get openedOn(): Day {
+    return this.#stored.firstDay;
+  }
+
+  get userData(): ReturnType<typeof Loan.userDataOf> {
+    return Loan.userDataOf(this.#stored, this.#isOnFormerFirstDay);
   }
 
   account(name: keyof typeof BorrowerCode): bigint {

@@ -3,10 +3,11 @@ import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { guardEntry } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
-import type { Pricing } from '../interest/accrual.ts';
+import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
-import { assertAmount, Loan } from './loan.ts';
+import { assertAmount, Loan, needsGuard } from './loan.ts';
 
 export interface NewLoan extends Pricing {
   readonly party: bigint;
@@ -14,8 +15,6 @@ export interface NewLoan extends Pricing {
   readonly limit: bigint;
 }
 
-/** Every month has this day. */
-const DUE_DATE_MAX = 28;
 /** Higher parties belong to the ledger itself. */
 const PARTY_MAX = 2n ** 64n - 3n;
 
@@ -34,6 +33,7 @@ export async function openLoan(
       'product_unknown',
       `product: ${product} has no terms on ${formatDay(present.today)}; add some with 'evenkeel bank open'`,
     );
+  if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
   const loan = await createAccounts(
     new Loan(institution, party, { product, margin, dueDate, firstDay: present.today }),
   );
@@ -45,14 +45,14 @@ export async function openLoan(
 
 /** A loan's accounts are created as one chain. */
 export function accountsOf(loan: Loan): NewAccount[] {
-  const { institution, contract } = loan;
+  const { institution } = loan;
   const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
   return names.map((name) => ({
     id: loan.account(name),
     ledger: institution.ledger.number,
     code: BorrowerCode[name],
     flags: BORROWER_FLAGS[name],
-    ...(name === 'principal' && Loan.userDataOf(contract)),
+    ...(name === 'principal' && loan.userData),
   }));
 }
 
@@ -65,7 +65,7 @@ export function grantOf(loan: Loan, limit: bigint) {
     limit,
   );
   const once = {
-    day: loan.contract.firstDay,
+    day: loan.openedOn,
     name: `the limit of account ${loan.account('undrawn')}`,
   };
   return { once, granting };
@@ -75,13 +75,10 @@ function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
   assertAmount('limit', limit);
   if (party < 1n || party > PARTY_MAX)
     throw new BankError('bad_input', 'borrower: must be a party, 1 to 2^64-3');
-  if (!Number.isInteger(margin) || margin < 0 || margin > RATE_MAX)
-    throw new BankError('bad_input', 'margin: must be 0% to 1000%');
+  if (!Number.isInteger(margin) || Math.abs(margin) > RATE_MAX)
+    throw new BankError('bad_input', 'margin: must be -1000% to 1000%');
   if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
-    throw new BankError(
-      'bad_input',
-      `due day: must be 1 to ${DUE_DATE_MAX}, which every month has`,
-    );
+    throw new BankError('bad_input', `due day: must be 1 to ${DUE_DATE_MAX}`);
 }
 
 /** Gives the loan as the books have it, which may be from an earlier day. */

@@ -14,7 +14,7 @@ export async function nextTurn(loan: Loan): Promise<number> {
   const account = loan.account('undrawn');
   for (let page = await client.accountTransfers(account, query); ; ) {
     // Another program may use the same code.
-    const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.contract.firstDay));
+    const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.openedOn));
     if (last !== undefined) return last.userData32 + 1;
     if (page.nextPageToken === null) return 0;
     page = await client.accountTransfers(account, { ...query, pageToken: page.nextPageToken });
@@ -28,12 +28,12 @@ export async function bookInTurn(
   turn: number,
   [first, ...others]: readonly NewTransfer[],
 ): Promise<boolean> {
-  const { institution, contract } = loan;
+  const { institution } = loan;
   const account = loan.account('undrawn');
   const mark = loan.transfer(TransferCode.turn, institution.own('granted'), account, 0n);
   // A refusal for a passing reason burns an id for everybody, so all go on to the same next one.
   for (let attempt = 0; ; attempt += 1) {
-    const id = derivedId(contract.firstDay, `turn ${turn} of account ${account}`, attempt);
+    const id = derivedId(loan.openedOn, `turn ${turn} of account ${account}`, attempt);
     const transfers = [first!, { ...mark, id, userData32: turn }, ...others];
     const results = await institution.client.createTransfers(chain(transfers));
     const { status } = results[1]!;

@@ -5,6 +5,7 @@ import {
   formatRate,
   openInstitution,
   parseCharter,
+  type Terms,
 } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
@@ -21,7 +22,7 @@ export function register(program: Command): void {
     bank
       .command('open <file>')
       .description(
-        'make an institution with its accounts and products from a file of JSON, or add terms to it',
+        'make an institution with its accounts and products from a file of JSON, add terms to it, or correct it',
       ),
   ).action((file: string, flags: ConnectionFlags) => {
     const charter = readCharter(file);
@@ -50,23 +51,33 @@ async function open(
   charter: Charter,
   flags: ConnectionFlags,
 ): Promise<void> {
-  const { institution, isNew, addedTerms, ...opened } = await openInstitution(client, charter);
+  const { institution, isNew, corrected, addedTerms, ...opened } = await openInstitution(
+    client,
+    charter,
+  );
   const status = isNew ? 'created' : 'exists';
   const today = formatDay(await institution.today());
-  const unlistedTerms = opened.unlistedTerms.map((terms) => ({
+  const shown = (terms: Terms) => ({
     ...terms,
     from: formatDay(terms.from),
     rate: formatRate(terms.rate),
-  }));
+  });
+  const unlistedTerms = opened.unlistedTerms.map(shown);
+  const lateTerms = opened.lateTerms.map(shown);
   if (flags.json) {
-    console.log(
-      toJson({ ...namesOf(institution), status, addedTerms, unlistedTerms, today, ok: true }),
-    );
+    const changes = { corrected, addedTerms, lateTerms, unlistedTerms };
+    console.log(toJson({ ...namesOf(institution), status, ...changes, today, ok: true }));
     return;
   }
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  const opening = { firstDay: formatDay(charter.firstDay), timeZone: charter.timeZone };
+  for (const field of corrected) console.log(`  corrected: ${field} is now ${opening[field]}`);
+  for (const { product, from, rate } of lateTerms)
+    console.log(
+      `  too late: ${from} was closed meanwhile and keeps its terms; product ${product} has ${rate} from the next day that was open`,
+    );
   for (const { product, from, rate } of unlistedTerms)
     console.log(
       `  not in the file: product ${product} will have ${rate} from ${from}; to replace that, list other terms from that day`,

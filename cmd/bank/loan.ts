@@ -58,8 +58,16 @@ export function register(program: Command): void {
       )
       .requiredOption('--product <n>', 'the product whose terms hold')
       .requiredOption('--limit <amount>', 'how much principal the borrower may owe')
-      .option('--margin <rate>', "a yearly rate on top of the product's, such as 1.5%", '0%')
-      .option('--due-day <n>', 'interest is charged on this day of each month, 1 to 28', '1'),
+      .option(
+        '--margin <rate>',
+        "a yearly rate on top of the product's, such as 1.5% or -0.2%",
+        '0%',
+      )
+      .option(
+        '--due-day <n>',
+        'interest is charged on this day of each month, 1 to 31, or on its last',
+        '1',
+      ),
   ).action(open);
   const order = (name: string, description: string, what: string, booking: Booking) =>
     withOrder(loan.command(`${name} <borrower> <amount>`).description(description)).action(
@@ -128,7 +136,7 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   const pricing = {
     product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
     margin: parseRate('--margin', flags.margin),
-    dueDate: parseWhole('--due-day', flags.dueDay, 28, 1),
+    dueDate: parseWhole('--due-day', flags.dueDay, 31, 1),
   };
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);

@@ -1,3 +1,4 @@
+import { isAmbiguousZone } from '../../bank/basics/dates.ts';
 import type { Ledger } from '../../client/index.ts';
 import type { DateOrder, DecimalMark } from '../../tools/migrate/balances/cells.ts';
 import type { CompareOptions } from '../../tools/migrate/compare/compare.ts';
@@ -28,8 +29,6 @@ export interface Flags extends ConnectionFlags {
 }
 
 const MINUTES_PER_DAY = 1_440;
-/** Node takes other abbreviations for zones that few would expect: BST for Dhaka, CST for Chicago. */
-const PLAIN_ABBREVIATIONS = ['UTC', 'GMT', 'WET', 'CET', 'EET'];
 
 export function parseDayFlag(text: string): Day {
   const day = /^\d{4}(-?)\d\d\1\d\d$/.test(text) ? dayOfNumber(+text.replaceAll('-', '')) : null;
@@ -47,7 +46,7 @@ export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'da
     throw new MisuseError(`--day-ends takes a time such as ${forms}, got '${dayEnds}'`);
   }
   const text = `--time-zone takes a name such as Europe/Prague, or +08:00, got '${timeZone}'`;
-  if (/^[a-z]{3}$/i.test(timeZone) && !PLAIN_ABBREVIATIONS.includes(timeZone.toUpperCase()))
+  if (isAmbiguousZone(timeZone))
     throw new MisuseError(`${text}: such an abbreviation may stand for several zones`);
   try {
     return new DayEnds(timeZone, end);

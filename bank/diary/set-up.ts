@@ -1,0 +1,59 @@
+import type { Transfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import type { Terms } from '../interest/terms.ts';
+import { GUARD_PRODUCT, termsOf, timeZoneOf } from './entries.ts';
+
+export interface EnteredTerms {
+  readonly terms: Terms;
+  readonly timestamp: bigint;
+}
+
+/** The set-up page says this, with all its corrections applied. */
+export interface SetUp {
+  readonly firstDay: Day;
+  /** These first days were corrected. */
+  readonly formerFirstDays: readonly Day[];
+  /** A close has fixed the first day. Those of earlier releases did not. */
+  readonly isFixed: boolean;
+  readonly timeZone: string;
+  /** In the order of booking. */
+  readonly entered: readonly EnteredTerms[];
+  /** The page has so many entries. */
+  readonly length: number;
+  /**
+   * The next opening entry and the next terms are entered under these names. So of two changes that
+   * rest on the same reading of the page, the ledger books only the first.
+   */
+  readonly nextOpening: string;
+  readonly nextTerms: string;
+}
+
+/** `page` is in the order of booking, and must not be empty. */
+export function setUpOf(page: readonly Transfer[]): SetUp {
+  const openings: Transfer[] = [];
+  let entered: EnteredTerms[] = [];
+  for (const entry of page) {
+    if (entry.code === TransferCode.terms)
+      entered.push({ terms: termsOf(entry), timestamp: entry.timestamp });
+    if (entry.code !== TransferCode.opening) continue;
+    // Terms of the first day go back with it. If it moves forward, they are in force anyway.
+    const [was, from] = [openings.at(-1)?.userData32 ?? 0, entry.userData32];
+    if (from < was)
+      entered = entered.map((one) =>
+        one.terms.from === was ? { ...one, terms: { ...one.terms, from } } : one,
+      );
+    openings.push(entry);
+  }
+  const { userData32: firstDay, userData128 } = openings.at(-1)!;
+  return {
+    firstDay,
+    formerFirstDays: openings.map(({ userData32 }) => userData32).filter((day) => day !== firstDay),
+    isFixed: userData128 !== 0n,
+    timeZone: timeZoneOf(page),
+    entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
+    length: page.length,
+    nextOpening: `the opening after ${openings.length}`,
+    nextTerms: `terms after ${entered.length}`,
+  };
+}
