@@ -44,8 +44,15 @@ export async function readBooks(
     const charged = await Array.fromAsync(
       client.statement(loan.account('interestDue'), { code: TransferCode.charge }),
     );
-    for (const { userData32, amount } of charged)
-      charges.push(`charge,${loan.party},${formatDay(userData32)},${amount}`);
+    // A charge below 0 is one of 0, which a refund follows.
+    const amounts = charged.map(({ amount }) => amount);
+    for await (const refund of client.statement(loan.account('current'), {
+      code: TransferCode.refund,
+    }))
+      amounts[charged.findLastIndex(({ timestamp }) => timestamp < refund.timestamp)]! -=
+        refund.amount;
+    for (const [i, { userData32 }] of charged.entries())
+      charges.push(`charge,${loan.party},${formatDay(userData32)},${amounts[i]}`);
     const booked = await client.lookupTransfers(own.map(({ id }) => id));
     for (const order of own) {
       const { timestamp } = booked.find(({ id }) => id === order.id)!;
@@ -57,8 +64,10 @@ export async function readBooks(
       lines.set(order, [loan.party, formatDay(day), order.kind, order.amount, lastClosed].join());
     }
   });
+  const income = institution.own('interestIncome');
   const totals = await Array.fromAsync(
-    client.statement(institution.own('interestIncome'), { code: TransferCode.total }),
+    client.statement(income, { code: TransferCode.total }),
+    (row) => ({ ...row, amount: row.creditAccountId === income ? row.amount : -row.amount }),
   );
   return {
     orders: sent.map((order) => lines.get(order)!),

@@ -69,7 +69,9 @@ class Loan:
             interest = self.balance * price(self.product, self.row["margin"], day)
             self.uncharged += interest
             earned[self.product, day] += interest
-            if (day + DAY).day == int(self.row["due_day"]):
+            following = day + DAY
+            month_days = calendar.monthrange(following.year, following.month)[1]
+            if following.day == min(int(self.row["due_day"]), month_days):
                 self.charge()
 
     def charge(self):
@@ -80,7 +82,8 @@ class Loan:
             amount, self.uncharged = floor(self.uncharged + Fraction(1, 2)), Fraction(0)
         else:
             amount, self.uncharged = divmod(self.uncharged, 1)
-        self.interest_due += amount
+        # Negative interest pays what is due, and the rest stays on the current account.
+        self.interest_due = max(0, self.interest_due + amount)
         print(f"charge,{self.row['borrower']},{self.charged_through},{amount}")
 
     def take(self, order):

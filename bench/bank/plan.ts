@@ -19,7 +19,7 @@ export interface Order {
   readonly amount: bigint;
 }
 
-/** Gives the file of `bank open`. Two products change their rates after half of the days. */
+/** Gives the file of `bank open`. Three products change their rates after half of the days. */
 export function charterOf(days: number) {
   const from = formatDay(FIRST_DAY);
   const later = formatDay(FIRST_DAY + (days >> 1));
@@ -35,6 +35,7 @@ export function charterOf(days: number) {
       { product: 3, from, rate: '6.1234%', dayCount: 'ACT/ACT', rounding: 'carry' },
       { product: 4, from, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' },
       { product: 1, from: later, rate: '3.95%', dayCount: 'ACT/360', rounding: 'carry' },
+      { product: 3, from: later, rate: '-0.5%', dayCount: 'ACT/ACT', rounding: 'carry' },
       { product: 4, from: later, rate: '9%', dayCount: '30E/360', rounding: 'nearest' },
     ],
   };
@@ -44,8 +45,8 @@ export function contractOf(borrower: number) {
   return {
     party: BigInt(borrower + 1),
     product: 1 + drawn(`product ${borrower}`, PRODUCTS),
-    margin: 1_250 * drawn(`margin ${borrower}`, 9),
-    dueDate: 1 + ((borrower + 1) % 28),
+    margin: 1_250 * (drawn(`margin ${borrower}`, 9) - 2),
+    dueDate: 1 + ((borrower + 1) % 31),
   };
 }
 
