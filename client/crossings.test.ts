@@ -38,13 +38,19 @@ it('and decode to what they hold', () => {
         step: 'CROSSING_STEP_DECIDED',
         ageNs: '18446744073709551615',
       },
-      { step: 'CROSSING_STEP_RESERVED' },
+      { step: 'CROSSING_STEP_RESERVED', hidden: true },
     ],
     more: true,
   });
   const { crossings, more } = decodeOpenCrossings(bytes);
   expect(more).toBe(true);
   expect(crossings[0]).toEqual({ ...wide, ...narrow, step: 'decided', ageNs: 2n ** 64n - 1n });
-  expect(crossings[1]).toMatchObject({ id: 0n, ledger: 0, step: 'reserved', ageNs: 0n });
+  expect(crossings[1]).toMatchObject({
+    id: 0n,
+    ledger: 0,
+    step: 'reserved',
+    ageNs: 0n,
+    hidden: true,
+  });
   expect(decodeOpenCrossings(Buffer.alloc(0))).toEqual({ crossings: [], more: false });
 });

@@ -17,6 +17,8 @@ export interface OpenCrossing {
    */
   readonly step: 'unspecified' | 'reserved' | 'decided';
   readonly ageNs: bigint;
+  /** The caller may not read this transfer, so the amount and both account ids are given as 0. */
+  readonly hidden?: true;
 }
 
 export interface OpenCrossingsQuery {
@@ -39,10 +41,11 @@ const STEPS = ['unspecified', 'reserved', 'decided'] as const;
 
 export function decodeOpenCrossings(bytes: Uint8Array): OpenCrossings {
   const { crossings, more } = fromBinary(ListOpenCrossingsResponseSchema, bytes);
-  const shown = crossings.map((crossing) => ({
+  const shown = crossings.map(({ hidden, ...crossing }) => ({
     ...plain(crossing),
     step: STEPS[crossing.step] ?? 'unspecified',
     ageNs: crossing.ageNs,
+    ...(hidden && { hidden }),
   }));
   return { crossings: shown, more };
 }

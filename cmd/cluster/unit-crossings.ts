@@ -20,7 +20,7 @@ export async function printCrossings(flags: CrossingFlags): Promise<void> {
   await withClient(flags, async (client) => {
     const topology = await client.topology();
     const { crossings, more, silent } = await list(client, unitsOf(flags, topology), query);
-    if (flags.json) for (const crossing of crossings) console.log(toJson(crossing));
+    if (flags.json) for (const crossing of crossings) console.log(crossingJson(crossing));
     else if (crossings.length > 0 || silent.length === 0)
       console.log(crossingTable(topology.ledgers, crossings));
     if (more)
@@ -44,6 +44,12 @@ export function unitsOf(
   return units.map(({ id }) => id);
 }
 
+/** A script must not take what is hidden for an amount of 0. */
+export function crossingJson(crossing: OpenCrossing): string {
+  const unknown = { debitAccountId: null, creditAccountId: null, amount: null };
+  return toJson({ ...crossing, ...(crossing.hidden && unknown) });
+}
+
 export function crossingTable(
   ledgers: readonly Ledger[],
   crossings: readonly OpenCrossing[],
@@ -54,10 +60,10 @@ export function crossingTable(
     `${crossing.homeUnitId}`,
     `${crossing.farUnitId}`,
     crossing.step === 'decided' ? 'to be completed' : `waits for unit ${crossing.farUnitId}`,
-    amountText({ ledgers }, crossing.ledger, crossing.amount),
+    crossing.hidden ? 'hidden' : amountText({ ledgers }, crossing.ledger, crossing.amount),
     formatId(crossing.id),
-    formatId(crossing.debitAccountId),
-    formatId(crossing.creditAccountId),
+    crossing.hidden ? 'hidden' : formatId(crossing.debitAccountId),
+    crossing.hidden ? 'hidden' : formatId(crossing.creditAccountId),
   ]);
   const header = [
     'age',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { OpenCrossing, Topology, TopologyUnit } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { crossingQueryOf, crossingTable, unitsOf } from './unit-crossings.ts';
+import { crossingJson, crossingQueryOf, crossingTable, unitsOf } from './unit-crossings.ts';
 import { unitRows, unitTable } from './unit-list.ts';
 
 const SERVERS = ['hz1', 'hz2', 'sh1'].map((zone, i) => ({
@@ -93,6 +93,22 @@ age     from  to  step              amount        transfer  debit account  credi
 0.0 s   1     2   to be completed   125000        78        1              0x10000000000000000
 `);
     expect(crossingTable(ledgers, [])).toBe('no such crossing is open');
+  });
+
+  it('do not show what is hidden as 0', () => {
+    const hidden = {
+      ...crossing,
+      amount: 0n,
+      debitAccountId: 0n,
+      creditAccountId: 0n,
+      hidden: true,
+    } as const;
+    expect(crossingTable([], [hidden])).toMatch(/hidden +77 +hidden +hidden$/);
+    expect(JSON.parse(crossingJson(hidden))).toMatchObject({
+      amount: null,
+      debitAccountId: null,
+      hidden: true,
+    });
   });
 
   it('are asked for by age, number and unit', () => {

@@ -24,7 +24,7 @@ export function Crossings(props: Props): Markup {
   const [round, setRound] = useState(0);
   return section(
     'Money on its way between units',
-    hidden(props.session, 'Amounts on their way are', 'operator') ?? [
+    hidden(props.session, 'Transfers on their way are', 'operator') ?? [
       html`<div class="row">
         <p class="quiet">A transfer between two units is reserved in the first until the second has decided.</p>
         <button type="button" onClick=${() => setRound(round + 1)}>List them now</button>
@@ -64,7 +64,8 @@ function List({ session, units }: Props): Markup {
     {
       name: 'Amount',
       isNumber: true,
-      cell: (row) => format.money(numberOf(row.amount), ledgers.of(row.ledger)),
+      cell: (row) =>
+        row.hidden ? 'hidden' : format.money(numberOf(row.amount), ledgers.of(row.ledger)),
     },
     {
       name: 'Waits for',
@@ -73,13 +74,16 @@ function List({ session, units }: Props): Markup {
     },
   ];
   return shown(loaded, ({ rows, atMs, isPart }) => {
-    const sums = [...Map.groupBy(rows, ({ ledger }) => ledger)].map(([ledger, own]) =>
+    const readable = rows.filter((row) => !row.hidden);
+    const sums = [...Map.groupBy(readable, ({ ledger }) => ledger)].map(([ledger, own]) =>
       format.money(
         own.reduce((sum, { amount }) => sum + numberOf(amount), 0n),
         ledgers.of(ledger),
       ),
     );
-    const what = rows.length === 0 ? 'nothing was' : `${sums.join(' and ')} were`;
+    const unread = rows.length - readable.length;
+    const parts = unread === 0 ? sums : [...sums, `amounts that you may not read (${unread})`];
+    const what = rows.length === 0 ? 'nothing was' : `${parts.join(' and ')} were`;
     const rest = isPart ? " There is more: 'evenkeel unit crossings' lists all of a unit." : '';
     return [
       html`<p role="status">${`At ${format.clock(atMs)}, ${what} on the way.${rest}`}</p>`,

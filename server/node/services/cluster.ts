@@ -42,17 +42,22 @@ export function clusterHandlers(deps: ServiceDeps) {
     ListLedgers: methodHandler(method.listLedgers, onDefect, (_, reply) =>
       ledgers.list((error, all) => reply(error, () => ({ ledgers: all.map(infoOf) }))),
     ),
-    ListOpenCrossings: methodHandler(method.listOpenCrossings, onDefect, (request, reply) => {
-      const limit = request.limit || CROSSINGS_LISTED_MAX;
-      if (limit > CROSSINGS_LISTED_MAX) {
-        throw invalid(`limit: ${limit}, at most ${CROSSINGS_LISTED_MAX}`);
-      }
-      // One crossing more than is given tells whether there are more.
-      const query = { unit: request.unitId, minAgeMs: request.minAgeMs, limit: limit + 1 };
-      return gateway.openCrossings(query, (error, rows) =>
-        reply(error, () => openCrossingsPage(rows, limit)),
-      );
-    }),
+    ListOpenCrossings: methodHandler(
+      method.listOpenCrossings,
+      onDefect,
+      (request, reply, caller) => {
+        const limit = request.limit || CROSSINGS_LISTED_MAX;
+        if (limit > CROSSINGS_LISTED_MAX) {
+          throw invalid(`limit: ${limit}, at most ${CROSSINGS_LISTED_MAX}`);
+        }
+        // One crossing more than is given tells whether there are more.
+        const query = { unit: request.unitId, minAgeMs: request.minAgeMs, limit: limit + 1 };
+        const rights = caller.rights();
+        return gateway.openCrossings(query, (error, rows) =>
+          reply(error, () => openCrossingsPage(rows, limit, rights, access.isInside)),
+        );
+      },
+    ),
     GetTrialBalance: methodHandler(method.getTrialBalance, onDefect, (request, reply) => {
       const { epoch, limit, pageToken, ledger } = request;
       const query = trialBalanceQuery(epoch, limit, pageToken, ledger);

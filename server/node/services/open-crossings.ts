@@ -5,6 +5,9 @@ import {
   CrossingStep,
   type ListOpenCrossingsResponseSchema,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { ALL_LEDGERS } from '../../core/access/grant.ts';
+import type { Rights } from '../../core/access/rights.ts';
+import type { IsInside } from '../../core/access/scope.ts';
 import { bytesAt } from '../../core/codec/values.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts';
 
@@ -12,17 +15,22 @@ import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts'
 export function openCrossingsPage(
   rows: Uint32Array,
   limit: number,
+  rights: Rights,
+  isInside: IsInside,
 ): MessageInitShape<typeof ListOpenCrossingsResponseSchema> {
   const count = rows.length / CROSSING_WORDS;
   const crossings = Array.from({ length: Math.min(limit, count) }, (_, index) => {
     const at = index * CROSSING_WORDS;
     const record = at + CrossingWord.record;
     const isDecided = rows[at + CrossingWord.isDecided] === 1;
-    return {
-      id: bytesAt(rows, record + TransferWord.id),
+    const booked = {
       debitAccountId: bytesAt(rows, record + TransferWord.debitAccountId),
       creditAccountId: bytesAt(rows, record + TransferWord.creditAccountId),
       amount: bytesAt(rows, record + TransferWord.amount),
+    };
+    return {
+      id: bytesAt(rows, record + TransferWord.id),
+      ...(mayRead(rows, record, rights, isInside) ? booked : { hidden: true }),
       ledger: rows[record + TransferWord.ledger]!,
       homeUnitId: rows[at + CrossingWord.homeUnit]!,
       farUnitId: rows[at + CrossingWord.farUnit]!,
@@ -31,4 +39,20 @@ export function openCrossingsPage(
     };
   });
   return { crossings, more: count > limit };
+}
+
+/**
+ * Only this server's replicas are asked for an account's code. Crossings are listed when a unit
+ * doesn't answer, so the list must not wait for another unit.
+ */
+function mayRead(rows: Uint32Array, record: number, rights: Rights, isInside: IsInside): boolean {
+  const ledgers = [ALL_LEDGERS, rows[record + TransferWord.ledger]!];
+  const readsLedger = rights.grants.some(
+    ({ role, ledger, codes }) =>
+      role === 'reader' && ledgers.includes(ledger) && codes.length === 0,
+  );
+  if (readsLedger || rights.roles.has('auditor')) return true;
+  return [TransferWord.debitAccountId, TransferWord.creditAccountId].some(
+    (side) => isInside(rights.reads, rows, record + side) === true,
+  );
 }
