@@ -45,11 +45,35 @@ export interface Identity {
 export interface Grants {
   readonly inForce: boolean;
   readonly fourEyes: boolean;
+  /**
+   * Four eyes cover every grant and revoke, and changes of the layout. That begins once all servers
+   * know rules 19.
+   */
+  readonly fourEyesStrict?: boolean;
   /** Grants ascend by name, role and ledger. */
   readonly grants: readonly Grant[];
   /** The configuration of the answering server names these. */
   readonly configuredAdministrators: readonly string[];
   readonly waiting: readonly WaitingRequest[];
+}
+
+export interface Approved {
+  /** Tells people what was done. */
+  readonly text: string;
+  /** The cluster goes on working on this after the answer. `topology` shows how far it is. */
+  readonly change?: ApprovedChange | undefined;
+}
+
+/** At most one of the fields is neither 0 nor empty. */
+export interface ApprovedChange {
+  readonly addedServerId: number;
+  readonly removedServerIds: readonly number[];
+  /** These units are to live on these servers. Some may be there already. */
+  readonly moves: readonly { readonly unitId: number; readonly toServerIds: readonly number[] }[];
+  /** These servers are to hold every unit. */
+  readonly keepers: readonly number[];
+  /** Commits are to outlive the loss of a `zone`, or of a `city`. */
+  readonly survives: string;
 }
 
 /** A change that waits for a second person. */

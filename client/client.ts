@@ -26,7 +26,7 @@ import {
   type Outcome,
   type RightsChange,
 } from './access.ts';
-import type { Grants, Identity, NewGrant } from './access-types.ts';
+import type { Approved, Grants, Identity, NewGrant } from './access-types.ts';
 import { Calls } from './calls.ts';
 import {
   encodeAddServer,
@@ -599,7 +599,8 @@ export class EvenkeelClient {
 
   /**
    * Puts rights in force, for good. `keepLocal` grants all roles to `local`. With `fourEyes` a
-   * second person must approve changes of servers, audit keys, operators and administrators.
+   * second person must approve every grant and revoke, and changes of servers, of audit keys, of
+   * where units live and of what commits survive.
    * Rejects with `failed_precondition` and the reason while a server is not ready.
    */
   enableRights(
@@ -609,8 +610,8 @@ export class EvenkeelClient {
     return this.#changeRights(Access.method.enableRights, how, options);
   }
 
-  /** Carries out a waiting request of somebody else. `text` tells people what was done. */
-  approve(number: number, options: CallOptions = {}): Promise<{ readonly text: string }> {
+  /** Carries out a waiting request of somebody else. */
+  approve(number: number, options: CallOptions = {}): Promise<Approved> {
     return this.#changeRights(Access.method.approve, { number }, options);
   }
 

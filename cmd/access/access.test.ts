@@ -116,3 +116,37 @@ it('lets a second person decide under four eyes', async () => {
   expect(await as('guest', 'access list')).toContain('request 2 of cert:olga waits until');
   expect(await as('guest', 'access reject 2')).toContain('request 2 is dropped');
 });
+
+it('gives one administrator neither the books nor the right to book under four eyes', async () => {
+  for (const role of ['auditor', 'writer'])
+    expect(await as('root', `access grant cert:root ${role}`)).toContain(failed('approval_needed'));
+  expect(await as('root', 'backup @copy')).toContain(failed('permission_denied'));
+  expect(await as('root', 'account create 9 --ledger EUR --code 1')).toContain(
+    failed('permission_denied'),
+  );
+  expect(await as('root', 'access revoke token:alice auditor')).toContain(
+    failed('approval_needed'),
+  );
+  await as('bob', 'access approve 4');
+  expect(await as('root', 'account create 9 --ledger EUR --code 1')).toBe('account 9: created');
+  expect(await as('alice', 'access log --who cert:bob')).toContain(
+    'request 4 of cert:root: grant writer to cert:root in all ledgers',
+  );
+});
+
+it('waits for an approved change as the command that asked would have', async () => {
+  expect(await as('olga', 'survive zone')).toContain(failed('approval_needed'));
+  expect(await as('guest', 'access approve 6')).toContain('all units have gone over');
+  await as(
+    'olga',
+    'member add 2 --zone z1 --address 127.0.0.1:1 --peer-address 127.0.0.1:2 --cert-name b',
+  );
+  // Server 2 never starts.
+  expect(await as('guest', 'access approve 7 --timeout 1')).toMatch(
+    /"timeout".*server 2 catches up|server 2 catches up.*"timeout"/,
+  );
+  expect(await as('olga', 'member remove 2')).toContain(failed('approval_needed'));
+  expect(await as('guest', 'access approve 8')).toContain(
+    'server 2 is a member no more: stop it, and',
+  );
+});

@@ -1,13 +1,12 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList, type ListFlags } from '../options/list.ts';
+import { register as approveAndReject } from './decide.ts';
 import { register as grantAndRevoke } from './grant.ts';
-import { U32_MAX } from './grant-flags.ts';
-import { grantsText, identityText, inForceText } from './grant-text.ts';
+import { gapLines, grantsText, identityText, inForceText } from './grant-text.ts';
 import { register as log } from './log.ts';
 
 interface EnableFlags extends ConnectionFlags {
@@ -31,15 +30,10 @@ export function register(program: Command): void {
       .option('--keep-local', "grant all roles to plaintext callers on the servers' machines")
       .option(
         '--four-eyes',
-        'changes of servers, audit keys, operators and administrators need two people, for good',
+        'changes of rights, servers, copies and audit keys need two people, for good',
       ),
   ).action((flags: EnableFlags) => withClient(flags, (client) => enable(client, flags)));
-  withConnection(
-    access.command('approve <number>').description("carry out somebody else's request"),
-  ).action((number: string, flags: ConnectionFlags) => decide('approve', number, flags));
-  withConnection(access.command('reject <number>').description('drop a request that waits')).action(
-    (number: string, flags: ConnectionFlags) => decide('reject', number, flags),
-  );
+  approveAndReject(access);
   log(access);
 }
 
@@ -59,14 +53,8 @@ async function whoami(client: EvenkeelClient, flags: ConnectionFlags): Promise<v
 async function enable(client: EvenkeelClient, flags: EnableFlags): Promise<void> {
   const { keepLocal = false, fourEyes = false } = flags;
   const { changed } = await client.enableRights({ keepLocal, fourEyes });
-  report(flags, { changed, ok: true }, `${inForceText(fourEyes)}${changed ? '' : ', as before'}`);
-}
-
-function decide(how: 'approve' | 'reject', given: string, flags: ConnectionFlags): Promise<void> {
-  const number = parseWhole('number', given, U32_MAX, 1);
-  return withClient(flags, async (client) => {
-    const { text } = await client[how](number);
-    const outcome = how === 'approve' ? 'carried out' : 'dropped';
-    report(flags, { number, text, ok: true }, `request ${number} is ${outcome}: ${text}`);
-  });
+  // Whoever has just put rights in force may have no role that reads them.
+  const all = fourEyes ? await client.grants().catch(() => null) : null;
+  const text = `${inForceText(fourEyes)}${changed ? '' : ', as before'}`;
+  report(flags, { changed, ok: true }, [text, ...(all === null ? [] : gapLines(all))].join('\n'));
 }

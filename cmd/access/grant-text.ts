@@ -35,8 +35,17 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
     all.grants.length === 0 ? 'there are no grants' : grantTable(all.grants, ledgers),
     `administrators by this server's configuration: ${all.configuredAdministrators.join(', ') || 'none'}`,
     all.inForce ? inForceText(all.fourEyes) : NOT_IN_FORCE,
+    ...gapLines(all),
     ...waiting,
   ].join('\n');
+}
+
+/** Warns while four eyes hold back less than they will after an upgrade. */
+export function gapLines({ fourEyes, fourEyesStrict }: Grants): string[] {
+  if (!fourEyes || fourEyesStrict === true) return [];
+  return [
+    'until all servers are up and know rules 19, one person can still grant reader, writer and auditor, move units and change what commits survive',
+  ];
 }
 
 export function inForceText(fourEyes: boolean): string {

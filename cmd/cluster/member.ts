@@ -64,6 +64,16 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
   const { zone, address, peerAddress, certName } = flags;
   if (certName !== undefined) await checkAllKnowCertNames(client, flags);
   await client.addServer({ id, zone, address, peerAddress, certName });
+  const { voting, standsByIn, text } = await followAddition(client, id, flags);
+  report(flags, { added: id, zone, voting, standsByIn, serverId: id }, text);
+}
+
+/** Waits until a server that was added has caught up, and tells what it holds. */
+export async function followAddition(
+  client: EvenkeelClient,
+  id: number,
+  flags: ChangeFlags,
+): Promise<{ voting: boolean; standsByIn: number; text: string }> {
   const look = await watchCluster(client, flags, `server ${id} catches up`, (now) =>
     unitsBehind(now, id),
   );
@@ -78,11 +88,8 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
     lacks === 0
       ? ''
       : `; it holds ${units.length - lacks} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
-  report(
-    flags,
-    { added: id, zone, voting: lacks < units.length, standsByIn, serverId: id },
-    `server ${id} is a member${followsText}${lacksText}`,
-  );
+  const text = `server ${id} is a member${followsText}${lacksText}`;
+  return { voting: lacks < units.length, standsByIn, text };
 }
 
 /** A server of the first release would write the entry without the name, and the id be spent. */
@@ -121,8 +128,17 @@ async function remove(
   flags: RemoveFlags,
 ): Promise<void> {
   const ids = idTexts.map((text) => parseServerId('id', text));
-  const who = `server ${ids.join(', ')}`;
   await client.removeServers(ids, { acceptRisk: flags.acceptRisk === true });
+  report(flags, { removed: ids, serverIds: ids }, await followRemoval(client, ids, flags));
+}
+
+/** Waits until no unit needs the removed servers, and tells when they may be stopped. */
+export async function followRemoval(
+  client: EvenkeelClient,
+  ids: readonly number[],
+  flags: ChangeFlags,
+): Promise<string> {
+  const who = `server ${ids.join(', ')}`;
   const last = await watchCluster(client, flags, `${who} leaves`, (look) =>
     unitsLeft(look, 'with it, or without a copy in its place', (unit) => {
       const { latest, holders, isPlaced } = unit;
@@ -132,11 +148,7 @@ async function remove(
     }),
   );
   const when = last === null ? " once 'evenkeel unit list' shows it in no unit" : '';
-  report(
-    flags,
-    { removed: ids, serverIds: ids },
-    `${who} is a member no more: stop it${when}, and keep its id unused`,
-  );
+  return `${who} is a member no more: stop it${when}, and keep its id unused`;
 }
 
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {

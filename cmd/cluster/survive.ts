@@ -10,7 +10,7 @@ import {
   withChange,
 } from './change.ts';
 import { layoutReport, ruleText } from './layout-text.ts';
-import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
+import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 export function register(program: Command): void {
   const loss = new Argument('[loss]', 'without it the present rule is shown');
@@ -29,7 +29,18 @@ export function register(program: Command): void {
 
 async function change(client: EvenkeelClient, survives: Survives, flags: ChangeFlags) {
   await client.survive(survives);
-  const last = await watchCluster(client, flags, `units go over to survive ${survives}`, (look) =>
+  const last = await followRule(client, survives, flags);
+  if (last !== null) show(last.views, flags);
+  else report(flags, { survives }, `the units go over: 'evenkeel survive' shows how many have`);
+}
+
+/** Waits until all units commit by the new rule. Gives null if it was told not to wait. */
+export function followRule(
+  client: EvenkeelClient,
+  survives: string,
+  flags: ChangeFlags,
+): Promise<Look | null> {
+  return watchCluster(client, flags, `units go over to survive ${survives}`, (look) =>
     unitsLeft(
       look,
       'are left',
@@ -39,8 +50,6 @@ async function change(client: EvenkeelClient, survives: Survives, flags: ChangeF
         !isSettledIn(look, unit),
     ),
   );
-  if (last !== null) show(last.views, flags);
-  else report(flags, { survives }, `the units go over: 'evenkeel survive' shows how many have`);
 }
 
 function show(views: readonly Topology[], flags: ChangeFlags): void {

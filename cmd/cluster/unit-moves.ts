@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { EvenkeelClient, LayoutPlan } from '../../client/index.ts';
+import type { ApprovedChange, EvenkeelClient, LayoutPlan } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
@@ -114,19 +114,28 @@ function balance(flags: BalanceFlags): Promise<void> {
 
 function keepers(one: string, other: string, flags: ChangeFlags): Promise<void> {
   const ids = [one, other].map((text) => parseServerId('server', text));
-  const who = `servers ${ids.join(' and ')}`;
   return changingLayout(flags, async (client) => {
     await client.setKeepers(ids);
-    const seen = await watchCluster(client, flags, `${who} get all units`, (look) =>
-      unitsLeft(
-        look,
-        'are missing',
-        (unit) => !isSettledIn(look, unit) || ids.some((id) => !unit.level.includes(id)),
-      ),
-    );
-    const done = seen !== null;
-    report(flags, { keepers: ids, done }, `${who} ${done ? 'hold' : 'are getting'} every unit`);
+    const text = await followKeepers(client, ids, flags);
+    report(flags, { keepers: ids, done: flags.background !== true }, text);
   });
+}
+
+/** Waits until the keepers have every unit, and gives a line that says so. */
+export async function followKeepers(
+  client: EvenkeelClient,
+  ids: readonly number[],
+  flags: ChangeFlags,
+): Promise<string> {
+  const who = `servers ${ids.join(' and ')}`;
+  const seen = await watchCluster(client, flags, `${who} get all units`, (look) =>
+    unitsLeft(
+      look,
+      'are missing',
+      (unit) => !isSettledIn(look, unit) || ids.some((id) => !unit.level.includes(id)),
+    ),
+  );
+  return `${who} ${seen === null ? 'are getting' : 'hold'} every unit`;
 }
 
 /** Waits until these units have their servers. Gives false if it was told not to wait. */
@@ -142,7 +151,7 @@ async function follow(
 }
 
 /** Makes the condition to wait for. It throws if a later decision has sent a unit elsewhere. */
-export function movesLeft({ moves }: LayoutPlan, unitIds: readonly number[]) {
+export function movesLeft({ moves }: LayoutPlan | ApprovedChange, unitIds: readonly number[]) {
   const goals = new Map(moves.map(({ unitId, toServerIds }) => [unitId, toServerIds]));
   // The servers that answer may not have heard of the decision yet.
   const seen = new Set<number>();

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { isMember } from '../../consensus/membership.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
+import { unlimitedGrant } from '../../server/core/access/grant.ts';
+import type { AccessChange } from '../../server/core/registry/access-change.ts';
 import { RELEASE } from '../../server/core/release.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import { settled } from '../check/settle.ts';
@@ -68,6 +70,44 @@ class Cluster {
 }
 
 const refused = expect.objectContaining({ code: 'release_too_old' });
+
+describe('four eyes become strict', () => {
+  const grant = (name: string) =>
+    ({ change: 'grant', ...unlimitedGrant(name, 'auditor'), ledgers: [] }) as const;
+  const enable = { change: 'enable', keepLocal: false, fourEyes: true } as const;
+
+  function ask(cluster: Cluster, change: AccessChange): string {
+    const request = { id: JSON.stringify(change), by: 'cert:ann', atMs: 0, change };
+    let answer = '';
+    cluster.world.host(1).server!.changes.changeAccess(request, (error, outcome) => {
+      answer = error?.code ?? outcome!.outcome;
+    });
+    cluster.until('an answer', () => answer !== '');
+    return answer;
+  }
+
+  it('at once where all servers are new', () => {
+    const cluster = new Cluster([]);
+    expect([ask(cluster, enable), ask(cluster, grant('cert:a'))]).toEqual(['done', 'waits']);
+  });
+
+  it('by themselves when the last server is upgraded, and earlier grants replay as they were', () => {
+    const cluster = new Cluster([3]);
+    const states = () => cluster.world.hosts.map(({ server }) => server!.registry.access);
+    cluster.load.stop();
+    expect([ask(cluster, enable), ask(cluster, grant('cert:a'))]).toEqual(['done', 'done']);
+    // A server that is down may come back as the older release.
+    cluster.world.kill(3);
+    cluster.runFor(3);
+    expect(ask(cluster, grant('cert:b'))).toBe('done');
+    cluster.restartAs(3, RELEASE);
+    cluster.until('strict four eyes', () => states().every(({ isStrict }) => isStrict));
+    expect(states()[2]!.grants.map(({ name }) => name)).toEqual(['cert:a', 'cert:b']);
+    cluster.world.kill(3);
+    cluster.runFor(3);
+    expect(ask(cluster, grant('cert:c'))).toBe('waits');
+  });
+});
 
 describe('units go over to newer rules', () => {
   it('once all who replicate them know these, and not while one is old', () => {

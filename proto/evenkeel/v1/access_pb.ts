@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/access.proto.
  */
 export const file_evenkeel_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QirgEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QiWwoOV2FpdGluZ1JlcXVlc3QSDgoGbnVtYmVyGAEgASgNEgwKBHRleHQYAiABKAkSEAoIYXNrZWRfYnkYAyABKAkSGQoRZXhwaXJlc190aW1lc3RhbXAYBCABKAYisgEKEEdyYW50Um9sZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIlCgRyb2xlGAIgASgOMhcuZXZlbmtlZWwudjEuQWNjZXNzUm9sZRIPCgdsZWRnZXJzGAMgAygNEiUKBWNvZGVzGAQgAygLMhYuZXZlbmtlZWwudjEuQ29kZVJhbmdlEhwKFHRyYW5zZmVyc19wZXJfc2Vjb25kGAUgASgNEhMKC2Nvbm5lY3Rpb25zGAYgASgNIiQKEUdyYW50Um9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiWQoRUmV2b2tlUm9sZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIlCgRyb2xlGAIgASgOMhcuZXZlbmtlZWwudjEuQWNjZXNzUm9sZRIPCgdsZWRnZXJzGAMgAygNIiUKElJldm9rZVJvbGVSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIjwKE0VuYWJsZVJpZ2h0c1JlcXVlc3QSEgoKa2VlcF9sb2NhbBgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgiJwoURW5hYmxlUmlnaHRzUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCIgCg5BcHByb3ZlUmVxdWVzdBIOCgZudW1iZXIYASABKA0iHwoPQXBwcm92ZVJlc3BvbnNlEgwKBHRleHQYASABKAkiHwoNUmVqZWN0UmVxdWVzdBIOCgZudW1iZXIYASABKA0iHgoOUmVqZWN0UmVzcG9uc2USDAoEdGV4dBgBIAEoCSIVChNHZXRSZWFkaW5lc3NSZXF1ZXN0ImsKFEdldFJlYWRpbmVzc1Jlc3BvbnNlEhEKCXNlcnZlcl9pZBgBIAEoDRIoCiBzcGVha3NfcGxhaW50ZXh0X2JleW9uZF9sb29wYmFjaxgCIAEoCBIWCg5hZG1pbmlzdHJhdG9ycxgDIAMoCSqrAQoKQWNjZXNzUm9sZRIbChdBQ0NFU1NfUk9MRV9VTlNQRUNJRklFRBAAEhYKEkFDQ0VTU19ST0xFX1JFQURFUhABEhYKEkFDQ0VTU19ST0xFX1dSSVRFUhACEhgKFEFDQ0VTU19ST0xFX09QRVJBVE9SEAMSFwoTQUNDRVNTX1JPTEVfQVVESVRPUhAEEh0KGUFDQ0VTU19ST0xFX0FETUlOSVNUUkFUT1IQBTLoBAoGQWNjZXNzEkEKBldob0FtSRIaLmV2ZW5rZWVsLnYxLldob0FtSVJlcXVlc3QaGy5ldmVua2VlbC52MS5XaG9BbUlSZXNwb25zZRJNCgpMaXN0R3JhbnRzEh4uZXZlbmtlZWwudjEuTGlzdEdyYW50c1JlcXVlc3QaHy5ldmVua2VlbC52MS5MaXN0R3JhbnRzUmVzcG9uc2USSgoJR3JhbnRSb2xlEh0uZXZlbmtlZWwudjEuR3JhbnRSb2xlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlc3BvbnNlEk0KClJldm9rZVJvbGUSHi5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJldm9rZVJvbGVSZXNwb25zZRJTCgxFbmFibGVSaWdodHMSIC5ldmVua2VlbC52MS5FbmFibGVSaWdodHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVzcG9uc2USRAoHQXBwcm92ZRIbLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQXBwcm92ZVJlc3BvbnNlEkEKBlJlamVjdBIaLmV2ZW5rZWVsLnYxLlJlamVjdFJlcXVlc3QaGy5ldmVua2VlbC52MS5SZWplY3RSZXNwb25zZRJTCgxHZXRSZWFkaW5lc3MSIC5ldmVua2VlbC52MS5HZXRSZWFkaW5lc3NSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVzcG9uc2VCNAoLZXZlbmtlZWwudjFCC0FjY2Vzc1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QiyAEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QSGAoQZm91cl9leWVzX3N0cmljdBgGIAEoCCJbCg5XYWl0aW5nUmVxdWVzdBIOCgZudW1iZXIYASABKA0SDAoEdGV4dBgCIAEoCRIQCghhc2tlZF9ieRgDIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgEIAEoBiKyAQoQR3JhbnRSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0SJQoFY29kZXMYBCADKAsyFi5ldmVua2VlbC52MS5Db2RlUmFuZ2USHAoUdHJhbnNmZXJzX3Blcl9zZWNvbmQYBSABKA0SEwoLY29ubmVjdGlvbnMYBiABKA0iJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiPAoTRW5hYmxlUmlnaHRzUmVxdWVzdBISCgprZWVwX2xvY2FsGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCCInChRFbmFibGVSaWdodHNSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIiAKDkFwcHJvdmVSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSJMCg9BcHByb3ZlUmVzcG9uc2USDAoEdGV4dBgBIAEoCRIrCgZjaGFuZ2UYAiABKAsyGy5ldmVua2VlbC52MS5BcHByb3ZlZENoYW5nZSKOAQoOQXBwcm92ZWRDaGFuZ2USFwoPYWRkZWRfc2VydmVyX2lkGAEgASgNEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDRIkCgVtb3ZlcxgDIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRHb2FsEg8KB2tlZXBlcnMYBCADKA0SEAoIc3Vydml2ZXMYBSABKAkiMgoIVW5pdEdvYWwSDwoHdW5pdF9pZBgBIAEoDRIVCg10b19zZXJ2ZXJfaWRzGAIgAygNIh8KDVJlamVjdFJlcXVlc3QSDgoGbnVtYmVyGAEgASgNIh4KDlJlamVjdFJlc3BvbnNlEgwKBHRleHQYASABKAkiFQoTR2V0UmVhZGluZXNzUmVxdWVzdCJrChRHZXRSZWFkaW5lc3NSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKAogc3BlYWtzX3BsYWludGV4dF9iZXlvbmRfbG9vcGJhY2sYAiABKAgSFgoOYWRtaW5pc3RyYXRvcnMYAyADKAkqqwEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIWChJBQ0NFU1NfUk9MRV9SRUFERVIQARIWChJBQ0NFU1NfUk9MRV9XUklURVIQAhIYChRBQ0NFU1NfUk9MRV9PUEVSQVRPUhADEhcKE0FDQ0VTU19ST0xFX0FVRElUT1IQBBIdChlBQ0NFU1NfUk9MRV9BRE1JTklTVFJBVE9SEAUy6AQKBkFjY2VzcxJBCgZXaG9BbUkSGi5ldmVua2VlbC52MS5XaG9BbUlSZXF1ZXN0GhsuZXZlbmtlZWwudjEuV2hvQW1JUmVzcG9uc2USTQoKTGlzdEdyYW50cxIeLmV2ZW5rZWVsLnYxLkxpc3RHcmFudHNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuTGlzdEdyYW50c1Jlc3BvbnNlEkoKCUdyYW50Um9sZRIdLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlcXVlc3QaHi5ldmVua2VlbC52MS5HcmFudFJvbGVSZXNwb25zZRJNCgpSZXZva2VSb2xlEh4uZXZlbmtlZWwudjEuUmV2b2tlUm9sZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVzcG9uc2USUwoMRW5hYmxlUmlnaHRzEiAuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkVuYWJsZVJpZ2h0c1Jlc3BvbnNlEkQKB0FwcHJvdmUSGy5ldmVua2VlbC52MS5BcHByb3ZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXNwb25zZRJBCgZSZWplY3QSGi5ldmVua2VlbC52MS5SZWplY3RSZXF1ZXN0GhsuZXZlbmtlZWwudjEuUmVqZWN0UmVzcG9uc2USUwoMR2V0UmVhZGluZXNzEiAuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldFJlYWRpbmVzc1Jlc3BvbnNlQjQKC2V2ZW5rZWVsLnYxQgtBY2Nlc3NQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
  * Codes of accounts, 1 .. 65535. The range includes both.
@@ -175,6 +175,14 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
    * @generated from field: repeated evenkeel.v1.WaitingRequest waiting = 5;
    */
   waiting: WaitingRequest[];
+
+  /**
+   * Four eyes cover every grant and revoke, Survive, and the calls that move units. That begins once
+   * all servers know rules 19.
+   *
+   * @generated from field: bool four_eyes_strict = 6;
+   */
+  fourEyesStrict: boolean;
 };
 
 /**
@@ -345,7 +353,8 @@ export type EnableRightsRequest = Message<"evenkeel.v1.EnableRightsRequest"> & {
   keepLocal: boolean;
 
   /**
-   * From now on a second person approves changes of servers, audit keys, operators and administrators.
+   * From now on a second person approves every grant and revoke, and changes of servers, of audit
+   * keys, of where units live and of what commits survive.
    *
    * @generated from field: bool four_eyes = 2;
    */
@@ -405,6 +414,13 @@ export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
    * @generated from field: string text = 1;
    */
   text: string;
+
+  /**
+   * Set if the cluster goes on working after the answer. Cluster/GetTopology shows how far it is.
+   *
+   * @generated from field: evenkeel.v1.ApprovedChange change = 2;
+   */
+  change?: ApprovedChange | undefined;
 };
 
 /**
@@ -413,6 +429,73 @@ export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
  */
 export const ApproveResponseSchema: GenMessage<ApproveResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access, 14);
+
+/**
+ * At most one of the fields is set.
+ *
+ * @generated from message evenkeel.v1.ApprovedChange
+ */
+export type ApprovedChange = Message<"evenkeel.v1.ApprovedChange"> & {
+  /**
+   * @generated from field: uint32 added_server_id = 1;
+   */
+  addedServerId: number;
+
+  /**
+   * @generated from field: repeated uint32 removed_server_ids = 2;
+   */
+  removedServerIds: number[];
+
+  /**
+   * These units are to live on these servers. Some may be there already.
+   *
+   * @generated from field: repeated evenkeel.v1.UnitGoal moves = 3;
+   */
+  moves: UnitGoal[];
+
+  /**
+   * These servers are to hold every unit.
+   *
+   * @generated from field: repeated uint32 keepers = 4;
+   */
+  keepers: number[];
+
+  /**
+   * Commits are to outlive the loss of a `zone`, or of a `city`.
+   *
+   * @generated from field: string survives = 5;
+   */
+  survives: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ApprovedChange.
+ * Use `create(ApprovedChangeSchema)` to create a new message.
+ */
+export const ApprovedChangeSchema: GenMessage<ApprovedChange> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 15);
+
+/**
+ * @generated from message evenkeel.v1.UnitGoal
+ */
+export type UnitGoal = Message<"evenkeel.v1.UnitGoal"> & {
+  /**
+   * @generated from field: uint32 unit_id = 1;
+   */
+  unitId: number;
+
+  /**
+   * @generated from field: repeated uint32 to_server_ids = 2;
+   */
+  toServerIds: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.UnitGoal.
+ * Use `create(UnitGoalSchema)` to create a new message.
+ */
+export const UnitGoalSchema: GenMessage<UnitGoal> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 16);
 
 /**
  * @generated from message evenkeel.v1.RejectRequest
@@ -429,7 +512,7 @@ export type RejectRequest = Message<"evenkeel.v1.RejectRequest"> & {
  * Use `create(RejectRequestSchema)` to create a new message.
  */
 export const RejectRequestSchema: GenMessage<RejectRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 15);
+  messageDesc(file_evenkeel_v1_access, 17);
 
 /**
  * @generated from message evenkeel.v1.RejectResponse
@@ -448,7 +531,7 @@ export type RejectResponse = Message<"evenkeel.v1.RejectResponse"> & {
  * Use `create(RejectResponseSchema)` to create a new message.
  */
 export const RejectResponseSchema: GenMessage<RejectResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 16);
+  messageDesc(file_evenkeel_v1_access, 18);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessRequest
@@ -461,7 +544,7 @@ export type GetReadinessRequest = Message<"evenkeel.v1.GetReadinessRequest"> & {
  * Use `create(GetReadinessRequestSchema)` to create a new message.
  */
 export const GetReadinessRequestSchema: GenMessage<GetReadinessRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 17);
+  messageDesc(file_evenkeel_v1_access, 19);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessResponse
@@ -490,7 +573,7 @@ export type GetReadinessResponse = Message<"evenkeel.v1.GetReadinessResponse"> &
  * Use `create(GetReadinessResponseSchema)` to create a new message.
  */
 export const GetReadinessResponseSchema: GenMessage<GetReadinessResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 18);
+  messageDesc(file_evenkeel_v1_access, 20);
 
 /**
  * @generated from enum evenkeel.v1.AccessRole
@@ -623,7 +706,7 @@ export const Access: GenService<{
   },
   /**
    * Carries out a request that somebody else has made. It waits on if that fails. NOT_FOUND
-   * (`request_unknown`); PERMISSION_DENIED (`own_request`).
+   * (`request_unknown`); PERMISSION_DENIED (`own_request`, or the caller or the asker is `local`).
    *
    * @generated from rpc evenkeel.v1.Access.Approve
    */

@@ -111,7 +111,7 @@ function codesProblem({ role, codes }: Grants): string | null {
   return null;
 }
 
-function hasScope(role: Role): boolean {
+export function hasScope(role: Role): boolean {
   return role === 'reader' || role === 'writer';
 }
 

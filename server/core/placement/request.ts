@@ -83,10 +83,10 @@ const ID_CHARS_MAX = 64;
 /** Says why this is no valid request, or null. The sender may be of another release. */
 export function layoutRequestProblem({ id, change, isTrial }: LayoutRequest): string | null {
   const hasId = typeof id === 'string' && id.length <= ID_CHARS_MAX;
-  return hasId && typeof isTrial === 'boolean' ? changeProblem(change) : 'it has no id';
+  return hasId && typeof isTrial === 'boolean' ? layoutChangeProblem(change) : 'it has no id';
 }
 
-function changeProblem(change: LayoutChange): string | null {
+export function layoutChangeProblem(change: LayoutChange): string | null {
   switch (change.change) {
     case 'addZone':
       return (

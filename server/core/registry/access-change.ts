@@ -1,4 +1,5 @@
-import { type Grants, grantsProblem, holderProblem, type Role } from '../access/grant.ts';
+import { type Grants, grantsProblem, hasScope, holderProblem, type Role } from '../access/grant.ts';
+import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
 
 /** The registry makes these changes of rights by itself. */
@@ -9,9 +10,17 @@ export type RightsChange =
   /** Neither rights nor four eyes can be switched off again. */
   | { readonly change: 'enable'; readonly keepLocal: boolean; readonly fourEyes: boolean };
 
+/**
+ * These changes give a server more books, or change what a commit outlives. Changes of zones only
+ * move leaders, or concern a zone without servers.
+ */
+const GUARDED_LAYOUT = ['moveUnit', 'placeUnit', 'balance', 'setKeepers', 'survive'] as const;
+export type LayoutOperation = Extract<LayoutChange, { change: (typeof GUARDED_LAYOUT)[number] }>;
+
 /** The server that takes the approval of such an operation carries it out. */
 export type Operation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
+  | LayoutOperation
   | { readonly change: 'rotateKeys' };
 
 export type AccessChange =
@@ -42,7 +51,7 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
     case 'enable':
       return null;
     case 'ask':
-      return change.operation.change === 'rotateKeys' ? null : changeProblem(change.operation);
+      return operationProblem(change.operation);
     case 'approve':
     case 'reject':
     case 'close':
@@ -52,24 +61,36 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
   }
 }
 
+function operationProblem(operation: Operation): string | null {
+  if (isLayoutOperation(operation)) return layoutChangeProblem(operation);
+  return operation.change === 'rotateKeys' ? null : changeProblem(operation);
+}
+
 export function isOperation(asked: RightsChange | Operation): asked is Operation {
-  return asked.change === 'rotateKeys' || roleFor(asked) === 'operator';
+  return !['grant', 'revoke', 'enable'].includes(asked.change);
+}
+
+export function isLayoutOperation(asked: { readonly change: string }): asked is LayoutOperation {
+  return GUARDED_LAYOUT.some((kind) => kind === asked.change);
+}
+
+/** An approved change of the layout is requested under this id, and so is made only once. */
+export function layoutRequestId(approvalNumber: number): string {
+  return `approval-${approvalNumber}`;
 }
 
 /** Whoever asks for this must have the role. */
-export function roleFor({ change }: RightsChange | Operation): Role {
-  return change === 'addServer' || change === 'removeServers' ? 'operator' : 'administrator';
+export function roleFor(asked: RightsChange | Operation): Role {
+  return isOperation(asked) && asked.change !== 'rotateKeys' ? 'operator' : 'administrator';
 }
 
 /** Whoever approves reads this, so it leaves nothing out. */
 export function describe(asked: RightsChange | Operation): string {
   switch (asked.change) {
-    case 'grant': {
-      const limit = asked.connections > 0 ? `, at most ${asked.connections} connections` : '';
-      return `grant ${asked.role} to ${asked.name}${limit}`;
-    }
+    case 'grant':
+      return `grant ${asked.role} to ${asked.name}${ledgersText(asked)}${limitsText(asked)}`;
     case 'revoke':
-      return `revoke ${asked.role} from ${asked.name}`;
+      return `revoke ${asked.role} from ${asked.name}${ledgersText(asked)}`;
     case 'enable':
       return 'grant all roles to local';
     case 'addServer':
@@ -78,5 +99,32 @@ export function describe(asked: RightsChange | Operation): string {
       return `remove servers ${asked.ids.join(', ')}${asked.acceptRisk ? ', accepting the risk' : ''}`;
     case 'rotateKeys':
       return 'change the audit keys';
+    case 'moveUnit':
+      return `move unit ${asked.unit} from server ${asked.from} to server ${asked.to}`;
+    case 'placeUnit':
+      return asked.zones.length === 0
+        ? `let unit ${asked.unit} live in any zone`
+        : `limit unit ${asked.unit} to zones ${asked.zones.join(', ')}`;
+    case 'balance':
+      return `spread the units over all servers${asked.copies ? `, with ${asked.copies} copies each` : ''}`;
+    case 'setKeepers':
+      return `keep all units on servers ${asked.keepers.join(' and ')}`;
+    case 'survive':
+      return `make commits survive the loss of a ${asked.survives}`;
   }
+}
+
+function ledgersText({ role, ledgers }: Pick<Grants, 'role' | 'ledgers'>): string {
+  if (!hasScope(role)) return '';
+  if (ledgers.length === 0) return ' in all ledgers';
+  return ` in ledger${ledgers.length > 1 ? 's' : ''} ${ledgers.join(', ')}`;
+}
+
+function limitsText({ codes, transfersPerSecond, connections }: Grants): string {
+  const ranges = codes.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
+  return [
+    ranges.length > 0 ? `, for codes ${ranges.join()}` : '',
+    transfersPerSecond > 0 ? `, at most ${transfersPerSecond} transfers a second` : '',
+    connections > 0 ? `, at most ${connections} connections` : '',
+  ].join('');
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Role } from '../access/grant.ts';
+import { ROLES, type Role } from '../access/grant.ts';
 import { APPROVAL_WAIT_MS, APPROVALS_MAX, GRANTS_PER_NAME_MAX } from '../limits.ts';
-import type { AccessChange } from './access-change.ts';
+import { type AccessChange, describe as textOf } from './access-change.ts';
 import { applyAccess, closeRequestsFor, UNTOUCHED } from './access-state.ts';
 
 const NO_LIMITS = { codes: [], transfersPerSecond: 0, connections: 0 };
@@ -24,7 +24,10 @@ function registry(...changes: AccessChange[]) {
   for (const change of changes) ask(change);
   const held = (name: string) =>
     state.grants.filter((one) => one.name === name).map(({ role, ledger }) => `${role} ${ledger}`);
-  return { ask, held };
+  const makeStrict = () => {
+    state = { ...state, isStrict: true };
+  };
+  return { ask, held, makeStrict };
 }
 
 it('adds grants of other ledgers, and replaces that of the same one', () => {
@@ -64,7 +67,7 @@ describe('four eyes', () => {
       fourEyes: true,
     });
 
-  it('are for operators and administrators, and no way of enabling gets round them', () => {
+  it('are for operators and administrators until they are strict, and no way of enabling gets round them', () => {
     const { ask, held } = start();
     expect(ask(grant('a', 'auditor'))).toBe(true);
     expect(ask({ change: 'enable', keepLocal: false, fourEyes: false })).toBe(false);
@@ -75,6 +78,47 @@ describe('four eyes', () => {
       [],
       ['auditor 0'],
       ['administrator 0'],
+    ]);
+  });
+
+  it.each(ROLES)('hold back every grant and revoke of %s once they are strict', (role) => {
+    const { ask, held, makeStrict } = start();
+    makeStrict();
+    expect([ask(grant('a', role)), ask(approve(1)), held('a')]).toEqual([1, 'own_request', []]);
+    expect([ask(approve(1), { by: 'bob' }), held('a')]).toEqual([true, [`${role} 0`]]);
+    // `up` repeats its grant at each start.
+    expect(ask(grant('a', role))).toBe(false);
+    expect([ask(revoke('a', role)), held('a')]).toEqual([2, [`${role} 0`]]);
+    expect([ask(approve(2), { by: 'bob' }), held('a')]).toEqual([true, []]);
+  });
+
+  it('keep the requests that wait when they become strict, and count local as no person', () => {
+    const { ask, held, makeStrict } = start();
+    ask(grant('a', 'operator'));
+    ask(grant('b', 'operator'), { by: 'local' });
+    makeStrict();
+    expect(ask(approve(1), { by: 'local' })).toBe('permission_denied');
+    expect(ask(approve(2))).toBe('permission_denied');
+    expect(ask(grant('c', 'writer'), { by: 'local' })).toBe('permission_denied');
+    expect(ask(approve(1), { by: 'bob' })).toBe(true);
+    expect([held('a'), held('b'), held('c')]).toEqual([['operator 0'], [], []]);
+  });
+
+  it('show the approver all of a grant', () => {
+    const codes = [
+      { first: 1000, last: 1999 },
+      { first: 4000, last: 4000 },
+    ];
+    const limited = {
+      ...grant('a', 'writer', 978, 7),
+      codes,
+      transfersPerSecond: 5,
+      connections: 2,
+    };
+    expect([limited, grant('a', 'reader'), revoke('a', 'reader', 7)].map(textOf)).toEqual([
+      'grant writer to a in ledgers 978, 7, for codes 1000-1999,4000, at most 5 transfers a second, at most 2 connections',
+      'grant reader to a in all ledgers',
+      'revoke reader from a in ledger 7',
     ]);
   });
 

@@ -9,6 +9,7 @@ import {
 import {
   type AccessRequest,
   isOperation,
+  layoutRequestId,
   type Operation,
   type RightsChange,
   roleFor,
@@ -19,6 +20,11 @@ import type { ClusterChange } from './cluster-change.ts';
 export interface AccessState {
   readonly isInForce: boolean;
   readonly fourEyes: boolean;
+  /**
+   * Four eyes cover every grant and revoke and the layout, and `local` counts as no person. An entry
+   * of its own sets this, so that the entries before it apply as they do in older releases.
+   */
+  readonly isStrict: boolean;
   readonly grants: readonly Grant[];
   readonly approvals: readonly Approval[];
   readonly lastNumber: number;
@@ -50,6 +56,7 @@ export interface AccessStep {
 export const UNTOUCHED: AccessState = {
   isInForce: false,
   fourEyes: false,
+  isStrict: false,
   grants: [],
   approvals: [],
   lastNumber: 0,
@@ -83,6 +90,15 @@ export function closeRequestsFor(state: AccessState, made: ClusterChange): Acces
   const isMade = ({ asked }: Approval) =>
     ('server' in asked && 'server' in made && isSame(asked.server, made.server)) ||
     ('ids' in asked && 'ids' in made && isSame(asked.ids, made.ids));
+  return closed(state, isMade);
+}
+
+/** Likewise, the entry that changes the layout closes the request that it was approved as. */
+export function closeLayoutRequest(state: AccessState, id: string | undefined): AccessState {
+  return closed(state, ({ number }) => layoutRequestId(number) === id);
+}
+
+function closed(state: AccessState, isMade: (approval: Approval) => boolean): AccessState {
   if (!state.approvals.some(isMade)) return state;
   const approvals = state.approvals.map((one) => (isMade(one) ? { ...one, isDone: true } : one));
   return { ...state, approvals };
@@ -94,9 +110,11 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
   if ('number' in change) return settle(state, change.change, change.number, by);
   const step = changeRights(state, change);
   const isChange = step.outcome.outcome === 'done' && step.outcome.changed;
-  return state.fourEyes && isChange && isWeighty(change) ? wait(state, change, request) : step;
+  const isGuarded = state.fourEyes && (state.isStrict || isWeighty(change));
+  return isChange && isGuarded ? wait(state, change, request) : step;
 }
 
+/** Four eyes that are not strict yet cover only these changes of rights. */
 function isWeighty(change: RightsChange): boolean {
   return change.change === 'enable' || ['operator', 'administrator'].includes(change.role);
 }
@@ -157,6 +175,7 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
 /** Whoever asks for the same again, as after a lost answer, gets the same number. */
 function wait(state: AccessState, asked: Approval['asked'], request: AccessRequest): AccessStep {
   const { by: askedBy, atMs } = request;
+  if (state.isStrict && askedBy === LOCAL) return refuseLocal(state, 'ask');
   const open = state.approvals.filter((one) => !one.isDone && one.askedBy === askedBy);
   const same = open.find((one) => isSame(one.asked, asked));
   if (same !== undefined) return { state, outcome: { outcome: 'waits', number: same.number } };
@@ -198,6 +217,10 @@ function settle(
     return refuse(state, 'own_request', text);
   }
   if (approval.isDone) return done(state, false);
+  if (how === 'approve' && state.isStrict) {
+    if (by === LOCAL) return refuseLocal(state, 'approve');
+    if (askedBy === LOCAL) return refuseLocal(state, 'ask again');
+  }
   const approvals = state.approvals.map((one) =>
     one === approval ? { ...one, isDone: true } : one,
   );
@@ -205,6 +228,12 @@ function settle(
   if (isOperation(asked)) return { state, outcome: { outcome: 'approved', operation: asked } };
   const step = changeRights({ ...state, approvals }, asked);
   return step.outcome.outcome === 'refused' ? { ...step, state } : step;
+}
+
+/** Whoever has a name of their own could be `local` too, and so be both persons. */
+function refuseLocal(state: AccessState, what: string): AccessStep {
+  const text = `${LOCAL} may be anybody, so it is no person under four eyes: ${what} with a certificate or a token`;
+  return refuse(state, 'permission_denied', text);
 }
 
 export function noSuchRequest(number: number): string {

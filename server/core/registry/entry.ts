@@ -13,6 +13,8 @@ export type RegistryEntry =
   /** A release that knows no rights ends at this kind, where it would pass over a mere field. */
   | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
   | { readonly entry: 'access'; readonly request: AccessRequest }
+  /** Only servers that know RuleVersion.strictFourEyes read this. */
+  | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: Revision }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
@@ -28,6 +30,7 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'topologyWithRights':
       return { entry: entry.entry, topology: plainTopology(entry.topology) };
     case 'access':
+    case 'strictFourEyes':
     case 'layout':
       return entry;
     case 'ledger':
@@ -61,6 +64,7 @@ const KNOWN: readonly string[] = [
   'ledger',
   'cluster',
   'access',
+  'strictFourEyes',
   'layout',
 ];
 

@@ -18,6 +18,7 @@ import {
   type AccessState,
   type AccessStep,
   applyAccess,
+  closeLayoutRequest,
   closeRequestsFor,
   UNTOUCHED,
 } from './access-state.ts';
@@ -119,6 +120,7 @@ export class RegistryState {
       this.#layoutRequests = [...this.#layoutRequests, revision.request].slice(
         -LAYOUT_REQUESTS_KEPT,
       );
+    this.#access = closeLayoutRequest(this.#access, revision.request);
     this.#topology = topology;
   }
 
@@ -181,6 +183,10 @@ export class RegistryState {
     }
     if (entry.entry === 'access') {
       this.#access = this.tryAccess(entry.request).state;
+      return LedgerOutcome.created;
+    }
+    if (entry.entry === 'strictFourEyes') {
+      this.#access = { ...this.#access, isStrict: true };
       return LedgerOutcome.created;
     }
     const outcome = this.outcomeOf(entry.ledger);

@@ -23,7 +23,9 @@
  * asks the leader, or calls `confirmCurrent`. An entry of an unknown kind ends the process, so a
  * new kind may be written only once all servers can read it (server-releases.ts).
  */
+import { membersOf } from '../../../consensus/membership.ts';
 import { type Entry, EntryKind, type ServerId } from '../../../consensus/types.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import type { Log } from '../log/log.ts';
 import type { LogLine } from '../log-line.ts';
@@ -110,6 +112,7 @@ export class RegistryUnit {
   /** This leader's last entry about the layout has this index. */
   #revisedIndex = 0;
   #topologyProposed = false;
+  #strictProposed = false;
   /** This leader has proposed these for others, in log order. */
   #proposed: Proposed[] = [];
   readonly #reads = new ReadRounds<Confirmed>((confirmed) => confirmed(false));
@@ -209,7 +212,7 @@ export class RegistryUnit {
     else if (this.#mustWait(request.kind)) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
     else if (request.kind === RequestKind.changeLayout) this.#changeLayout(asked, this.topology);
     else if (request.kind === RequestKind.listLedgers) this.#listLedgers(asked);
-    else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked);
+    else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked, this.topology);
     else if (request.kind === RequestKind.changeCluster) this.#change(asked, this.topology);
     else this.#create(asked);
   }
@@ -220,6 +223,7 @@ export class RegistryUnit {
     const { topology } = this;
     if (!this.group.serving || topology === null || this.#mustWait(RequestKind.changeLayout))
       return;
+    if (this.access.fourEyes) this.#makeStrict(topology);
     if (!this.#mover.isDue(nowMs) || this.releaseRefusal !== null) return;
     const revision = this.#mover.step(this.#situation(topology));
     if (revision !== null) this.#propose({ entry: 'layout', revision });
@@ -288,11 +292,27 @@ export class RegistryUnit {
   }
 
   /** A request that changes nothing goes into the log too, for a deposed leader can't know that. */
-  #changeAccess(asked: RegistryRequest): void {
+  #changeAccess(asked: RegistryRequest, topology: Topology): void {
     const request = decodeJson(asWords(asked.request.body)) as AccessRequest;
     const { outcome } = this.#state.tryAccess(request);
+    const { change } = request;
+    const beginsFourEyes = change.change === 'enable' && change.fourEyes && !this.access.fourEyes;
     if (outcome.outcome === 'refused') this.#reply(asked, ReplyOutcome.done, encodeJson(outcome));
+    // Four eyes begin strict unless a server is known to be older, so that has to be known first.
+    else if (beginsFourEyes && this.#makeStrict(topology) === 'unknown')
+      this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
     else this.#proposeFor(asked, { entry: 'access', request });
+  }
+
+  /** Proposes the entry that makes four eyes strict, if every server that would get it can read it. */
+  #makeStrict({ servers }: Topology): 'strict' | 'older' | 'unknown' {
+    if (this.access.isStrict || this.#strictProposed) return 'strict';
+    const ids = [...servers.map(({ id }) => id), ...membersOf(this.group.raft.membership)];
+    const versions = ids.map((id) => this.#options.ruleVersionOf(id));
+    if (versions.some((one) => one > 0 && one < RuleVersion.strictFourEyes)) return 'older';
+    if (versions.includes(0) || this.#isChanging) return 'unknown';
+    this.#strictProposed = this.#propose({ entry: 'strictFourEyes' }) !== null;
+    return this.#strictProposed ? 'strict' : 'unknown';
   }
 
   #changeLayout(asked: RegistryRequest, topology: Topology): void {
@@ -389,6 +409,7 @@ export class RegistryUnit {
 
   #onDeposed(): void {
     this.#topologyProposed = false;
+    this.#strictProposed = false;
     this.#revisedIndex = 0;
     this.#mover.stop();
     const proposed = this.#proposed;

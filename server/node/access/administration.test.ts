@@ -2,13 +2,14 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Access, AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
-import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
 import { GuardedCluster, type Limits, ROOT, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 
 const { method } = Access;
+const BOB = 'cert:bob';
 const read = (user: TestUser) => user.call(Ledger.method.queryAccounts, {});
 
 // Each step builds on those before it.
@@ -73,6 +74,8 @@ describe('a cluster that began without rights', () => {
   });
 
   it('with four eyes, makes an operator only once somebody else has approved', async () => {
+    await expect(enable({ fourEyes: true })).rejects.toThrow('two administrators other than local');
+    await cluster.grant(BOB, 'administrator');
     await enable({ fourEyes: true });
     await expect(cluster.grant('cert:ops', 'operator')).rejects.toThrow(
       "'evenkeel access approve 1'",
@@ -80,7 +83,8 @@ describe('a cluster that began without rights', () => {
     const ops = await cluster.as('cert:ops');
     expect((await ops.call(method.whoAmI, {})).grants).toEqual([]);
     await expect(approve(ROOT, 1)).rejects.toThrow('PERMISSION_DENIED own_request');
-    expect((await approve('local', 1)).text).toBe('grant operator to cert:ops');
+    await expect(approve('local', 1)).rejects.toThrow('PERMISSION_DENIED permission_denied: local');
+    expect((await approve(BOB, 1)).text).toBe('grant operator to cert:ops');
     expect((await ops.call(method.whoAmI, {})).grants).toMatchObject([
       { role: AccessRole.OPERATOR },
     ]);
@@ -95,13 +99,46 @@ describe('a cluster that began without rights', () => {
       return /^— \S+ (.{5})/m.exec(note)![1];
     };
     const before = await signer();
-    await expect(local.call(Audit.method.rotateKeys, {})).rejects.toThrow('request 2 waits');
+    const bob = await cluster.as(BOB);
+    await expect(bob.call(Audit.method.rotateKeys, {})).rejects.toThrow('request 2 waits');
     await expect(approve('cert:ops', 2)).rejects.toThrow('may not decide on request 2');
     expect(await signer()).toBe(before);
     await approve(ROOT, 2);
     expect(await signer()).not.toBe(before);
     // The file has no third secret, so another change would fail.
     await approve(ROOT, 2);
+  });
+
+  it('holds back whatever gives a server more books or changes what commits survive', async () => {
+    const ops = await cluster.as('cert:ops');
+    const { moveUnit, placeUnit, balanceUnits, setKeepers, survive } = Cluster.method;
+    for (const ask of [
+      () => ops.call(survive, { survives: Survives.ZONE }),
+      () => ops.call(survive, { survives: Survives.CITY }),
+      () => ops.call(moveUnit, { unitId: 1, fromServerId: 1, toServerId: 2 }),
+      () => ops.call(placeUnit, { unitId: 1, zones: ['z1'] }),
+      () => ops.call(placeUnit, { unitId: 1 }),
+      () => ops.call(balanceUnits, { apply: true, copies: 5 }),
+      () => ops.call(setKeepers, { serverIds: [1, 2] }),
+    ]) {
+      await expect(ask()).rejects.toThrow('approval_needed');
+    }
+    await expect(ops.call(setKeepers, { serverIds: [1] })).rejects.toThrow('name two servers');
+    await expect(ops.call(balanceUnits, {})).rejects.toThrow('too_few_zones');
+    await ops.call(Cluster.method.addZone, { zone: 'z9', city: 'shanghai' });
+    await expect(approve('cert:ops', 3)).rejects.toThrow('own_request');
+    expect((await approve(BOB, 3)).change).toMatchObject({ survives: 'zone' });
+    await expect(approve(BOB, 4)).rejects.toThrow('too_few_cities');
+    const { waiting } = await ops.call(method.listGrants, {});
+    expect(waiting.map(({ text }) => text)).toEqual([
+      'make commits survive the loss of a city',
+      'move unit 1 from server 1 to server 2',
+      'limit unit 1 to zones z1',
+      'let unit 1 live in any zone',
+      'spread the units over all servers, with 5 copies each',
+      'keep all units on servers 1 and 2',
+    ]);
+    for (const { number } of waiting) await ops.call(method.reject, { number });
   });
 
   it('holds changes of servers back, and lets one that fails wait on', async () => {
@@ -114,17 +151,17 @@ describe('a cluster that began without rights', () => {
     };
     const count = async () => (await ops.call(Cluster.method.getTopology, {})).servers.length;
     await expect(ops.call(Cluster.method.removeServers, { serverIds: [1] })).rejects.toThrow(
-      'request 3',
+      'request 10',
     );
-    await expect(ops.call(Cluster.method.addServer, { server })).rejects.toThrow('request 4');
-    await expect(approve('local', 3)).rejects.toThrow('last_voter');
+    await expect(ops.call(Cluster.method.addServer, { server })).rejects.toThrow('request 11');
+    await expect(approve(BOB, 10)).rejects.toThrow('last_voter');
     expect(await count()).toBe(1);
-    await approve('local', 4);
+    expect((await approve(BOB, 11)).change).toMatchObject({ addedServerId: 2 });
     expect(await count()).toBe(2);
     const { waiting } = await ops.call(method.listGrants, {});
-    expect(waiting).toMatchObject([{ number: 3, text: 'remove servers 1', askedBy: 'cert:ops' }]);
-    await ops.call(method.reject, { number: 3 });
-    await expect(approve('local', 3)).rejects.toThrow('NOT_FOUND');
+    expect(waiting).toMatchObject([{ number: 10, text: 'remove servers 1', askedBy: 'cert:ops' }]);
+    await ops.call(method.reject, { number: 10 });
+    await expect(approve(BOB, 10)).rejects.toThrow('NOT_FOUND');
   });
 
   it("adds no server under a member's certName, be it given or the host", async () => {

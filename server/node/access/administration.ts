@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { LOCAL } from '../../core/access/grant.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import {
   type AccessChange,
   describe,
+  isLayoutOperation,
   type Operation,
   type RightsChange,
   roleFor,
@@ -55,33 +57,38 @@ export class Administration {
     const { authority } = this.#deps;
     if (authority.state.isInForce) await this.#judgeAnew(caller);
     this.#assertOwnCertName(operation);
-    if (authority.state.fourEyes) await this.#send(caller, { change: 'ask', operation });
+    const { fourEyes, isStrict } = authority.state;
+    // Until four eyes are strict, a server may be there that can't read a request about the layout.
+    if (fourEyes && (isStrict || !isLayoutOperation(operation))) {
+      await this.#send(caller, { change: 'ask', operation });
+    }
   }
 
-  /** Gives the text of the request. `carryOut` does what is no change of rights. */
+  /** Gives what was asked for. `carryOut` does what is no change of rights. */
   async approve(
     caller: Caller,
     number: number,
     carryOut: (operation: Operation) => Promise<unknown>,
-  ): Promise<string> {
-    const text = await this.#toDecide(caller, number);
+  ): Promise<RightsChange | Operation> {
+    const asked = await this.#toDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
       this.#assertOwnCertName(outcome.operation);
       await carryOut(outcome.operation);
-      // The registry sees for itself when servers have changed.
-      if (outcome.operation.change === 'rotateKeys') {
+      // The registry sees for itself when servers or the layout have changed.
+      if (outcome.operation.change === 'rotateKeys')
         await this.#send(caller, { change: 'close', number });
-      }
+      // The approver is told the units' new goals, from this server's replica.
+      if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
     }
-    return text;
+    return asked;
   }
 
-  /** Gives the text of the request. */
-  async reject(caller: Caller, number: number): Promise<string> {
-    const text = await this.#toDecide(caller, number);
+  /** Gives what was asked for. */
+  async reject(caller: Caller, number: number): Promise<RightsChange | Operation> {
+    const asked = await this.#toDecide(caller, number);
     await this.#send(caller, { change: 'reject', number });
-    return text;
+    return asked;
   }
 
   /** Somebody who has lost a role must not win it back through a server that lags. */
@@ -91,7 +98,7 @@ export class Administration {
   }
 
   /** Whoever decides on a request must be an administrator, or could have asked for it too. */
-  async #toDecide(caller: Caller, number: number): Promise<string> {
+  async #toDecide(caller: Caller, number: number): Promise<RightsChange | Operation> {
     await this.#judgeAnew(caller);
     const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
     if (approval === undefined) {
@@ -99,7 +106,8 @@ export class Administration {
     }
     const { roles } = caller.rights();
     if (roles.has('administrator') || roles.has(roleFor(approval.asked))) {
-      return describe(approval.asked);
+      caller.subject = `request ${number} of ${approval.askedBy}: ${describe(approval.asked)}`;
+      return approval.asked;
     }
     const text = `${caller.name} may not decide on request ${number}: ask an administrator`;
     throw refusal('permission_denied', text);
@@ -110,8 +118,9 @@ export class Administration {
     assertReady(servers);
     const configured = servers.flatMap(({ administrators }) => administrators);
     const all = new Set([...configured, ...this.#deps.authority.grantedAdministrators]);
+    all.delete(LOCAL);
     if (!fourEyes || all.size >= 2) return;
-    const text = `nobody could approve what ${configured[0]} asks for: grant administrator to another first`;
+    const text = `nobody could approve what ${configured[0]} asks for: four eyes need two administrators other than ${LOCAL}, so grant the role first`;
     throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
   }
 

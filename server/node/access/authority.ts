@@ -3,9 +3,13 @@ import { NO_RIGHTS, type Rights, rightsOf } from '../../core/access/rights.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
 import type { RegistryUnit } from '../../core/registry/unit.ts';
+import type { Topology } from '../../core/topology.ts';
 import { refusal } from './refusals.ts';
 
-type Registry = Pick<RegistryUnit, 'access' | 'hadRights' | 'isRemoved' | 'confirmCurrent'>;
+type Registry = Pick<
+  RegistryUnit,
+  'access' | 'topology' | 'hadRights' | 'isRemoved' | 'confirmCurrent'
+>;
 
 /** Says what each name may do on this server: by the registry, and by its own configuration. */
 export class Authority {
@@ -24,6 +28,11 @@ export class Authority {
 
   get state(): AccessState {
     return this.#registry.access;
+  }
+
+  /** This is as current as `state`. */
+  get topology(): Topology | null {
+    return this.#registry.topology;
   }
 
   /**

@@ -48,7 +48,9 @@ export class CallRecord {
       // Equal refusals are counted together, wherever they stood in a stream or in a request.
       accessLog.note(this.#record(outcome, details.replace(/^message \d+: |\[\d+\]/g, '')));
     } else if (this.#request !== null || this.#isQuestionOfStaff) {
-      const detail = [code === status.OK ? '' : details, this.#request ?? ''].join(' ').trim();
+      const detail = [code === status.OK ? '' : details, this.#request, this.#caller.subject]
+        .filter(Boolean)
+        .join(' ');
       // What was done can't be refused any more, and the log tells of its own failure.
       accessLog.write(this.#record(outcome, detail)).catch(() => {});
     }

@@ -29,6 +29,8 @@ export class Caller {
   readonly rule: Rule;
   /** Ends the call when its caller is refused later on. A handler may put its own way here. */
   onRefused: (error: EvenkeelError) => void = () => {};
+  /** A handler tells the access log here what the call is about, if its request doesn't show that. */
+  subject = '';
   readonly #deps: CallerDeps;
   #name: string;
   #token: Token | null = null;

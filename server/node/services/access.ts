@@ -1,10 +1,24 @@
-import { Access, type AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import {
+  Access,
+  type AccessRole,
+  type ApprovedChangeSchema,
+} from '../../../proto/evenkeel/v1/access_pb.ts';
 import { type Grant, ROLES, type Role } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { NAME_CHARS_MAX } from '../../core/limits.ts';
-import { describe, type Operation } from '../../core/registry/access-change.ts';
+import { aimOf } from '../../core/placement/planner.ts';
+import {
+  describe,
+  isLayoutOperation,
+  layoutRequestId,
+  type Operation,
+  type RightsChange,
+} from '../../core/registry/access-change.ts';
+import type { Topology } from '../../core/topology.ts';
 import { auditOf } from './audit.ts';
 import { changeCluster } from './cluster.ts';
+import { changeLayout } from './layout.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 
@@ -23,11 +37,12 @@ export function accessHandlers(deps: ServiceDeps) {
     }),
     ListGrants: answer(method.listGrants, async () => {
       await authority.catchUp();
-      const { isInForce, fourEyes, grants, approvals } = authority.state;
+      const { isInForce, fourEyes, isStrict, grants, approvals } = authority.state;
       const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > Date.now());
       return {
         inForce: isInForce,
         fourEyes,
+        fourEyesStrict: fourEyes && isStrict,
         grants: grants.map(grantMessage),
         configuredAdministrators: [...authority.administrators],
         waiting: waiting.map(({ number, asked, askedBy, untilMs }) => ({
@@ -66,22 +81,59 @@ export function accessHandlers(deps: ServiceDeps) {
         left,
       ),
     })),
-    Approve: answer(method.approve, async ({ number }, caller, left) => ({
-      text: await administration.approve(caller, number, (operation) =>
-        carryOut(deps, operation, left),
-      ),
-    })),
+    Approve: answer(method.approve, async ({ number }, caller, left) => {
+      const asked = await administration.approve(caller, number, (operation) =>
+        carryOut(deps, operation, number, left),
+      );
+      return { text: describe(asked), ...changeMessage(asked, authority.topology) };
+    }),
     Reject: answer(method.reject, async ({ number }, caller) => ({
-      text: await administration.reject(caller, number),
+      text: describe(await administration.reject(caller, number)),
     })),
     GetReadiness: answer(method.getReadiness, async () => readiness),
   };
 }
 
-function carryOut(deps: ServiceDeps, operation: Operation, left: AbortSignal): Promise<unknown> {
-  return operation.change === 'rotateKeys'
-    ? auditOf(deps).rotateKeys()
-    : changeCluster(deps, operation, left);
+function carryOut(
+  deps: ServiceDeps,
+  operation: Operation,
+  number: number,
+  left: AbortSignal,
+): Promise<unknown> {
+  if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
+  if (isLayoutOperation(operation))
+    return changeLayout(deps, operation, layoutRequestId(number), left);
+  return changeCluster(deps, operation, left);
+}
+
+/**
+ * Tells the approver what goes on after the answer. Goals come from the registry and not from the
+ * plan, so that an approval that is repeated after a lost answer gets them too.
+ */
+function changeMessage(
+  asked: RightsChange | Operation,
+  topology: Topology | null,
+): { change?: MessageInitShape<typeof ApprovedChangeSchema> } {
+  switch (asked.change) {
+    case 'addServer':
+      return { change: { addedServerId: asked.server.id } };
+    case 'removeServers':
+      return { change: { removedServerIds: [...asked.ids] } };
+    case 'setKeepers':
+      return { change: { keepers: [...asked.keepers] } };
+    case 'survive':
+      return { change: { survives: asked.survives } };
+    case 'moveUnit':
+    case 'placeUnit':
+    case 'balance': {
+      const moves = (topology?.layout?.placements ?? [])
+        .filter(({ unit }) => asked.change === 'balance' || unit === asked.unit)
+        .map((placement) => ({ unitId: placement.unit, toServerIds: [...aimOf(placement)] }));
+      return { change: { moves } };
+    }
+    default:
+      return {};
+  }
 }
 
 function roleOf({ role }: { readonly role: AccessRole }): Role {

@@ -2,7 +2,9 @@ import { randomUUID } from 'node:crypto';
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import type { LayoutChange, LayoutPlan } from '../../core/placement/request.ts';
+import type { LayoutChange, LayoutPlan, LayoutRequest } from '../../core/placement/request.ts';
+import { isLayoutOperation } from '../../core/registry/access-change.ts';
+import type { Caller } from '../access/caller.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 import { assertRoom } from './room.ts';
@@ -11,12 +13,16 @@ import { assertRoom } from './room.ts';
 export function layoutHandlers(deps: ServiceDeps) {
   const { method } = Cluster;
   const answer = asyncHandlers(deps.onDefect);
+  const make = async (asked: LayoutChange, caller: Caller, left: AbortSignal) => {
+    if (isLayoutOperation(asked)) await deps.access.administration.assertMayDoAlone(caller, asked);
+    return changeLayout(deps, asked, randomUUID(), left);
+  };
   const change = <Input extends DescMessage>(
     changed: { readonly input: Input; readonly output: DescMessage },
     changeOf: (request: MessageShape<Input>) => LayoutChange,
   ) =>
-    answer(changed, async (request, _, left) => {
-      await changeLayout(deps, changeOf(request), false, left);
+    answer(changed, async (request, caller, left) => {
+      await make(changeOf(request), caller, left);
       return {};
     });
   return {
@@ -33,31 +39,26 @@ export function layoutHandlers(deps: ServiceDeps) {
       ...(newLeaderWeight.case !== undefined && { leaderWeight: newLeaderWeight.value }),
     })),
     RemoveZone: change(method.removeZone, ({ zone }) => ({ change: 'removeZone', zone })),
-    MoveUnit: answer(method.moveUnit, async ({ unitId, fromServerId, toServerId }, _, left) => {
-      const move = {
-        change: 'moveUnit',
-        unit: unitId,
-        from: fromServerId,
-        to: toServerId,
-      } as const;
-      // The registry's own refusals come first, for they say more than a lack of room.
-      await changeLayout(deps, move, true, left);
-      await assertRoom(deps.topology(), deps.askTopology, unitId, toServerId);
-      return planMessage(await changeLayout(deps, move, false, left));
+    MoveUnit: answer(
+      method.moveUnit,
+      async ({ unitId, fromServerId, toServerId }, caller, left) => {
+        const move = {
+          change: 'moveUnit',
+          unit: unitId,
+          from: fromServerId,
+          to: toServerId,
+        } as const;
+        return planMessage(await make(move, caller, left));
+      },
+    ),
+    PlaceUnit: answer(method.placeUnit, async ({ unitId: unit, zones }, caller, left) =>
+      planMessage(await make({ change: 'placeUnit', unit, zones }, caller, left)),
+    ),
+    BalanceUnits: answer(method.balanceUnits, async ({ apply, copies }, caller, left) => {
+      const change = { change: 'balance', ...(copies > 0 && { copies }) } as const;
+      if (apply) return planMessage(await make(change, caller, left));
+      return planMessage(await ask(deps, { id: randomUUID(), change, isTrial: true }, left));
     }),
-    PlaceUnit: answer(method.placeUnit, async ({ unitId: unit, zones }, _, left) =>
-      planMessage(await changeLayout(deps, { change: 'placeUnit', unit, zones }, false, left)),
-    ),
-    BalanceUnits: answer(method.balanceUnits, async ({ apply, copies }, _, left) =>
-      planMessage(
-        await changeLayout(
-          deps,
-          { change: 'balance', ...(copies > 0 && { copies }) },
-          !apply,
-          left,
-        ),
-      ),
-    ),
     SetKeepers: change(method.setKeepers, ({ serverIds }) => ({
       change: 'setKeepers',
       keepers: serverIds,
@@ -70,16 +71,30 @@ export function layoutHandlers(deps: ServiceDeps) {
   };
 }
 
-/** The registry is asked no longer once `left` is aborted. */
-function changeLayout(
-  { changes }: ServiceDeps,
+/** Makes the change, unless one with this id was made before. */
+export async function changeLayout(
+  deps: ServiceDeps,
   change: LayoutChange,
-  isTrial: boolean,
+  id: string,
+  left: AbortSignal,
+): Promise<LayoutPlan> {
+  if (change.change === 'moveUnit') {
+    // The registry's own refusals come first, for they say more than a lack of room.
+    await ask(deps, { id, change, isTrial: true }, left);
+    await assertRoom(deps.topology(), deps.askTopology, change.unit, change.to);
+  }
+  return ask(deps, { id, change, isTrial: false }, left);
+}
+
+/** The registry is asked no longer once `left` is aborted. */
+function ask(
+  { changes }: ServiceDeps,
+  request: LayoutRequest,
   left: AbortSignal,
 ): Promise<LayoutPlan> {
   return new Promise((resolve, reject) => {
     left.throwIfAborted();
-    const handle = changes.changeLayout({ id: randomUUID(), change, isTrial }, (error, plan) =>
+    const handle = changes.changeLayout(request, (error, plan) =>
       plan === null ? reject(error!) : resolve(plan),
     );
     left.addEventListener('abort', () => handle.cancel());

@@ -9,7 +9,7 @@ import { peersMaySpeakPlaintext, type ServerTls } from '../../tls/server-tls.ts'
 export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessParts {
   const confirmCurrent = (confirmed: (isCurrent: boolean) => void) => confirmed(true);
   const authority = new Authority(
-    { access: UNTOUCHED, hadRights: false, isRemoved: false, confirmCurrent },
+    { access: UNTOUCHED, topology: null, hadRights: false, isRemoved: false, confirmCurrent },
     [],
     false,
   );
