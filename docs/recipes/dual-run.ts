@@ -51,7 +51,8 @@ export interface Payment {
 
 const EVENTS_AT_ONCE = 8_190;
 const NS_PER_MS = 1_000_000n;
-const EPOCH = new Date(0);
+/** No date is earlier than this. */
+const EARLIEST = new Date(-8.64e15);
 
 /** The number is the party of the id, so that accounts spread over all units. */
 export function idOf(number: bigint): bigint {
@@ -93,13 +94,15 @@ export class DualRun {
     const imported = { ledger: this.#ledger, flags: AccountFlag.imported };
     const stamp = stamper(0n);
     const bridges = [...this.#bridges.values()].map((id) => ({ id, code: BRIDGE }));
-    await this.#create(bridges.map((one) => ({ ...one, ...imported, timestamp: stamp(EPOCH) })));
+    await this.#create(
+      bridges.map((one) => ({ ...one, ...imported, timestamp: stamp('a bridge', EARLIEST) })),
+    );
     for await (const batch of batches(accounts)) {
       await this.#create(
         batch.map((one) => ({
           ...this.#account(one),
           ...imported,
-          timestamp: stamp(one.openedAt),
+          timestamp: stamp(`account ${one.number}`, one.openedAt),
         })),
       );
     }
@@ -114,7 +117,7 @@ export class DualRun {
         batch.map((posting) => ({
           ...this.#transfer(posting),
           flags: TransferFlag.imported,
-          timestamp: stamp(posting.bookedAt),
+          timestamp: stamp(`posting ${posting.number}`, posting.bookedAt),
         })),
       );
     }
@@ -194,13 +197,18 @@ export class DualRun {
   }
 }
 
-/** Turns times that may repeat into timestamps that rise, as the ledger wants them. */
-function stamper(offsetNs: bigint): (time: Date) => bigint {
-  let [lastMs, last] = [0, 0n];
-  return (time) => {
-    if (!(time.getTime() >= lastMs)) throw new Error(`${time.toJSON()} is out of order`);
-    lastMs = time.getTime();
-    const exact = BigInt(lastMs) * NS_PER_MS + offsetNs;
+/**
+ * Turns times that may repeat into timestamps that rise, as the ledger wants them. Its time begins
+ * in 1970, and so does everything that is older.
+ */
+function stamper(offsetNs: bigint): (what: string, time: Date) => bigint {
+  let [before, last] = [EARLIEST, 0n];
+  return (what, time) => {
+    if (Number.isNaN(time.getTime())) throw new Error(`${what}: its date is invalid`);
+    if (time < before)
+      throw new Error(`${what}: ${time.toJSON()} comes after ${before.toJSON()}; sort by time`);
+    before = new Date(time);
+    const exact = BigInt(Math.max(time.getTime(), 0)) * NS_PER_MS + offsetNs;
     last = exact > last ? exact : last + 1n;
     return last;
   };

@@ -43,7 +43,8 @@ class Core implements OldCore {
   day = 1;
 
   open(number: bigint): void {
-    this.accounts.push({ number, code: 1, openedAt: this.#at(0) });
+    const openedAt = number === CASH ? new Date('1965-04-01') : this.#at(0);
+    this.accounts.push({ number, code: 1, openedAt });
   }
 
   book(from: bigint, to: bigint, amount: bigint, minute = 600): void {
@@ -158,6 +159,16 @@ test('the past is imported, also by a second run, and agrees on every day', asyn
   // The first hour of each day in Zurich then counts for the day before.
   expect(inUtc[0]).toMatchObject({ account: '1', suspect: { reason: 'from_here_on' } });
 }, 120_000);
+
+test('an import names the account whose date is invalid or out of order', async () => {
+  const run = await dualRun();
+  const importing = (...dates: string[]) =>
+    run.importAccounts(
+      dates.map((date, i) => ({ number: 7_000n + BigInt(i), code: 1, openedAt: new Date(date) })),
+    );
+  await expect(importing('0000-00-00')).rejects.toThrow('account 7000: its date is invalid');
+  await expect(importing('1965-04-01', '1964-04-01')).rejects.toThrow('account 7001: 1964-04-01');
+});
 
 test('a mirror that errs is found out, with the day and the transfer', async () => {
   const run = await dualRun();
