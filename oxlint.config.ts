@@ -23,7 +23,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/feed': ['tools/backup', 'client', 'proto'],
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/doctor': SERVER,
-  'tools/audit-reports': ['tools/terminal', ...SERVER, 'client'],
+  'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/init': ['tools/terminal', 'live', 'server/node', 'server/core', 'client', 'package'],
   'tools/swarm': ['tools/terminal', 'sim', 'package'],
   live: ['tools/terminal', 'tools/migrate', 'sim', ...SERVER, 'client'],

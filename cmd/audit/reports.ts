@@ -6,6 +6,7 @@ import { camt053 } from '../../tools/audit-reports/formats/camt053.ts';
 import { checkScope, indexPostings } from '../../tools/audit-reports/formats/camt053-scope.ts';
 import { csv } from '../../tools/audit-reports/formats/csv.ts';
 import { journal } from '../../tools/audit-reports/formats/journal.ts';
+import { ValueDays } from '../../tools/audit-reports/formats/value-days.ts';
 import { writeReport } from '../../tools/audit-reports/formats/write-report.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseId, parseLedger } from '../../tools/terminal/parse.ts';
@@ -18,6 +19,7 @@ interface Flags {
 interface CamtFlags extends Flags {
   readonly account?: string;
   readonly ledger?: string;
+  readonly currency?: string;
 }
 
 /**
@@ -53,6 +55,10 @@ export function register(audit: Command): void {
   report(audit, 'camt053', 'account statements of ISO 20022, camt.053.001.08')
     .option('--account <id>', 'of this account alone')
     .option('--ledger <ledger>', 'of the accounts in this ledger, a number or a currency')
+    .option(
+      '--currency <code>',
+      'the currency of a ledger whose name does not tell it, such as CNY',
+    )
     .action((folder: string, flags: CamtFlags) =>
       write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
     );
@@ -72,10 +78,12 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promi
       flags.ledger === undefined
         ? null
         : parseLedger([...bundle.ledgers.values()], flags.ledger).number,
+    ...(flags.currency !== undefined && { currency: flags.currency.toUpperCase() }),
   };
   checkScope(bundle, scope);
+  const valueDays = await ValueDays.read(bundle, begin('looking for business days'));
   const postings = await indexPostings(bundle, scope, begin('sorting entries by account'));
-  return { pieces: camt053(bundle, scope, postings), count: postings.count };
+  return { pieces: camt053(bundle, scope, postings, valueDays), count: postings.count };
 }
 
 async function write(

@@ -1,4 +1,6 @@
+import type { Ledger } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { isoScale } from '../../../server/core/registry/iso-4217.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
@@ -17,6 +19,20 @@ const ID_BYTES = 16;
 export interface CamtScope {
   readonly account: bigint | null;
   readonly ledger: number | null;
+  /** The currency of the scope's only ledger, if its name does not tell it. */
+  readonly currency?: string;
+}
+
+/**
+ * Two ledgers can't share a name, so the currency may be a part of it: EUR-4 has four decimals, and
+ * minibank-CNY has those of CNY. Gives null for a name that tells none.
+ */
+export function currencyOf({ currency: name, scale }: Ledger): string | null {
+  if (CURRENCY.test(name)) return name;
+  const [first, last] = [name.slice(0, 3), /[-_ ]([A-Z]{3})$/.exec(name)?.[1]];
+  if (name === `${first}-${scale}` && CURRENCY.test(first) && isoScale(first) !== undefined)
+    return first;
+  return last !== undefined && isoScale(last) === scale ? last : null;
 }
 
 /** Nobody owns a clearing account, so it gets no statement. */
@@ -33,26 +49,36 @@ export function* camtAccounts(
 
 /** Refuses accounts that the format can't express, before anything is written. */
 export function checkScope(bundle: Bundle, scope: CamtScope): void {
-  let isEmpty = true;
+  const ledgers = new Set<number>();
   for (const account of camtAccounts(bundle, scope)) {
-    const { currency, scale } = ledgerOf(bundle, account.ledger);
-    if (!CURRENCY.test(currency) || scale > SCALE_MAX) {
-      throw refusal(
-        `ledger ${account.ledger} (${currency}, ${scale} decimals): it takes currencies of three letters and up to ${SCALE_MAX} decimals. Choose another by --ledger`,
-      );
+    if (!ledgers.has(account.ledger)) {
+      if (ledgers.add(account.ledger).size > 1 && scope.currency !== undefined)
+        throw new MisuseError('--currency is that of one ledger: choose it by --ledger');
+      checkLedger(ledgerOf(bundle, account.ledger), scope.currency);
     }
     if (largestOf(account) > MINOR_MAX) {
       throw refusal(
         `the amounts of account ${formatId(account.id)}, which need more than 18 digits`,
       );
     }
-    isEmpty = false;
   }
-  if (!isEmpty) return;
+  if (ledgers.size > 0) return;
   const { account, ledger } = scope;
   const what = account === null ? 'account' : `account ${formatId(account)}`;
   throw new MisuseError(
     `the bundle has no ${what}${ledger === null ? '' : ` in ledger ${ledger}`}`,
+  );
+}
+
+function checkLedger(ledger: Ledger, asked: string | undefined): void {
+  const { number, currency: name, scale } = ledger;
+  if (asked !== undefined && !CURRENCY.test(asked))
+    throw new MisuseError(`--currency takes three letters such as CNY, got '${asked}'`);
+  if (asked !== undefined && CURRENCY.test(name) && isoScale(name) !== undefined && name !== asked)
+    throw new MisuseError(`--currency: ledger ${number} is in ${name}, not in ${asked}`);
+  if ((asked ?? currencyOf(ledger)) !== null && scale <= SCALE_MAX) return;
+  throw refusal(
+    `ledger ${number} (${name}, ${scale} decimals): it takes currencies of three letters and up to ${SCALE_MAX} decimals. Choose another by --ledger${scale > SCALE_MAX ? '' : ', or name its currency by --currency'}`,
   );
 }
 

@@ -3,6 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
+import { OwnCode, ownAccountId, TransferCode } from '../../../bank/basics/chart.ts';
+import { parseDay } from '../../../bank/basics/dates.ts';
+import { cutEntry, openingEntry, transferOf } from '../../../bank/diary/entries.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
@@ -10,6 +13,7 @@ import { randomBooks } from '../testing/random-books.ts';
 import { readStatements } from '../testing/read-statements.ts';
 import { camt053 } from './camt053.ts';
 import { type CamtScope, checkScope, indexPostings } from './camt053-scope.ts';
+import { ValueDays } from './value-days.ts';
 
 const ALL: CamtScope = { account: null, ledger: null };
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-camt-'));
@@ -19,7 +23,8 @@ async function written(scope: CamtScope): Promise<string> {
   const bundle = openBundle(folder);
   checkScope(bundle, scope);
   const postings = await indexPostings(bundle, scope, async () => {});
-  return [...camt053(bundle, scope, postings)].join('');
+  const valueDays = await ValueDays.read(bundle, async () => {});
+  return [...camt053(bundle, scope, postings, valueDays)].join('');
 }
 
 /** Writes books whose last entry is one transfer. `currency` and `scale` belong to ledger 1. */
@@ -87,6 +92,51 @@ describe('a bundle as camt.053', () => {
     for (const id of ids) expect(id).toMatch(/^[A-Za-z0-9]{1,35}$/);
   });
 
+  it.each([
+    ['minibank-CNY', 2, {}, 'CNY'],
+    ['EUR-4', 4, {}, 'EUR'],
+    ['minibank', 2, { currency: 'CHF' }, 'CHF'],
+  ])('finds the currency of the ledger %s', async (name, scale, asked, currency) => {
+    writeOne(name, scale, 5n);
+    expect(await written({ ...ALL, ...asked })).toContain(`<Ccy>${currency}</Ccy>`);
+  });
+
+  it("takes no currency that contradicts the ledger's", async () => {
+    writeOne('EUR', 2, 5n);
+    await expect(written({ ...ALL, currency: 'USD' })).rejects.toThrow('is in EUR, not in USD');
+  });
+
+  it("dates an institution's entries by their business day, and corrections by their own", async () => {
+    const books = new BundleFixture([1, 2], [{ number: 1, currency: 'CNY', scale: 2 }]);
+    const add = (id: bigint, code = 1) => books.addAccount({ id, unit: 2, ledger: 1, code });
+    const own = (name: keyof typeof OwnCode) => add(ownAccountId(1, OwnCode[name]), OwnCode[name]);
+    const [current, other, corrections] = [add(2n), add(3n), own('corrections')];
+    const diary = { debit: own('diary'), credit: own('diaryContra') };
+    const first = parseDay('day', '2025-03-01');
+    const enter = (entry: Parameters<typeof transferOf>[1]) =>
+      books.transfer({ ...transferOf(1, entry), ...diary });
+    const book = (debit = other, code = 7) =>
+      books.transfer({ id: 9n, debit, credit: current, amount: 1n, code, userData32: first + 1 });
+    enter(openingEntry(first, false));
+    for (const day of [first, first + 3]) {
+      book();
+      const timestamp = books.time;
+      book(other, TransferCode.correction);
+      enter(cutEntry(day, { unit: 1, timestamp: books.time }));
+      enter(cutEntry(day, { unit: 2, timestamp }));
+    }
+    book(corrections, TransferCode.correction);
+    books.write(folder, null, books.cut());
+    const xml = await written({ account: 2n, ledger: null });
+    expect(xml.match(/(?<=<ValDt>)<\w+>.{10}/g)).toEqual([
+      '<Dt>2025-03-01',
+      '<Dt>2025-03-04',
+      '<Dt>2025-03-04',
+      '<DtTm>2026-01-01',
+      '<Dt>2025-03-02',
+    ]);
+  });
+
   it('takes amounts of 18 digits', async () => {
     writeOne('EUR', 2, 10n ** 18n - 1n);
     expect(await written(ALL)).toContain('<Amt Ccy="EUR">9999999999999999.99</Amt>');
@@ -96,6 +146,7 @@ describe('a bundle as camt.053', () => {
     ['more digits', 'EUR', 2, 10n ** 18n, 'need more than 18 digits'],
     ['more decimals', 'BTC', 8, 1n, 'ledger 1 (BTC, 8 decimals)'],
     ['other names', 'points', 0, 1n, 'ledger 1 (points, 0 decimals)'],
+    ['other units', 'cents-EUR', 0, 1n, 'name its currency by --currency'],
   ])('refuses %s than the format has', async (_, currency, scale, amount, message) => {
     writeOne(currency, scale, amount);
     await expect(written(ALL)).rejects.toThrow(message);

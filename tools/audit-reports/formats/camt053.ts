@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { type Day, formatDay } from '../../../bank/basics/dates.ts';
 import type { Balances } from '../../../client/index.ts';
 import { formatAmount } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
@@ -8,9 +9,16 @@ import { formatId } from '../../terminal/parse.ts';
 import type { Account } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { beginOf, UnitTransfers } from '../bundle/unit-transfers.ts';
-import { type CamtScope, camtAccounts, contradiction, idBytes } from './camt053-scope.ts';
+import {
+  type CamtScope,
+  camtAccounts,
+  contradiction,
+  currencyOf,
+  idBytes,
+} from './camt053-scope.ts';
 import type { PostingIndex, Side } from './posting-index.ts';
 import { Times } from './times.ts';
+import type { ValueDays } from './value-days.ts';
 
 const NAMESPACE = 'urn:iso:std:iso:20022:tech:xsd:camt.053.001.08';
 
@@ -23,6 +31,7 @@ export function* camt053(
   bundle: Bundle,
   scope: CamtScope,
   postings: PostingIndex,
+  valueDays: ValueDays,
 ): Generator<string, void, undefined> {
   const units = new Map(bundle.units.map((unit) => [unit.unit, new UnitTransfers(unit, 0)]));
   const times = new Times();
@@ -35,7 +44,13 @@ export function* camt053(
     for (const account of camtAccounts(bundle, scope)) {
       const { id: accountId, ledger } = account;
       const id = identification(bundle, 'statement', { account: accountId, ledger });
-      yield* new Statement(bundle, account, period, times).text(id, postings, units);
+      const currency = scope.currency ?? currencyOf(ledgerOf(bundle, ledger))!;
+      yield* new Statement(bundle, account, currency, period, times).text(
+        id,
+        postings,
+        valueDays,
+        units,
+      );
     }
     yield '</BkToCstmrStmt></Document>\n';
   } finally {
@@ -71,9 +86,9 @@ class Statement {
   readonly #currency: string;
   readonly #scale: number;
 
-  constructor(bundle: Bundle, account: Account, period: Period, times: Times) {
+  constructor(bundle: Bundle, account: Account, currency: string, period: Period, times: Times) {
     this.#times = times;
-    const { currency, scale } = ledgerOf(bundle, account.ledger);
+    const { scale } = ledgerOf(bundle, account.ledger);
     this.#made = bundle.made;
     this.#account = account;
     this.#period = period;
@@ -84,6 +99,7 @@ class Statement {
   *text(
     id: string,
     postings: PostingIndex,
+    valueDays: ValueDays,
     units: ReadonlyMap<number, UnitTransfers>,
   ): Generator<string, void, undefined> {
     const key = idBytes(this.#account.id);
@@ -91,7 +107,7 @@ class Statement {
     for (const { unit, entry, isCredit } of postings.of(key)) {
       const transfers = units.get(unit)!;
       transfers.goTo(entry);
-      yield this.#entry(transfers, isCredit === 1);
+      yield this.#entry(transfers, isCredit === 1, valueDays.of(transfers));
     }
     yield '</Stmt>\n';
   }
@@ -122,17 +138,18 @@ ${this.#balance('CLBD', closing, to)}
   }
 
   /**
-   * The booking date is when this account's unit booked the transfer. The value date is when the
-   * transfer was made, which is earlier between units.
+   * The booking date is when this account's unit booked the transfer. The value date is `valueDay`,
+   * or else when the transfer was made, which is earlier between units.
    */
-  #entry({ words, body, booked }: UnitTransfers, isCredit: boolean): string {
+  #entry({ words, body, booked }: UnitTransfers, isCredit: boolean, valueDay: Day | null): string {
     const id = (at: number) => u128At(words, body + at);
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     const made = this.#times.text(readU64(words, body + TransferWord.timestamp));
+    const value = valueDay === null ? `<DtTm>${made}</DtTm>` : `<Dt>${formatDay(valueDay)}</Dt>`;
     const debtor = accountText(id(TransferWord.debitAccountId));
     const creditor = accountText(id(TransferWord.creditAccountId));
     return `<Ntry>${this.#amount(id(TransferWord.amount))}${indicator(isCredit)}<Sts><Cd>BOOK</Cd></Sts>\
-<BookgDt><DtTm>${this.#times.text(booked)}</DtTm></BookgDt><ValDt><DtTm>${made}</DtTm></ValDt>\
+<BookgDt><DtTm>${this.#times.text(booked)}</DtTm></BookgDt><ValDt>${value}</ValDt>\
 <AcctSvcrRef>${formatId(id(TransferWord.id))}</AcctSvcrRef><BkTxCd><Prtry><Cd>${code}</Cd></Prtry></BkTxCd>\
 <NtryDtls><TxDtls><RltdPties><DbtrAcct>${debtor}</DbtrAcct><CdtrAcct>${creditor}</CdtrAcct></RltdPties></TxDtls></NtryDtls></Ntry>
 `;

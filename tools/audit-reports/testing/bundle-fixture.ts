@@ -30,6 +30,10 @@ export interface FixtureTransfer {
   readonly amount: bigint;
   /** The flag is that of a pending transfer or of a void, and otherwise 0. */
   readonly flags?: number;
+  readonly code?: number;
+  readonly userData32?: number;
+  readonly userData64?: bigint;
+  readonly userData128?: bigint;
 }
 
 interface State extends FixtureAccount {
@@ -186,7 +190,7 @@ export class BundleFixture {
 }
 
 function entryOf(
-  { id, debit, credit, amount, flags = 0 }: FixtureTransfer,
+  { id, debit, credit, amount, flags = 0, code = 7, ...data }: FixtureTransfer,
   leg: number,
   otherUnit: number,
   made: bigint,
@@ -203,7 +207,10 @@ function entryOf(
   writeU128(body, TransferWord.creditAccountId, credit.id);
   writeU128(body, TransferWord.amount, amount);
   body[TransferWord.ledger] = debit.ledger;
-  body[TransferWord.codeAndFlags] = (flags << 16) | 7;
+  body[TransferWord.codeAndFlags] = (flags << 16) | code;
+  body[TransferWord.userData32] = data.userData32 ?? 0;
+  writeU64(body, TransferWord.userData64, data.userData64 ?? 0n);
+  writeU128(body, TransferWord.userData128, data.userData128 ?? 0n);
   writeU64(body, TransferWord.timestamp, made);
   return entry;
 }
