@@ -59,13 +59,14 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
   let wasOpen = false;
   return (event) => {
     if (event.kind === 'opened') {
-      const { positions, after } = event.target;
+      const { positions, after, warnings = [] } = event.target;
       const begin = after === 0n ? 'the first event' : timeText(after + 1n);
       if (wasOpen) progress.note('the target is open again');
       else if (positions.size > 0) progress.note('going on where the target stands');
       else progress.note(`beginning at ${begin}`);
       if (!wasOpen && display.isFromGiven && after !== asked)
         progress.note(`--from counts for a new target only, and this one began at ${begin}`);
+      for (const warning of warnings) progress.note(`warning: ${warning}`);
       wasOpen = true;
       toldMs.delete('target_failed');
       return;

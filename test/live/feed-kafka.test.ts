@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fromBinary } from '@bufbuild/protobuf';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -70,6 +72,37 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
       const times = ours.map(({ value }) => fromBinary(FeedRowSchema, value).timestamp);
       expect(times).toEqual(run(1, 1, 20).events.map(({ timestamp }) => timestamp));
     }
+  });
+
+  it('takes no cursors from a broker that answers reads with an old state', async () => {
+    const relay = await KafkaRelay.start(onTestFinished, kafka);
+    const anew = () => kafkaTarget(`kafka://${relay.address}/deposed?partitions=1`);
+    await (await open(anew())).write([run(1, 1, 1)]);
+    const running = anew();
+    await (await open(running)).write([run(1, 2, 2)]);
+
+    // The old state lacks the second event, and names the first feed as the writer.
+    relay.isStale = true;
+    const refusal = /in vain for the leader of deposed.cursors/;
+    await Promise.all([running, anew()].map((one) => expect(one(SOURCE)).rejects.toThrow(refusal)));
+    relay.isStale = false;
+    expect(timesOf(await open(running))).toEqual({ 1: 2n });
+  });
+
+  it('passes over a silent first broker, and dials it once for an opening', async () => {
+    await open(at('silent?partitions=1'));
+    let dialled = 0;
+    const silent = createServer((socket) => {
+      dialled += 1;
+      socket.on('error', () => {}).resume();
+    });
+    onTestFinished(() => void silent.close());
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    const { port } = silent.address() as AddressInfo;
+    const target = await kafkaTarget(`kafka://127.0.0.1:${port},${kafka.plain}/silent`)(SOURCE);
+    onTestFinished(() => target.close());
+    await target.write([run(1, 1, 1)]);
+    expect(dialled).toBe(1);
   });
 
   it('gives way to a later feed, and does not take the topic back', async () => {

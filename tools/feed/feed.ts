@@ -19,7 +19,7 @@ export interface FeedOptions {
 
 /** The feed goes on after each of these. */
 export type FeedEvent =
-  | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after'> }
+  | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after' | 'warnings'> }
   | { readonly kind: 'target_failed' | 'cluster_failed'; readonly error: unknown };
 
 export interface FeedStatus {

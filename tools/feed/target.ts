@@ -39,6 +39,8 @@ export interface Target {
    * skip what a unit has booked while the feed was down.
    */
   readonly after: bigint;
+  /** Settings of the target that put events at risk, each with what to do about it. */
+  readonly warnings?: readonly string[];
   /** The feed gathers this many events for a write, unless the oldest has waited `gatherMs`. */
   readonly batchEvents: number;
   readonly gatherMs: number;

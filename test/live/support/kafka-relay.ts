@@ -6,16 +6,23 @@ import type { Kafka } from './kafka.ts';
 /** These are the keys that Kafka's protocol gives the requests of a transaction. */
 export const Request = { produce: 0, addPartitions: 24, endTransaction: 26 } as const;
 
+/** The keys of Fetch and ListOffsets. */
+const READS = [1, 2];
+
 /** With `unanswered` the broker does what was asked. With `late` it gets the request later. */
 export type Mishap = 'lost' | 'unanswered' | 'late';
 
-/** Stands between a feed and the broker, and breaks the connection at a chosen request. */
+/** Stands between a feed and the broker, to break a chosen request or give old answers. */
 export class KafkaRelay {
   readonly address: string;
   readonly #brokerPort: number;
   readonly #sockets = new Set<Socket>();
   #next: { key: number; mishap: Mishap } | null = null;
   #late: Buffer | null = null;
+  /** The last answer to each read, by the request without its correlation id. */
+  readonly #answers = new Map<string, Buffer>();
+  /** Reads get the answers that they got before, as from a deposed leader. Writes get through. */
+  isStale = false;
 
   static async start(defer: Defer, kafka: Kafka): Promise<KafkaRelay> {
     const relay = new KafkaRelay(kafka);
@@ -45,17 +52,27 @@ export class KafkaRelay {
   #serve(client: Socket): void {
     const broker = this.#connect();
     this.#keep(client);
-    broker.pipe(client);
     client.on('close', () => broker.destroy());
-    let bytes = Buffer.alloc(0);
-    client.on('data', (chunk: Buffer) => {
-      bytes = Buffer.concat([bytes, chunk]);
-      while (bytes.length >= 4 && bytes.length >= 4 + bytes.readInt32BE(0)) {
-        const request = bytes.subarray(0, 4 + bytes.readInt32BE(0));
-        bytes = bytes.subarray(request.length);
-        if (request.readInt16BE(4) !== this.#next?.key) broker.write(request);
-        else void this.#break(client, request, this.#next.mishap);
+    broker.on('close', () => client.destroy());
+    const reads = new Map<number, string>();
+    onFrames(broker, (answer) => {
+      const read = reads.get(answer.readInt32BE(4));
+      if (read !== undefined) this.#answers.set(read, answer);
+      client.write(answer);
+    });
+    onFrames(client, (request) => {
+      const key = request.readInt16BE(4);
+      if (key === this.#next?.key) return void this.#break(client, request, this.#next.mishap);
+      if (READS.includes(key)) {
+        const read = `${key} ${request.toString('hex', 12)}`;
+        const old = this.#answers.get(read);
+        if (!this.isStale) reads.set(request.readInt32BE(8), read);
+        else if (old !== undefined) {
+          const id = request.subarray(8, 12);
+          return void client.write(Buffer.concat([old.subarray(0, 4), id, old.subarray(8)]));
+        }
       }
+      broker.write(request);
     });
   }
 
@@ -82,4 +99,17 @@ export class KafkaRelay {
     socket.setNoDelay().on('error', () => {});
     return socket.on('close', () => this.#sockets.delete(socket));
   }
+}
+
+/** Each request and answer begins with its length. */
+function onFrames(socket: Socket, take: (frame: Buffer) => void): void {
+  let bytes = Buffer.alloc(0);
+  socket.on('data', (chunk: Buffer) => {
+    bytes = Buffer.concat([bytes, chunk]);
+    while (bytes.length >= 4 && bytes.length >= 4 + bytes.readInt32BE(0)) {
+      const frame = bytes.subarray(0, 4 + bytes.readInt32BE(0));
+      bytes = bytes.subarray(frame.length);
+      take(frame);
+    }
+  });
 }

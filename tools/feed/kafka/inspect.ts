@@ -9,6 +9,13 @@ export interface Writer {
   readonly id: string;
   /** The writer has stored its id, so any other one that it finds there came later. */
   hasTakenOver: boolean;
+  /** The writer's last write to the topic for cursors. No read counts that ends before it. */
+  lastWrite: Write | null;
+}
+
+export interface Write {
+  readonly topicId: string;
+  readonly offset: bigint;
 }
 
 export interface Wanted extends Source, Pick<KafkaAddress, 'format' | 'partitions'> {
@@ -21,10 +28,15 @@ export interface Found {
   readonly topic: Topic | null;
   readonly cursorTopic: Topic | null;
   readonly cursors: Cursors | null;
+  /** The settings with which the topics can lose what was committed. */
+  readonly warnings: readonly string[];
 }
 
 /** Reads what the brokers have, and throws a `FeedError` unless this feed may write to it. */
-export async function inspect(topics: Topics, wanted: Wanted): Promise<Found> {
+export async function inspect(
+  topics: Pick<Topics, 'describe' | 'hasMessages' | 'lastCommitted'>,
+  wanted: Wanted,
+): Promise<Found> {
   const topic = await topics.describe(wanted.topic);
   // Cursors are stored before the first message. Read in this order, a feed that is just starting
   // never seems to have left messages without them.
@@ -32,7 +44,9 @@ export async function inspect(topics: Topics, wanted: Wanted): Promise<Found> {
   const cursorTopic = await topics.describe(wanted.topic + CURSORS_ENDING);
   if (topic !== null) checkTopic(topic, wanted);
   if (cursorTopic !== null) checkCursorTopic(cursorTopic);
-  const last = cursorTopic && (await topics.lastCommitted(cursorTopic));
+  const { lastWrite } = wanted.writer;
+  const past = lastWrite !== null && lastWrite.topicId === cursorTopic?.id ? lastWrite.offset : -1n;
+  const last = cursorTopic && (await topics.lastCommitted(cursorTopic, past));
   const cursors = last && decodeCursors(last, wanted.topic + CURSORS_ENDING);
   if (cursors !== null) checkCursors(cursors, topic, wanted);
   else if (hasMessages) {
@@ -41,7 +55,22 @@ export async function inspect(topics: Topics, wanted: Wanted): Promise<Found> {
         'cursors for them. Name another topic, or delete this one',
     );
   }
-  return { topic, cursorTopic, cursors };
+  const warnings = [topic, cursorTopic].flatMap((one) => (one === null ? [] : risksOf(one)));
+  // Stopping a feed that has begun would not make its events safer.
+  if (cursors === null && warnings.length > 0) otherForm(warnings.join('; '));
+  return { topic, cursorTopic, cursors, warnings };
+}
+
+/** Events that Kafka loses are not sent again, and lost cursors make the feed send events twice. */
+function risksOf({ name, replicas, inSyncReplicasMin, hasUncleanElections }: Topic): string[] {
+  const settings = [
+    ...(replicas >= 3 && inSyncReplicasMin < 2 ? ['min.insync.replicas=2'] : []),
+    ...(replicas >= 2 && hasUncleanElections ? ['unclean.leader.election.enable=false'] : []),
+  ];
+  if (settings.length === 0) return [];
+  return [
+    `the topic ${name} can lose committed messages when a broker fails. Set ${settings.join(' and ')}`,
+  ];
 }
 
 function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: Wanted): void {

@@ -1,6 +1,7 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
 import type { Position, Run, Source, Target } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
+import { askWith, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
 import { failureOf } from './failure.ts';
 import { inspect, type Wanted, type Writer } from './inspect.ts';
@@ -11,6 +12,9 @@ import { type Topic, Topics } from './topics.ts';
 const PARTITIONS = 12;
 /** Compaction leaves the newest segment alone, which by default grows to 1 GiB. */
 const CURSOR_SEGMENT_BYTES = 64 << 20;
+
+/** A key of its own keeps compaction from taking a probe for newer cursors. */
+const PROBE = { partition: 0, key: Buffer.from('evenkeel-probe'), value: Buffer.from('{}') };
 
 /** The feed tries again by itself, so the client need only sit out a broker's short refusals. */
 const PATIENCE = {
@@ -30,12 +34,13 @@ export async function openKafka(
 ): Promise<Target> {
   const topic = topicOf(address, source.feedName);
   const wanted = { ...address, ...source, topic, writer };
-  const options: BaseOptions = {
-    ...PATIENCE,
-    ...credentials,
-    clientId: `evenkeel-feed-${source.feedName}`,
-    bootstrapBrokers: [...address.brokers],
-  };
+  const shared = { ...PATIENCE, ...credentials, clientId: `evenkeel-feed-${source.feedName}` };
+  const bootstrapBrokers = await findBrokers(address.brokers, askWith(shared)).catch(
+    (error: unknown) => {
+      throw failureOf(error, topic);
+    },
+  );
+  const options: BaseOptions = { ...shared, bootstrapBrokers };
   const topics = new Topics(options);
   // A topic has one feed, so its name as the id lets all who could write to it fence each other.
   const producer = new TransactionalProducer(options, topic);
@@ -74,26 +79,40 @@ async function takeOver(
       replicas,
       configs: { 'cleanup.policy': 'delete' },
     }));
-  // Only now can the earlier feed commit no more, so only what is read now counts.
-  await topics.settle(cursorTopic);
-  const { cursors, ...now } = await inspect(topics, wanted);
+  // Only now can the earlier feed commit no more, so only a read that gets past this write counts.
+  const wrote = (offset: bigint): void => {
+    wanted.writer.lastWrite = { topicId: cursorTopic.id, offset };
+  };
+  wrote(await producer.probe({ ...PROBE, topic: cursorTopic.name }));
+  const { cursors, warnings, ...now } = await inspect(topics, wanted);
   // A broker that is behind may not know the topics, which must not pass for a new target.
   if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
   }
-  const target = new KafkaTarget(producer, topic, {
-    clusterId: wanted.clusterId,
-    feedName: wanted.feedName,
-    writerId: wanted.writer.id,
-    format: wanted.format,
-    topicId: topic.id,
-    partitions: topic.partitions,
-    after: cursors?.after ?? wanted.after,
-    positions: cursors?.positions ?? new Map(),
-  });
+  const target = new KafkaTarget(
+    { producer, topic, warnings, wrote },
+    {
+      clusterId: wanted.clusterId,
+      feedName: wanted.feedName,
+      writerId: wanted.writer.id,
+      format: wanted.format,
+      topicId: topic.id,
+      partitions: topic.partitions,
+      after: cursors?.after ?? wanted.after,
+      positions: cursors?.positions ?? new Map(),
+    },
+  );
   await target.write([]);
   wanted.writer.hasTakenOver = true;
   return target;
+}
+
+interface Opened {
+  readonly producer: TransactionalProducer;
+  readonly topic: Topic;
+  readonly warnings: readonly string[];
+  /** Is told the offset of the cursors after each commit. */
+  readonly wrote: (offset: bigint) => void;
 }
 
 class KafkaTarget implements Target {
@@ -101,13 +120,17 @@ class KafkaTarget implements Target {
   readonly gatherMs = 100;
   readonly positions: ReadonlyMap<number, Position>;
   readonly after: bigint;
+  readonly warnings: readonly string[];
+  readonly #wrote: Opened['wrote'];
   readonly #producer: TransactionalProducer;
   readonly #topic: Topic;
   #cursors: Cursors;
 
-  constructor(producer: TransactionalProducer, topic: Topic, cursors: Cursors) {
+  constructor({ producer, topic, warnings, wrote }: Opened, cursors: Cursors) {
     this.positions = cursors.positions;
     this.after = cursors.after;
+    this.warnings = warnings;
+    this.#wrote = wrote;
     this.#producer = producer;
     this.#topic = topic;
     this.#cursors = cursors;
@@ -128,7 +151,7 @@ class KafkaTarget implements Target {
       value: encodeCursors(cursors),
     });
     try {
-      await this.#producer.commit(messages, this.#topic.batchBytesMax);
+      this.#wrote(await this.#producer.commit(messages, this.#topic.batchBytesMax));
     } catch (error) {
       throw failureOf(error, this.#topic.name);
     }

@@ -3,13 +3,12 @@ import {
   addPartitionsToTxnV3,
   type BaseOptions,
   type Callback,
-  type CallbackWithPromise,
   kGetApi,
-  kPerformWithRetry,
+  type ProduceResult,
   Producer,
-  ResponseError,
 } from '@platformatic/kafka';
 import { type Message, requestsOf } from './messages.ts';
+import { retryOnlyRefusals } from './retries.ts';
 
 /** The broker aborts a transaction that stays open longer. Consumers wait for it until then. */
 const TRANSACTION_MS = 30_000;
@@ -30,6 +29,7 @@ export class TransactionalProducer {
       producerId: -1n,
       producerEpoch: -1,
     });
+    retryOnlyRefusals(this.#producer);
   }
 
   /** Shuts out earlier producers of the id, and waits for their last transaction to end. */
@@ -37,13 +37,29 @@ export class TransactionalProducer {
     await (await this.#producer.beginTransaction()).cancel();
   }
 
-  /** Stores all messages or none. `batchBytesMax` is the topic's `max.message.bytes`. */
-  async commit(messages: readonly Message[], batchBytesMax: number): Promise<void> {
+  /**
+   * Writes a message and aborts it, so that no reader of committed messages sees it. Gives its
+   * offset, which only the current leader can assign: all in-sync replicas must confirm the write.
+   */
+  async probe(message: Message): Promise<bigint> {
     const transaction = await this.#producer.beginTransaction();
+    const sent = await transaction.send({ messages: [message] });
+    await transaction.abort();
+    return offsetOf(sent, message);
+  }
+
+  /**
+   * Stores all messages or none, and gives the offset of the last, which must be alone in its topic.
+   * `batchBytesMax` is the topic's `max.message.bytes`.
+   */
+  async commit(messages: readonly Message[], batchBytesMax: number): Promise<bigint> {
+    const transaction = await this.#producer.beginTransaction();
+    let sent: ProduceResult = {};
     for (const request of requestsOf(messages, Math.min(batchBytesMax, BATCH_BYTES_MAX))) {
-      await transaction.send({ messages: request });
+      sent = await transaction.send({ messages: request });
     }
     await transaction.commit();
+    return offsetOf(sent, messages.at(-1)!);
   }
 
   close(): Promise<void> {
@@ -51,7 +67,12 @@ export class TransactionalProducer {
   }
 }
 
-/** Corrects two things in the client's transactions. */
+function offsetOf({ offsets }: ProduceResult, { topic }: Message): bigint {
+  const offset = offsets?.find((one) => one.topic === topic)?.offset ?? -1n;
+  if (offset < 0n) throw new Error(`a write to ${topic} was given no offset`);
+  return offset;
+}
+
 class CarefulProducer extends Producer {
   /**
    * From version 4 on AddPartitionsToTxn is for brokers alone. The client would take the newest,
@@ -63,32 +84,5 @@ class CarefulProducer extends Producer {
   ): void {
     if (name !== 'AddPartitionsToTxn') super[kGetApi](name, callback);
     else callback(null, addPartitionsToTxnV3.api as unknown as API<Request, Response>);
-  }
-
-  /**
-   * Repeats a request only if the broker has answered it. A commit without an answer may still be
-   * on its way, and would commit half of the next transaction if it arrived late. Opening the
-   * target anew gives a new epoch, under which the broker refuses it.
-   */
-  override [kPerformWithRetry]<Result>(
-    operationId: string,
-    operation: (callback: Callback<Result>, attempt: number) => void,
-    callback: CallbackWithPromise<Result>,
-    attempt?: number,
-    errors?: Error[],
-    shouldSkipRetry?: (error: Error) => boolean,
-    retryLimit?: number,
-  ) {
-    const skips = (error: Error) =>
-      !(error instanceof ResponseError) || shouldSkipRetry?.(error) === true;
-    return super[kPerformWithRetry](
-      operationId,
-      operation,
-      callback,
-      attempt,
-      errors,
-      skips,
-      retryLimit,
-    );
   }
 }

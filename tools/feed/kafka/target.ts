@@ -17,7 +17,7 @@ export function kafkaTarget(
   checkNode(nodeVersion);
   const address = parseAddress(addressText);
   credentialsOf(address, secrets);
-  const writer = { id: randomUUID(), hasTakenOver: false };
+  const writer = { id: randomUUID(), hasTakenOver: false, lastWrite: null };
   return async (source) => {
     const { openKafka } = await import('./open.ts');
     // Certificates may have been renewed since the last time.

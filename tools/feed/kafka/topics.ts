@@ -10,12 +10,16 @@ import {
   ListOffsetTimestamps,
 } from '@platformatic/kafka';
 import { wasRefused } from './failure.ts';
+import { retryOnlyRefusals } from './retries.ts';
 
 export interface Topic {
   readonly name: string;
   /** A topic that is deleted and made again has another id. */
   readonly id: string;
   readonly partitions: number;
+  readonly replicas: number;
+  readonly inSyncReplicasMin: number;
+  readonly hasUncleanElections: boolean;
   readonly cleanupPolicy: string;
   readonly batchBytesMax: number;
 }
@@ -44,6 +48,8 @@ export class Topics {
     this.#admin = new Admin(options);
     // The client wants a group's name, although the feed joins none.
     this.#consumer = new Consumer({ ...options, groupId: options.clientId });
+    retryOnlyRefusals(this.#admin);
+    retryOnlyRefusals(this.#consumer);
   }
 
   /** Null if there is no such topic. */
@@ -56,7 +62,7 @@ export class Topics {
         throw error;
       });
     if (described === null) return null;
-    const { id, partitionsCount } = described.topics.get(name)!;
+    const { id, partitions } = described.topics.get(name)!;
     const [resource] = await this.#admin.describeConfigs({
       resources: [{ resourceType: ConfigResourceTypes.TOPIC, resourceName: name }],
     });
@@ -64,7 +70,11 @@ export class Topics {
     return {
       name,
       id,
-      partitions: partitionsCount,
+      partitions: partitions.length,
+      // A partition that is being moved lists its old replicas and its new ones.
+      replicas: Math.min(...partitions.map(({ replicas }) => replicas.length)),
+      inSyncReplicasMin: Number(config('min.insync.replicas') ?? Number.POSITIVE_INFINITY),
+      hasUncleanElections: config('unclean.leader.election.enable') === 'true',
       cleanupPolicy: config('cleanup.policy') ?? 'delete',
       batchBytesMax: Number(config('max.message.bytes') ?? Number.POSITIVE_INFINITY),
     };
@@ -92,21 +102,22 @@ export class Topics {
     return ends.some((end, partition) => end > starts[partition]!);
   }
 
-  /** Waits until every transaction that has written to the first partition has ended there. */
-  async settle({ name }: Topic): Promise<void> {
-    const [end = 0n] = await this.#offsets(name, ListOffsetTimestamps.LATEST);
-    await waitFor(`a transaction in ${name} to end`, async () =>
-      (await this.#stableEnd(name)) >= end ? true : null,
-    );
-  }
-
   /**
    * Gives the last committed message of the first partition. The search goes from the end, so that
    * it takes no longer if the broker is behind with compaction.
+   *
+   * It waits until all transactions up to the offset `past` have ended. A deposed leader still
+   * answers reads, but never gets past an offset that its successor has assigned.
    */
-  async lastCommitted(topic: Topic): Promise<KafkaRecord | null> {
+  async lastCommitted(topic: Topic, past: bigint): Promise<KafkaRecord | null> {
     const [start = 0n] = await this.#offsets(topic.name, ListOffsetTimestamps.EARLIEST);
-    let end = await this.#stableEnd(topic.name);
+    let end = await waitFor(
+      `the leader of ${topic.name} to show the feed's last write`,
+      async () => {
+        const stableEnd = await this.#stableEnd(topic.name);
+        return stableEnd > past ? stableEnd : null;
+      },
+    );
     for (let window = FIRST_WINDOW_OFFSETS; end > start; window *= 4n) {
       const from = end - window > start ? end - window : start;
       const last = await this.#lastBetween(topic, from, end);
@@ -152,6 +163,8 @@ export class Topics {
 
   /** Batches of aborted transactions come without their records. */
   async #fetch({ name, id }: Topic, fetchOffset: bigint) {
+    // Before Kafka 3.1 a fetch names its topic. The client finds the name only of a tracked one.
+    this.#consumer.topics.track(name);
     const { topics } = await this.#consumer.metadata({ topics: [name] });
     const { leader, leaderEpoch } = topics.get(name)!.partitions[0]!;
     const partition = {

@@ -1,0 +1,96 @@
+import { setMaxListeners } from 'node:events';
+import { Base, type BaseOptions } from '@platformatic/kafka';
+import { FeedError } from '../error.ts';
+
+/** What one broker says of itself and its cluster. */
+export interface View {
+  /** The addresses of the brokers that it believes to be alive. */
+  readonly alive: readonly string[];
+  /** The highest version of each request that it takes, by the request's name. */
+  readonly versions: ReadonlyMap<string, number>;
+}
+
+/** Rejects once the signal is aborted. */
+export type Ask = (broker: string, signal: AbortSignal) => Promise<View>;
+
+const FIRST_ANSWER_MS_MAX = 10_000;
+const OTHER_ANSWERS_MS_MAX = 2_000;
+const ADVERTISED_BROKERS_MAX = 9;
+/** The producer uses this version of AddPartitionsToTxn, which came with Kafka 2.8. */
+const ADD_PARTITIONS_VERSION = 3;
+
+/**
+ * Lists brokers that answer, the one with the most current metadata first. The client starts each
+ * request for metadata at the first broker of its list, and remembers no failure.
+ *
+ * A broker that has lost its controller still answers, with old metadata. The others no longer list
+ * it as alive, so brokers are ranked by the number of answers that list them.
+ */
+export async function findBrokers(given: readonly string[], ask: Ask): Promise<string[]> {
+  const first = await askUntil(FIRST_ANSWER_MS_MAX, (signal) =>
+    Promise.any(given.map(async (broker) => ({ broker, ...(await ask(broker, signal)) }))),
+  );
+  const others = first.alive.filter((broker) => broker !== first.broker);
+  const answers = await askUntil(OTHER_ANSWERS_MS_MAX, (signal) =>
+    Promise.allSettled(
+      others
+        .slice(0, ADVERTISED_BROKERS_MAX)
+        .map(async (broker) => ({ broker, ...(await ask(broker, signal)) })),
+    ),
+  );
+  // The first address may be a load balancer's, which leads to any broker. It loses a tie.
+  const views = [...answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])), first];
+  const votes = (broker: string) => views.filter(({ alive }) => alive.includes(broker)).length;
+  views.sort((a, b) => votes(b.broker) - votes(a.broker));
+  checkRelease(views[0]!.broker, views[0]!);
+  return views.map(({ broker }) => broker);
+}
+
+export function askWith(options: Omit<BaseOptions, 'bootstrapBrokers'>): Ask {
+  return async (broker, signal) => {
+    const client = new Base({ ...options, bootstrapBrokers: [broker], retries: 0 });
+    const silent = Promise.withResolvers<never>();
+    signal.addEventListener('abort', () => silent.reject(new Error(`${broker} does not answer`)));
+    try {
+      return await Promise.race([viewOf(client), silent.promise]);
+    } finally {
+      // An orderly close would wait for a connection that is still being made.
+      const sockets = [...client.connections].map(([, { socket }]) => socket);
+      const closed = client.close();
+      for (const socket of sockets) socket.destroy();
+      await closed;
+    }
+  };
+}
+
+async function viewOf(client: Base): Promise<View> {
+  const { brokers } = await client.metadata({ topics: [] });
+  const apis = await client.listApis();
+  return {
+    alive: [...brokers.values()].map(({ host, port }) =>
+      host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
+    ),
+    versions: new Map(apis.map(({ name, maxVersion }) => [name, maxVersion])),
+  };
+}
+
+/** Aborts the signal after that time, or when the work is done. */
+async function askUntil<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const over = new AbortController();
+  setMaxListeners(0, over.signal);
+  const timer = setTimeout(() => over.abort(), ms);
+  try {
+    return await work(over.signal);
+  } finally {
+    clearTimeout(timer);
+    over.abort();
+  }
+}
+
+function checkRelease(broker: string, { versions }: View): void {
+  if ((versions.get('AddPartitionsToTxn') ?? -1) >= ADD_PARTITIONS_VERSION) return;
+  throw new FeedError(
+    'unknown_target',
+    `the broker ${broker} lacks the transactions of Kafka 2.8 and later. Upgrade the brokers`,
+  );
+}
