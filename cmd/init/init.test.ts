@@ -61,6 +61,7 @@ it('gives each machine the unit of deploy/, which starts the configuration that 
   const unit = read('other/a-1/evenkeel.service');
   expect(unit).toContain(' --config /opt/ledger/config.json\n');
   expect(unit).toContain('\nReadWritePaths=/srv/books\n');
+  expect(unit).toContain('\nRequiresMountsFor=/opt/ledger /srv/books\n');
 });
 
 it.each(['data', '/srv/100%', '/srv/../books'])('says that no unit can name %s', async (dir) => {

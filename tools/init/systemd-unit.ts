@@ -15,6 +15,7 @@ export function unitFor(configDir: string, dataDir: string): string | null {
   if (!folders.every((folder) => PLAIN_PATH.test(folder) && !folder.includes('/..'))) return null;
   const isInHome = folders.some((folder) => HOME.test(folder));
   return readFileSync(SYSTEMD_UNIT, 'utf8')
+    .replace(`MountsFor=${CONFIG_DIR} ${DATA_DIR}`, `MountsFor=${configDir} ${dataDir}`)
     .replace(`--config ${CONFIG_DIR}`, `--config ${configDir}`)
     .replace(`ReadWritePaths=${DATA_DIR}`, `ReadWritePaths=${dataDir}`)
     .replace('ProtectHome=yes', `ProtectHome=${isInHome ? 'read-only' : 'yes'}`);
