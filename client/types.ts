@@ -199,7 +199,7 @@ export interface Topology {
     | {
         /** All threads of the server have taken this much processor time since it started. */
         readonly cpuUs: number;
-        /** The server may run on this many cores. */
+        /** The server has this many cores: its CPU request or quota, rounded up, or else the machine's. */
         readonly cores: number;
         /** The file system of the server's data folder has this size. */
         readonly diskBytes: number;

@@ -191,7 +191,7 @@ function podContainer({ securityContext, volumes, containers }: PodSpec, folder:
   return {
     command: [...image.Entrypoint, ...image.Cmd],
     user: `${runAsUser}:${runAsGroup}`,
-    env: Object.fromEntries(env.map(({ name, value }) => [name, value])),
+    env: Object.fromEntries(env.map(({ name, value = '' }) => [name, value])),
     mounts,
   };
 }

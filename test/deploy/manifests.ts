@@ -13,7 +13,7 @@ export interface PodSpec {
   readonly securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number };
   readonly volumes: { name: string; secret?: { secretName: string; defaultMode: number } }[];
   readonly containers: {
-    readonly env: { name: string; value: string }[];
+    readonly env: { name: string; value?: string }[];
     readonly ports: { name: string; containerPort: number }[];
     readonly volumeMounts: { name: string; mountPath: string }[];
     readonly startupProbe: Probe;

@@ -45,6 +45,10 @@ spec:
             - { name: EVENKEEL_LISTEN, value: "0.0.0.0:7401" }
             - { name: EVENKEEL_METRICS_LISTEN, value: "0.0.0.0:7431" }
             - { name: EVENKEEL_PEER_LISTEN, value: "0.0.0.0:7501" }
+            # `loan cost` prices these cores, and would otherwise price the whole node.
+            - name: CPU_REQUEST
+              valueFrom:
+                resourceFieldRef: { resource: requests.cpu }
           ports:
             - { name: grpc, containerPort: 7401 }
             - { name: metrics, containerPort: 7431 }

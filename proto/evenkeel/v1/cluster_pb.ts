@@ -226,7 +226,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
   cpuUs: bigint;
 
   /**
-   * The server may run on this many cores.
+   * The server has this many cores: its CPU request or quota, rounded up, or else the machine's.
    *
    * @generated from field: uint32 cores = 2;
    */

@@ -1,14 +1,17 @@
 import { existsSync, realpathSync, statfsSync, statSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { create } from '@bufbuild/protobuf';
 import { type Unit, type Usage, UsageSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Server } from '../../core/server/server.ts';
 import { storeFile } from '../audit/log/store.ts';
 import { SqliteBooks } from '../books/storage/sqlite-books.ts';
+import { Cpu } from '../cpu.ts';
+
+let cpu: Cpu | undefined;
 
 /** Measures what this server has and has used. `views` tell the sizes of its books. */
 export function usageOf(dataFolder: string, core: Server, views: readonly Unit[]): Usage {
   const { user, system } = process.cpuUsage();
+  cpu ??= new Cpu();
   const { blocks, bsize } = statfsSync(dataFolder);
   const kept = { rows: 0n, keptBytes: 0n };
   for (const { id, booksBytes } of views) {
@@ -19,7 +22,7 @@ export function usageOf(dataFolder: string, core: Server, views: readonly Unit[]
   }
   return create(UsageSchema, {
     cpuUs: BigInt(user + system),
-    cores: availableParallelism(),
+    cores: cpu.cores,
     diskBytes: BigInt(blocks) * BigInt(bsize),
     ...kept,
   });

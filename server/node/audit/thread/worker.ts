@@ -1,7 +1,7 @@
-import { availableParallelism, loadavg } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
+import { Cpu } from '../../cpu.ts';
 import { workInBackground } from '../../priority.ts';
 import { Auditor } from './auditor.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
@@ -12,12 +12,12 @@ const PROGRESS_MS = 100;
 
 workInBackground();
 
-const cores = availableParallelism();
+const cpu = new Cpu();
 const task = workerData as AuditTask;
 const auditor = new Auditor(task, {
   openBooks: (file) => new AuditReader(file),
   nowMs: () => Date.now(),
-  isCrowded: () => loadavg()[0]! > cores,
+  isCrowded: () => cpu.isCrowded(performance.now()),
   log: (level, text) => post({ kind: 'log', level, text }),
 });
 const { notary } = auditor;
