@@ -14,7 +14,12 @@ setFlagsFromString('--max-inlined-bytecode-size=800');
 // writes to the cache decides what runs.
 const folder = userCache();
 if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
-if (process.argv[2] === 'server') {
+// A debugger is attached to this process, and not to a child.
+const isDebugged = /--inspect/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '));
+if (process.pid === 1 && !isDebugged) {
+  const { runAsChild } = await import('./process-one.ts');
+  runAsChild();
+} else if (process.argv[2] === 'server') {
   const { restartWithNodeSettings } = await import('./servers/node-settings.ts');
   restartWithNodeSettings();
   const { compileInBackground } = await import('../server/node/priority.ts');

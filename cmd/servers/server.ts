@@ -44,24 +44,24 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
     log('error', 'stopping at once', { error: text });
     process.exit(EXIT_FAILED);
   };
+  let stopping = false;
+  const stop = async (why: string): Promise<void> => {
+    if (stopping) return;
+    stopping = true;
+    log('info', 'stopping', { why });
+    // A server that is still opening leads nothing, and may be waiting for a lock without end.
+    if (!isOpening) await server.stop();
+    process.exit(0);
+  };
+  process.on('SIGTERM', () => void stop('SIGTERM'));
+  // A terminal sends Ctrl-C to all of its processes. A supervised server leaves it to its parent.
+  process.on('SIGINT', () => void (supervised === true || stop('SIGINT')));
   const server = await ServerProcess.start(config, log, fatal);
   isOpening = false;
   // An error that escapes a callback means a broken invariant as well. The handler is set only now,
   // because errors of the start are reported in another way.
   process.on('uncaughtException', fatal);
   log('info', 'listening', { address: server.address });
-
-  let stopping = false;
-  const stop = async (why: string): Promise<void> => {
-    if (stopping) return;
-    stopping = true;
-    log('info', 'stopping', { why });
-    await server.stop();
-    process.exit(0);
-  };
-  process.on('SIGTERM', () => void stop('SIGTERM'));
-  // A terminal sends Ctrl-C to all of its processes. A supervised server leaves it to its parent.
-  process.on('SIGINT', () => void (supervised === true || stop('SIGINT')));
   if (supervised === true) {
     process.stdin.resume();
     process.stdin.on('end', () => void stop('the parent has gone'));

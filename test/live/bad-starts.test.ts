@@ -1,5 +1,7 @@
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -7,7 +9,7 @@ import { id } from '../../client/index.ts';
 import { freePorts, isFree } from '../../live/cluster/free-ports.ts';
 import { FORMAT_VERSION } from '../../server/node/books/file/schema.ts';
 import { connect, startCluster } from './support/cluster.ts';
-import { Command, run } from './support/command.ts';
+import { Command, EVENKEEL, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
 import { serversIn } from './support/processes.ts';
@@ -256,6 +258,50 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     const client = connect(onTestFinished, [cluster.server(1).address]);
     const [result] = await client.createAccounts([{ id: id(), ledger: 978, code: 1 }]);
     expect(result!.status).toBe('created');
+  });
+});
+
+const UNSHARE = ['unshare', '--pid', '--fork'];
+const canUnshare = spawnSync(UNSHARE[0]!, [...UNSHARE.slice(1), 'true']).status === 0;
+
+describe.skipIf(!canUnshare)('SIGTERM to process 1 (needs root, and unshare)', () => {
+  const asProcessOne = (...args: string[]) =>
+    new Command(onTestFinished, args, {}, undefined, [...UNSHARE, ...EVENKEEL]);
+
+  async function terminate({ pid, ended }: Command): Promise<number | null> {
+    process.kill(Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')), 'SIGTERM');
+    return (await ended).code;
+  }
+
+  test('ends a server that is still opening its books', async () => {
+    const { root, config } = await copy();
+    const books = new Database(join(config.dataDir, 'books', 'unit-1.sqlite'), {
+      fileMustExist: true,
+    });
+    onTestFinished(() => void books.close());
+    books.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE');
+    const file = join(root, 'server.json');
+    writeFileSync(file, JSON.stringify(config));
+    const server = asProcessOne('server', '--config', file);
+    await server.says('stderr', /another program has locked/, 60_000);
+    expect(await terminate(server)).toBe(0);
+  });
+
+  test('ends a command that sets no handler', async () => {
+    const silent = createServer((socket) => socket.on('error', () => {}).resume());
+    onTestFinished(() => void silent.close());
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    const { port } = silent.address() as AddressInfo;
+    const command = asProcessOne(
+      'ledger',
+      'list',
+      '--servers',
+      `127.0.0.1:${port}`,
+      '--wait',
+      '30',
+    );
+    await Promise.race([once(silent, 'connection'), command.ended]);
+    expect(await terminate(command)).toBe(143);
   });
 });
 

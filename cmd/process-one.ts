@@ -1,0 +1,15 @@
+import { spawn } from 'node:child_process';
+import { constants } from 'node:os';
+
+/**
+ * Runs this command again as a child, passes signals on to it, and exits as it does.
+ *
+ * Linux drops a signal to process 1 of a container unless a handler is set, and a handler runs only
+ * between two turns of the event loop. In a child, signals work as they do anywhere else.
+ */
+export function runAsChild(): void {
+  for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => child.kill(name));
+  const args = [...process.execArgv, ...process.argv.slice(1)];
+  const child = spawn(process.execPath, args, { stdio: 'inherit' });
+  child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal!]));
+}
