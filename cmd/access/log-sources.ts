@@ -1,8 +1,7 @@
-import { userChannels } from '../../live/cluster/user-channel.ts';
+import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { visible } from '../../server/node/access-log/format.ts';
 import { folderSource, type Source, serverSource } from '../../server/node/access-log/source.ts';
 import { identityOf } from '../../server/node/files/data-folder.ts';
-import { ServerCalls } from '../../server/node/net/server-calls.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
@@ -19,7 +18,7 @@ export async function withSources(
 ): Promise<void> {
   if (flags.data !== undefined) return use(folderSources(flags.data));
   const members = membersOf(await askAll(flags));
-  const calls = new ServerCalls(userChannels(credentialsOf(flags)));
+  const calls = new UserCalls(credentialsOf(flags));
   try {
     await use(members.map(([server, address]) => serverSource(server, address, calls)));
   } finally {

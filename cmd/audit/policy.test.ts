@@ -17,7 +17,7 @@ const keysAt = (address: string) => ({
 });
 
 it('takes the zone of a server from the registry, not from the server', async () => {
-  const policy = await policyOf(SERVERS, async (address) => keysAt(address));
+  const { policy } = await policyOf(SERVERS, async (address) => keysAt(address));
   expect(policy.match(/^(witness|group).*$/gm)).toEqual([
     'witness hz1/server-1 key-a',
     'witness hz1/server-2 key-b',
@@ -35,7 +35,41 @@ it('fails if one server names another key for a log', async () => {
   await expect(split).rejects.toThrow('server 2 does not name the same keys');
 });
 
-it('fails if a server does not answer: who is not named has signed for nothing', async () => {
-  const none = policyOf(SERVERS, () => Promise.reject(new Error('gone')));
-  await expect(none).rejects.toThrow('server 1 at a does not tell its key: gone');
+const KEY_OF_D = 'evenkeel/c0ffee/hz3/server-4+key';
+
+/** Server 4 is down. The others answer if `memories` has what they remember. */
+const withFourthDown = (memories: Readonly<Record<string, string[]>>) =>
+  policyOf([...SERVERS, { id: 4, zone: 'hz3', address: 'd' }], async (address) => {
+    const otherCosignerKeys = memories[address];
+    if (otherCosignerKeys === undefined) throw new Error('gone');
+    return { ...keysAt(address), otherCosignerKeys };
+  });
+
+it('names a server that is down by the key that two zones remember', async () => {
+  const { policy, missingServerIds } = await withFourthDown({
+    a: [KEY_OF_D],
+    b: [],
+    c: [KEY_OF_D],
+  });
+  expect(policy).toContain(`witness hz3/server-4 ${KEY_OF_D}\n`);
+  expect(missingServerIds).toEqual([]);
+});
+
+it.each([
+  ['nobody remembers it', { a: [], b: [], c: [] }],
+  ['one zone alone remembers it', { a: [KEY_OF_D], b: [KEY_OF_D], c: [] }],
+  ['a server remembers another', { a: [KEY_OF_D], b: [`${KEY_OF_D}2`], c: [KEY_OF_D] }],
+])('leaves out the key of a server that is down, and says so, if %s', async (_, memories) => {
+  const { policy, missingServerIds, notes } = await withFourthDown(memories);
+  expect(policy).not.toContain('server-4');
+  expect(policy).toContain('group zones 2 zone/hz1 zone/hz2\n');
+  expect(policy).toContain('# Server 4 was down');
+  expect(missingServerIds).toEqual([4]);
+  expect(notes).toEqual([expect.stringContaining('the policy lacks it')]);
+});
+
+it('fails if one zone alone answers, and so never lets it sign alone', async () => {
+  await expect(withFourthDown({ a: [KEY_OF_D], b: [KEY_OF_D] })).rejects.toThrow(
+    'server 3 at c does not tell its key: gone',
+  );
 });

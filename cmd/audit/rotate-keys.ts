@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
-import { userChannels } from '../../live/cluster/user-channel.ts';
+import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { askAll } from '../cluster/ask-servers.ts';
+import { askAll, viewsOf } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
-import { addressesOf } from '../cluster/servers.ts';
 
 /** All logs must be sealed and signed by two zones within this time. */
 const ROTATION_MS_MAX = 60_000;
@@ -22,15 +21,13 @@ export function register(audit: Command): void {
 /** Asks one server, which brings in the others. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
   const address = await serverInTouch(flags);
-  const calls = new AuditCalls(userChannels(credentialsOf(flags)));
+  const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
     const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;
     console.log(flags.json ? toJson({ generation }) : text);
   } catch (error) {
-    // grpc-js has the server's own words in `details`.
-    const { details, message } = error as Error & { details?: string };
-    throw new FailedError(details ?? message, { cause: error });
+    throw new FailedError((error as Error).message, { cause: error });
   } finally {
     calls.close();
   }
@@ -41,11 +38,14 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
  * server: after an unknown outcome that could take a second key.
  */
 async function serverInTouch(flags: ServersFlags): Promise<string> {
-  const inTouch = (await askAll(flags)).find((answer) => {
+  const answers = await askAll(flags);
+  // This fails if no server answers.
+  viewsOf(answers);
+  const inTouch = answers.find((answer) => {
     if (!('topology' in answer)) return false;
     const { keepers, serverId, units } = answer.topology;
     const isKeeper = keepers.length === 0 || keepers.includes(serverId);
     return isKeeper && units.every(({ leaderServerId }) => leaderServerId !== 0);
   });
-  return inTouch?.address ?? addressesOf(flags)[0]!;
+  return (inTouch ?? answers.find((answer) => 'topology' in answer)!).address;
 }

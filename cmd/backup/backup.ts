@@ -5,7 +5,7 @@ import { listCuts } from '../../tools/backup/cuts.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { auditPieces } from '../cluster/audit-pieces.ts';
+import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import {
   type BackupFlags,
@@ -60,17 +60,19 @@ async function add(place: string, flags: Flags): Promise<void> {
   const { about, records, bytes } = await onBackup(
     place,
     `backing up to ${place}`,
-    ({ store, signal, onProgress }) =>
-      addCut({
-        store,
-        policy,
-        recordsPerSecondMax,
-        onProgress,
-        ask: (request) =>
-          auditPieces(flags, signal, (calls, address, ending) =>
-            calls.backup(address, request, ending),
-          ),
-      }),
+    ({ store, signal, progress, onProgress }) =>
+      startingOver(progress, () =>
+        addCut({
+          store,
+          policy,
+          recordsPerSecondMax,
+          onProgress,
+          ask: (request) =>
+            auditPieces(flags, signal, (calls, address, ending) =>
+              calls.backup(address, request, ending),
+            ),
+        }),
+      ),
   );
   const { cluster: clusterId, fromEpoch, epoch, time } = about;
   if (flags.json)

@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { GrpcStatus } from '../../client/connection/call-end.ts';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
-import { userChannels } from '../../live/cluster/user-channel.ts';
+import { CallError, UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
+import type { Progress } from '../../tools/terminal/progress.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
 import { reaching } from './reach.ts';
@@ -10,10 +12,12 @@ import { addressesOf } from './servers.ts';
 
 type Ask = (calls: AuditCalls, address: string, signal: AbortSignal) => AsyncGenerator<BundlePart>;
 
-/** gRPC uses these codes for a server that can't answer just now. Another server may. */
-const RESOURCE_EXHAUSTED = 8;
-const UNAVAILABLE = 14;
 const RETRY_MS = 500;
+/** An export or a backup whose server is lost on the way is begun this often in all. */
+const STARTS_MAX = 3;
+
+/** The server was lost after it had given some pieces. */
+class BrokeOffError extends FailedError {}
 
 /** Yields the pieces of an export or a backup, from the first keeper that gives any. */
 export async function* auditPieces(
@@ -23,7 +27,7 @@ export async function* auditPieces(
 ): AsyncGenerator<BundlePart> {
   const addresses = addressesOf(flags);
   const credentials = credentialsOf(flags);
-  // grpc-js takes a server that isn't trusted for one that is away. The client tells at once.
+  // The client tells at once, and with advice, if no server is trusted or takes the credentials.
   if (credentials.tls !== undefined) {
     await withClient(flags, async (client) => {
       await client.topology({ signal: interrupt }).finally(() => interrupt.throwIfAborted());
@@ -31,7 +35,7 @@ export async function* auditPieces(
   }
   const ending = new AbortController();
   const signal = AbortSignal.any([interrupt, ending.signal]);
-  const calls = new AuditCalls(userChannels(credentials));
+  const calls = new AuditCalls(new UserCalls(credentials));
   const untilMs = performance.now() + flags.wait.ms;
   const begin = async () => {
     for (let tried = 0; ; tried += 1) {
@@ -42,33 +46,53 @@ export async function* auditPieces(
           return { first: await pieces.next(), pieces };
         });
       } catch (error) {
-        if (!isPassing(error as Error) || performance.now() > untilMs) throw error;
+        if (!isPassing(error) || performance.now() > untilMs) throw error;
       }
       if ((tried + 1) % addresses.length === 0) await sleep(RETRY_MS, null, { signal });
     }
   };
+  let hasBegun = false;
   try {
     const { first, pieces } = await reaching(addresses, flags.wait, begin);
+    hasBegun = true;
     if (first.done !== true) yield first.value;
     yield* pieces;
   } catch (error) {
     interrupt.throwIfAborted();
-    throw told(error as Error);
+    throw error instanceof CallError ? told(error, hasBegun) : error;
   } finally {
     ending.abort();
     calls.close();
   }
 }
 
-function isPassing(error: Error): boolean {
-  const { code } = error as { code?: unknown };
-  return code === UNAVAILABLE || code === RESOURCE_EXHAUSTED;
+/**
+ * Does work that reads `auditPieces`, and does it again if their server is lost on the way. Another
+ * server's pieces don't continue the first one's.
+ */
+export async function startingOver<T>(progress: Progress, work: () => Promise<T>): Promise<T> {
+  for (let starts = 1; ; starts += 1) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof BrokeOffError) || starts === STARTS_MAX) throw error;
+      progress.note(`the server is lost, starting over: ${error.message}`);
+    }
+  }
 }
 
-/** Gives the server's own words, without those that gRPC adds. */
-function told(error: Error): Error {
-  const { code, details } = error as { code?: unknown; details?: unknown };
-  if (typeof details !== 'string') return error;
-  const hint = code === UNAVAILABLE ? "\n'evenkeel status' shows which servers answer" : '';
-  return new FailedError(`${details}${hint}`, { cause: error });
+/** The server can't answer just now. Another server may. */
+function isPassing(error: unknown): boolean {
+  const { code } = error as Partial<CallError>;
+  return code === GrpcStatus.unavailable || code === GrpcStatus.resourceExhausted;
+}
+
+function told(cause: CallError, hasBegun: boolean): FailedError {
+  if (cause.code !== GrpcStatus.unavailable) return new FailedError(cause.message, { cause });
+  return new (hasBegun ? BrokeOffError : FailedError)(cause.message, {
+    cause,
+    // A server that names others begins its text with a code of its own.
+    code: cause.servers === undefined ? 'unavailable' : undefined,
+    hint: "'evenkeel status' shows which servers answer",
+  });
 }

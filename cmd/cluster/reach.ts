@@ -1,4 +1,6 @@
 import http2 from 'node:http2';
+import { connect } from 'node:net';
+import { hostAndPort } from '../../client/connection/address.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 
 /** A command that has heard no server for this long says whom it waits for. */
@@ -40,7 +42,11 @@ export async function reaching<T>(
   wait: Wait | null,
   work: () => Promise<T>,
 ): Promise<T> {
-  const greetings = addresses.map((address) => http2.connect(`http://${address}`));
+  // A session doesn't close a socket that is still connecting, which would keep the process alive.
+  const sockets = addresses.map((address) => connect(hostAndPort(address)));
+  const greetings = sockets.map((socket) =>
+    http2.connect('http://evenkeel', { createConnection: () => socket }),
+  );
   const telling = setTimeout(() => {
     const limit = wait === null ? '' : `, for up to ${wait.ms / 1_000} s`;
     console.error(`waiting for an answer from ${addresses.join(', ')}${limit}`);
@@ -56,6 +62,7 @@ export async function reaching<T>(
   } finally {
     clearTimeout(telling);
     for (const greeting of greetings) greeting.destroy();
+    for (const socket of sockets) socket.destroy();
   }
 }
 

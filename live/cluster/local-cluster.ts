@@ -19,7 +19,7 @@ import {
 } from './cluster-plan.ts';
 import { planJoiners } from './joiner-plan.ts';
 import { LocalServer, type LocalServerEvents } from './local-server.ts';
-import { userChannels } from './user-channel.ts';
+import { UserCalls } from './user-calls.ts';
 
 export interface LocalClusterOptions extends LocalClusterPlanOptions {
   /**
@@ -127,7 +127,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     if (options.overrides?.audit?.enabled === false || secretFile === undefined) return null;
     const policyFile = join(options.dataDir, 'policy.txt');
     const tls = options.tls === false ? undefined : tlsFilesIn(this.#certs, SUPERVISOR);
-    const calls = new AuditCalls(userChannels({ tls }));
+    const calls = new AuditCalls(new UserCalls({ tls }));
     return new ClusterAudit(calls, policyFile, secretFile, () =>
       this.#answering.map(({ address }) => address),
     );

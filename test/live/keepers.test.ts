@@ -9,6 +9,7 @@ import { until } from '../../live/until.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { ServerCalls } from '../../server/node/net/server-calls.ts';
 import { connect } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -34,10 +35,11 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   });
   onTestFinished(() => cluster.stop());
   await cluster.start();
-  const calls = new AuditCalls();
+  const direct = new ServerCalls();
+  const calls = new AuditCalls(direct);
   onTestFinished(() => calls.close());
   const addressOf = (server: number) => cluster.addresses[server - 1]!;
-  const viewOf = (server: number) => calls.call(addressOf(server), Cluster.method.getTopology, {});
+  const viewOf = (server: number) => direct.call(addressOf(server), Cluster.method.getTopology, {});
   const filesOf = (server: number, unit: number) =>
     ['books', 'audit'].flatMap((folder) =>
       readdirSync(join(root, 'cluster', `${ZONES[server - 1]}-${server}`, 'data', folder)).filter(
@@ -68,7 +70,7 @@ test('streams, exports and backups find a unit that lives on some servers, and m
     const request = { unitId: unit, fromServerId, toServerId };
     // On a busy machine a server may count as sick or silent for a while, and then takes no copy.
     await until('the move to begin', WAIT_MS, () =>
-      calls.call(addressOf(from), Cluster.method.moveUnit, request, WAIT_MS).then(
+      direct.call(addressOf(from), Cluster.method.moveUnit, request, WAIT_MS).then(
         () => true,
         (error: Error) => {
           expect(error.message).toMatch(/no_room|server_silent/);

@@ -14,6 +14,7 @@ import { addValue } from '../../../tools/terminal/parse.ts';
 import { Progress } from '../../../tools/terminal/progress.ts';
 import { toJson } from '../../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
+import { startingOver } from '../../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
 
@@ -92,8 +93,10 @@ export async function makeBundle(
   try {
     progress.step(`exporting to ${folder}`);
     const { files, bytes } = await interruptible((signal) =>
-      writeBundle(folder, source.pieces({ scope, ...period, since }, signal), (path, bytes) =>
-        progress.update(`exporting to ${folder}: ${(bytes / MEGABYTE).toFixed(1)} MB, ${path}`),
+      startingOver(progress, () =>
+        writeBundle(folder, source.pieces({ scope, ...period, since }, signal), (path, bytes) =>
+          progress.update(`exporting to ${folder}: ${(bytes / MEGABYTE).toFixed(1)} MB, ${path}`),
+        ),
       ),
     );
     progress.done();

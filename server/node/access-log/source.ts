@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
-import type { ServerCalls } from '../net/server-calls.ts';
+import type { Calls } from '../net/server-calls.ts';
 import { ACCESS_LOG_FOLDER, type ChainName, splitLines } from './format.ts';
 import { PAGE_MS_MAX } from './limits.ts';
 import { type Page, readPage } from './segments.ts';
@@ -19,7 +19,7 @@ export class NoAccessLog extends Error {
   override readonly message = 'its release keeps no access log';
 }
 
-export function serverSource(server: number, address: string, calls: ServerCalls): Source {
+export function serverSource(server: number, address: string, calls: Calls): Source {
   const { readAccessLog, listNotedHeads } = AccessLog.method;
   return {
     server,

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
@@ -15,6 +16,7 @@ import type { LogProgress } from './log/progress.ts';
 import { EPOCHS_LOG } from './log/store.ts';
 import { keepsLog } from './log-places.ts';
 import { MissedCheckpoints } from './missed-checkpoints.ts';
+import { OtherKeys } from './other-keys.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
@@ -52,6 +54,7 @@ type Core = Pick<
  */
 export class Audit {
   readonly thread: AuditThread;
+  readonly otherKeys: OtherKeys;
   readonly #self: number;
   readonly #core: Core;
   readonly #place: LogsPlace;
@@ -107,6 +110,15 @@ export class Audit {
       holds,
       calls: this.#calls,
       keep: (note) => this.thread.ask('keep', [note]),
+      log,
+    });
+    // A server that has yet to be added would be refused, and that would go into access logs.
+    const isMember = () => core.registry.topology?.servers.some(({ id }) => id === server);
+    this.otherKeys = new OtherKeys({
+      clusterId,
+      folder: join(dataDir, 'audit'),
+      others: () => (isMember() === true ? this.#others() : []),
+      calls,
       log,
     });
     this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
@@ -234,6 +246,7 @@ export class Audit {
     clearInterval(this.#newsTimer);
     clearInterval(this.#sealTimer);
     this.#missed.close();
+    this.otherKeys.close();
     const lastRound = this.#rounds.close();
     this.#calls.close();
     await this.thread.close();

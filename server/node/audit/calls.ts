@@ -3,7 +3,7 @@ import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/req
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { parseServers, Trailer } from '../../../proto/trailers.ts';
-import { ServerCalls } from '../net/server-calls.ts';
+import { type Calls, ServerCalls } from '../net/server-calls.ts';
 import { messageOf } from './export/request.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import type { ServerKeys } from './signing/signatures.ts';
@@ -15,9 +15,10 @@ const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
  * Gives the addresses of the servers to which a refusal sends its caller, or null for any other
  * error. Nothing of such a call was done.
  */
-function sentTo(error: unknown): string[] | null {
-  const [value] = (error as Partial<ServiceError>).metadata?.get(Trailer.servers) ?? [];
-  return value === undefined ? null : parseServers(value.toString());
+function sentTo(error: unknown): readonly string[] | null {
+  const { metadata, servers } = error as Partial<ServiceError & { servers: readonly string[] }>;
+  const [value] = metadata?.get(Trailer.servers) ?? [];
+  return value === undefined ? (servers ?? null) : parseServers(value.toString());
 }
 
 /** Asks a server, and while none can serve the call just now each server that a refusal has named. */
@@ -41,10 +42,20 @@ export async function atKeeper<T>(
 }
 
 /** Calls the Audit service of other servers. */
-export class AuditCalls extends ServerCalls {
+export class AuditCalls {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls = new ServerCalls()) {
+    this.#calls = calls;
+  }
+
+  close(): void {
+    this.#calls.close();
+  }
+
   async cosign(address: string, heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     const asked = heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) }));
-    const { cosignatures } = await this.call(address, method.cosign, { heads: asked });
+    const { cosignatures } = await this.#calls.call(address, method.cosign, { heads: asked });
     return cosignatures.map(({ line, key, differs, signedSize }) => ({
       line,
       key,
@@ -54,13 +65,13 @@ export class AuditCalls extends ServerCalls {
   }
 
   async keep(address: string, notes: readonly string[]): Promise<void> {
-    await this.call(address, method.keepCheckpoints, { notes: [...notes] });
+    await this.#calls.call(address, method.keepCheckpoints, { notes: [...notes] });
   }
 
   /** Gives the server's newest checkpoint of a log, or null if it has none. */
   async checkpoint(address: string, log: number): Promise<string | null> {
     try {
-      return (await this.call(address, method.getCheckpoint, { log })).note;
+      return (await this.#calls.call(address, method.getCheckpoint, { log })).note;
     } catch (error) {
       if ((error as ServiceError).code === status.NOT_FOUND) return null;
       throw error;
@@ -69,28 +80,28 @@ export class AuditCalls extends ServerCalls {
 
   /** Seals the epoch `epoch`, or a new one if that is 0, and gives its number. */
   async seal(address: string, epoch: number, withinMs: number): Promise<number> {
-    return (await this.call(address, method.seal, { epoch }, withinMs)).epoch;
+    return (await this.#calls.call(address, method.seal, { epoch }, withinMs)).epoch;
   }
 
   /** Gives the generation of the new keys. */
   async rotateKeys(address: string, withinMs: number): Promise<number> {
-    return (await this.call(address, method.rotateKeys, {}, withinMs)).generation;
+    return (await this.#calls.call(address, method.rotateKeys, {}, withinMs)).generation;
   }
 
   keys(address: string, withinMs?: number): Promise<ServerKeys> {
-    return this.call(address, method.getAuditKeys, {}, withinMs);
+    return this.#calls.call(address, method.getAuditKeys, {}, withinMs);
   }
 
   /**
    * Yields the files of a bundle in pieces. The server makes a piece only when one is taken. Fails
-   * with the ServiceError of grpc-js, or with the reason of `signal`.
+   * with the error of the call, or with the reason of `signal`.
    */
   async *export(
     address: string,
     request: BundleRequest,
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
-    const pieces = this.stream(address, method.export, messageOf(request), signal);
+    const pieces = this.#calls.stream(address, method.export, messageOf(request), signal);
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
 
@@ -100,7 +111,7 @@ export class AuditCalls extends ServerCalls {
     request: BackupRequest,
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
-    const pieces = this.stream(address, method.backup, request, signal);
+    const pieces = this.#calls.stream(address, method.backup, request, signal);
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
 }

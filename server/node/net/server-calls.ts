@@ -9,7 +9,7 @@ import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js';
 import { encodeMessage } from '../../core/codec/messages.ts';
 
 /** An answer that takes longer counts as none, unless the caller says otherwise. */
-const CALL_MS_MAX = 2_000;
+export const CALL_MS_MAX = 2_000;
 
 const OPTIONS = {
   // Pings go while calls wait, so that a server that hangs is noticed. An export may take long.
@@ -26,6 +26,9 @@ export interface Method<Input extends DescMessage, Output extends DescMessage>
   readonly input: Input;
   readonly output: Output;
 }
+
+/** Servers make their calls by `ServerCalls`, and commands by `UserCalls`. */
+export type Calls = Pick<ServerCalls, 'call' | 'stream' | 'close'>;
 
 const pass = (bytes: Buffer): Buffer => bytes;
 

@@ -230,7 +230,7 @@ export class ServerProcess {
         config,
         { secretFile: audit.secretFile, dataDir: folder.path, feed: audit.receiver },
         this.#core,
-        new AuditCalls(channels),
+        new AuditCalls(new ServerCalls(channels)),
         log,
       );
     this.#access = openAccess({

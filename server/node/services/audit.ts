@@ -22,8 +22,9 @@ export function auditHandlers(deps: ServiceDeps) {
       throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
     }),
     GetAuditKeys: answer(method.getAuditKeys, async () => {
-      const { logKeys, ...keys } = await auditOf(deps).thread.ask('keys', null);
-      return { ...keys, logKeys: [...logKeys] };
+      const { thread, otherKeys } = auditOf(deps);
+      const { logKeys, ...keys } = await thread.ask('keys', null);
+      return { ...keys, logKeys: [...logKeys], otherCosignerKeys: [...otherKeys.keys] };
     }),
     Seal: answer(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
     RotateKeys: answer(method.rotateKeys, async (_, caller) => {

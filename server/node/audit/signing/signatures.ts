@@ -40,6 +40,7 @@ export interface ServerKeys {
   readonly cosignerKey: string;
   readonly logKeys: readonly string[];
   readonly generations: number;
+  readonly otherCosignerKeys?: readonly string[];
 }
 
 /** The keys by which one server signs: those of the logs, which all servers have, and its own. */

@@ -1,0 +1,141 @@
+import {
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import { onAbort } from '../../client/abort.ts';
+import { type CallEnd, GrpcStatus, unavailable } from '../../client/connection/call-end.ts';
+import { frame } from '../../client/connection/frames.ts';
+import type { TlsOptions } from '../../client/index.ts';
+import { Servers } from '../../client/servers.ts';
+import { opened } from '../../client/unary.ts';
+import { encodeMessage } from '../../server/core/codec/messages.ts';
+import {
+  CALL_MS_MAX,
+  type Calls,
+  type Method,
+  pathOf,
+} from '../../server/node/net/server-calls.ts';
+
+/** A user shows these to servers. They are options of the client too. */
+export interface UserCredentials {
+  readonly tls?: TlsOptions | undefined;
+  readonly token?: (() => string) | undefined;
+}
+
+/** A server is lost if it leaves a ping unanswered for this long. A long export is then in vain. */
+const SILENCE_MS = 10_000;
+/** A stream waits this long for a connection. The connection goes on opening for a later try. */
+const OPEN_MS = 1_500;
+/** This many messages of a stream may wait for their reader. The server must then wait as well. */
+const WAITING_MAX = 4;
+
+/** Has `code` and `details` as the ServiceError of grpc-js does. */
+export class CallError extends Error {
+  override readonly name = 'CallError';
+  readonly code: number;
+  readonly details: string;
+  /** The server has refused the call, and names these servers for it. */
+  readonly servers: readonly string[] | undefined;
+
+  constructor(address: string, { code, details, servers }: CallEnd) {
+    const isAway = code === GrpcStatus.unavailable && servers === undefined;
+    super(isAway ? `${details} (${address})` : details);
+    this.code = code;
+    this.details = this.message;
+    this.servers = servers;
+  }
+}
+
+/**
+ * Makes the calls that the client has no method for, over the client's connections. These notice a
+ * silent server, and leave no socket behind. A channel of grpc-js waits for ever for a greeting.
+ */
+export class UserCalls implements Calls {
+  readonly #servers: Servers;
+
+  constructor({ tls, token }: UserCredentials) {
+    const timeouts = { silenceTimeoutMs: SILENCE_MS, stallTimeoutMs: SILENCE_MS };
+    // Each call names its server, so the list is never used.
+    this.#servers = new Servers({ addresses: [''], ...timeouts, onEvent: () => {}, tls, token });
+  }
+
+  async call<Input extends DescMessage, Output extends DescMessage>(
+    address: string,
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    withinMs = CALL_MS_MAX,
+  ): Promise<MessageShape<Output>> {
+    const late = AbortSignal.timeout(Math.ceil(withinMs));
+    try {
+      const [answer] = await Array.fromAsync(
+        this.#answers(address, method, request, late, withinMs),
+      );
+      if (answer !== undefined) return answer;
+    } catch (error) {
+      if (error !== late.reason) throw error;
+    }
+    throw new CallError(address, unavailable(`no answer within ${withinMs} ms`));
+  }
+
+  stream<Input extends DescMessage, Output extends DescMessage>(
+    address: string,
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    signal: AbortSignal,
+  ): AsyncGenerator<MessageShape<Output>> {
+    return this.#answers(address, method, request, signal, OPEN_MS);
+  }
+
+  close(): void {
+    this.#servers.close();
+  }
+
+  async *#answers<Input extends DescMessage, Output extends DescMessage>(
+    address: string,
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+    signal: AbortSignal,
+    openMs: number,
+  ): AsyncGenerator<MessageShape<Output>> {
+    signal.throwIfAborted();
+    const message = frame(encodeMessage(method.input, request));
+    const connection = this.#servers.connection(address, 0);
+    let end = await opened(connection, performance.now() + openMs, signal);
+    signal.throwIfAborted();
+    if (end !== null) throw new CallError(address, end);
+    const waiting: Buffer[] = [];
+    let wake = (): void => {};
+    const call = connection.call(pathOf(method), {
+      onMessage: (bytes) => {
+        if (waiting.push(bytes) >= WAITING_MAX) call.pause();
+        wake();
+      },
+      onEnd: (how) => {
+        end = how;
+        wake();
+      },
+    });
+    const forgetSignal = onAbort(signal, () => wake());
+    try {
+      call.write(message);
+      call.finish();
+      while (waiting.length > 0 || end === null) {
+        signal.throwIfAborted();
+        const bytes = waiting.shift();
+        if (bytes !== undefined) yield fromBinary(method.output, bytes);
+        else {
+          call.resume();
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        }
+      }
+      if ((end as CallEnd).code !== GrpcStatus.ok) throw new CallError(address, end);
+    } finally {
+      forgetSignal();
+      call.cancel();
+    }
+  }
+}
