@@ -7,15 +7,24 @@ export function preparePostgres(
   address: string,
   { passwordFile }: { readonly passwordFile?: string },
 ): OpenTarget {
-  const url = URL.parse(address);
   // A password with / ? or # would be taken for a host and a database, and shown in their errors.
-  if (url === null || `${url.pathname}${url.search}${url.hash}`.includes('@')) {
+  if (/^\w+:\/\/[^/?#]*[/?#].*@/s.test(address)) {
     throw new MisuseError(
       'the address is not of the form postgres://USER@HOST:PORT/DATABASE: write @ / ? and # in a name as %40 %2F %3F and %23, and give the password by --password-file or PGPASSWORD',
     );
   }
-  if (passwordFile !== undefined) url.searchParams.set('password', passwordIn(passwordFile));
-  return postgresTarget(url.href);
+  const password = passwordFile === undefined ? undefined : () => passwordIn(passwordFile);
+  // A wrong file is told at once.
+  password?.();
+  const told = new Set<string>();
+  const onPlaintext = (host: string) => {
+    if (told.has(host)) return;
+    told.add(host);
+    console.error(
+      `${host} takes no TLS, so the events go there in plaintext: sslmode=verify-full refuses that, and sslmode=disable accepts it`,
+    );
+  };
+  return postgresTarget(address, { password, onPlaintext });
 }
 
 function passwordIn(file: string): string {

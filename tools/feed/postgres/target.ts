@@ -1,47 +1,46 @@
 import { randomUUID } from 'node:crypto';
-import pg from 'pg';
+import type pg from 'pg';
 import { FeedError } from '../error.ts';
 import { COLUMNS, rowOf } from '../row.ts';
 import type { OpenTarget, Position, Run, Source, Target } from '../target.ts';
+import { parseAddress } from './address.ts';
+import { connect, type Login } from './connect.ts';
+import { type Environment, refuse } from './options.ts';
+import { explained } from './refusals.ts';
 import { ensureTables, FORMAT, otherForm, SQL_TYPES } from './tables.ts';
+import { readTls } from './tls.ts';
 
 const BATCH_EVENTS = 10_000;
 const GATHER_MS = 200;
-const CONNECT_MS_MAX = 30_000;
+
+export interface PostgresOptions {
+  /** libpq's variables are taken from here. */
+  readonly env?: Environment;
+  /** Gives the password anew at each opening. */
+  readonly password?: (() => string) | undefined;
+  readonly onPlaintext?: Login['onPlaintext'];
+}
 
 /** Writes events and positions into tables of the schema that has the feed's name. */
-export function postgresTarget(connectionString: string): OpenTarget {
-  checkAddress(connectionString);
+export function postgresTarget(text: string, options: PostgresOptions = {}): OpenTarget {
+  const { env = process.env, password, onPlaintext = () => {} } = options;
+  const address = parseAddress(text, env);
+  // Later a file that can't be read may be one that is being renewed, and the feed tries again.
+  try {
+    readTls(address.tls);
+  } catch (error) {
+    refuse((error as Error).message, error);
+  }
   return async (source) => {
-    const client = new pg.Client({
-      connectionString,
-      connectionTimeoutMillis: CONNECT_MS_MAX,
-      keepAlive: true,
-      fallback_application_name: `evenkeel feed ${source.feedName}`,
-    });
-    // A connection that breaks between two writes lets the next one fail.
-    client.on('error', () => {});
+    const name = `evenkeel feed ${source.feedName}`;
+    const client = await connect({ address, name, password: password?.(), onPlaintext });
     try {
-      await client.connect();
       return new PostgresTarget(client, source.feedName, await takeOver(client, source));
     } catch (error) {
       client.end().catch(() => {});
       throw explained(error);
     }
   };
-}
-
-/** The client reads the address and its certificates when it is made, and connects only later. */
-function checkAddress(connectionString: string): void {
-  const refuse = (problem: string, cause?: unknown) =>
-    new FeedError('unknown_target', `the PostgreSQL address can't be used: ${problem}`, { cause });
-  let port: number;
-  try {
-    ({ port } = new pg.Client({ connectionString }));
-  } catch (error) {
-    throw refuse((error as Error).message, error);
-  }
-  if (!(port >= 1 && port <= 65_535)) throw refuse('its port must be 1 to 65535');
 }
 
 interface Taken extends Pick<Target, 'positions' | 'after'> {
@@ -171,33 +170,4 @@ function columnArrays(runs: readonly Run[]): string[] {
     });
     return `{${texts.join(',')}}`;
   });
-}
-
-/** These are the SQLSTATEs of a refused login, a missing database, right or name for the schema. */
-const DENIED = /^(28...|3D000|42501|42939)$/;
-const BROKEN_CONSTRAINT = /^23...$/;
-const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/;
-const NO_TLS = 'The server does not support SSL connections';
-
-/** Makes those errors final that another try would only repeat. */
-function explained(error: unknown): unknown {
-  if (!(error instanceof Error) || error instanceof FeedError) return error;
-  const code = error instanceof pg.DatabaseError ? (error.code ?? '') : '';
-  if (BROKEN_CONSTRAINT.test(code))
-    return otherForm(`PostgreSQL refuses the rows (${error.message})`, error);
-  if (
-    error.message === NO_TLS ||
-    BAD_CERTIFICATE.test((error as NodeJS.ErrnoException).code ?? '')
-  ) {
-    const text = `TLS with PostgreSQL fails (${error.message}): check the host's name, sslmode and sslrootcert`;
-    return new FeedError('access_denied', text, { cause: error });
-  }
-  const lacksPassword = /^SASL: .*password must be/.test(error.message);
-  if (!lacksPassword && !DENIED.test(code)) return error;
-  const what = lacksPassword ? 'it asks for a password' : error.message;
-  return new FeedError(
-    'access_denied',
-    `PostgreSQL refuses the feed (${what}): check user and database in the address, the password in --password-file or PGPASSWORD, and that the user may create tables in the schema`,
-    { cause: error },
-  );
 }

@@ -1,0 +1,119 @@
+import { isIP } from 'node:net';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { type Environment, type Options, oneOf, optionsOf, refuse, wholeOf } from './options.ts';
+import { type TlsSettings, tlsSettingsOf } from './tls.ts';
+
+const METHODS = ['none', 'password', 'md5', 'scram-sha-256', 'gss', 'sspi', 'oauth'] as const;
+export type Method = (typeof METHODS)[number];
+
+const DEFAULT_PORT = '5432';
+/** A host gets this long unless `connect_timeout` is given: if it is the only one, and if not. */
+const ONLY_HOST_MS = 30_000;
+const HOST_MS = 10_000;
+/** All hosts together get this long, so that the last one is tried before the feed gives up. */
+const ALL_HOSTS_MS_MAX = 90_000;
+
+export interface Host {
+  /** The certificate and the password file have this name. */
+  readonly name: string;
+  /** A name, an IP address or the folder of a Unix socket. */
+  readonly dial: string;
+  readonly port: number;
+}
+
+/** What an address and the variables say together. */
+export interface PostgresAddress {
+  readonly hosts: readonly Host[];
+  readonly isShuffled: boolean;
+  readonly hostMs: number;
+  readonly user: string;
+  readonly database: string;
+  readonly password: string | undefined;
+  readonly passfile: string | undefined;
+  /** The server may ask for these. */
+  readonly methods: readonly Method[];
+  readonly channelBinding: 'prefer' | 'require' | 'disable';
+  readonly tls: TlsSettings;
+  readonly applicationName: string | undefined;
+  readonly serverOptions: string | undefined;
+  /** This is 0 for the system's time, and null for no keep-alive. */
+  readonly keepAliveMs: number | null;
+}
+
+/** Throws `unknown_target` for whatever the feed would not do as libpq does. */
+export function parseAddress(text: string, env: Environment): PostgresAddress {
+  const options = optionsOf(text, env);
+  const hosts = hostsOf(options);
+  const tls = tlsSettingsOf(options, env);
+  const channelBinding = oneOf(options, 'channel_binding', ['prefer', 'require', 'disable']);
+  if (channelBinding === 'require' && tls.mode === 'disable')
+    refuse('channel_binding=require needs TLS, and sslmode is disable');
+  // The feed takes only a server that it can write to, which meets each of these.
+  oneOf(options, 'target_session_attrs', ['any', 'read-write', 'primary']);
+  oneOf(options, 'gssencmode', ['prefer', 'disable']);
+  oneOf(options, 'client_encoding', ['UTF8', 'utf8', 'UTF-8', 'utf-8', 'auto']);
+  const user = options.user || systemUser(env);
+  const idleMs = Math.max(0, wholeOf(options, 'keepalives_idle') ?? 0) * 1_000;
+  return {
+    hosts,
+    isShuffled: oneOf(options, 'load_balance_hosts', ['disable', 'random']) === 'random',
+    hostMs: hostMsOf(wholeOf(options, 'connect_timeout'), hosts.length),
+    user,
+    database: options.dbname || user,
+    password: options.password || undefined,
+    passfile: options.passfile || (env.HOME && join(env.HOME, '.pgpass')),
+    methods: methodsOf(options.require_auth),
+    channelBinding,
+    tls,
+    applicationName: options.application_name || options.fallback_application_name,
+    serverOptions: options.options,
+    keepAliveMs: wholeOf(options, 'keepalives') === 0 ? null : idleMs,
+  };
+}
+
+function hostsOf({ host, hostaddr, port }: Options): Host[] {
+  const listOf = (text?: string) => (text ? text.split(',') : []);
+  const [names, addresses, ports] = [listOf(host), listOf(hostaddr), listOf(port)];
+  const length = addresses.length || names.length || 1;
+  if (names.length > 0 && names.length !== length)
+    refuse(`it has ${names.length} hosts for ${length} values of hostaddr`);
+  if (ports.length > 1 && ports.length !== length)
+    refuse(`it has ${ports.length} ports for ${length} hosts`);
+  return Array.from({ length }, (_, i) => {
+    const [address, portText] = [addresses[i], ports[ports.length === 1 ? 0 : i] || DEFAULT_PORT];
+    if (address && isIP(address) === 0) refuse('hostaddr takes IP addresses');
+    if (!/^\d+$/.test(portText) || Number(portText) < 1 || Number(portText) > 65_535)
+      refuse('its port must be 1 to 65535');
+    const name = names[i] || address || 'localhost';
+    return { name, dial: address || name, port: Number(portText) };
+  });
+}
+
+/** For libpq 0 or less means no limit. */
+function hostMsOf(seconds: number | null, hosts: number): number {
+  const usual = hosts === 1 ? ONLY_HOST_MS : HOST_MS;
+  const asked = seconds === null ? usual : seconds > 0 ? seconds * 1_000 : Infinity;
+  return Math.min(asked, ALL_HOSTS_MS_MAX / hosts);
+}
+
+/** The list names the methods that are allowed, or each with "!" those that are not. */
+function methodsOf(text: string | undefined): readonly Method[] {
+  if (!text) return METHODS;
+  const isNegated = text.startsWith('!');
+  const named = text.split(',').map((word) => {
+    const method = METHODS.find((one) => word === (isNegated ? `!${one}` : one));
+    return (
+      method ?? refuse(`require_auth takes ${METHODS.join(', ')}, all with "!" or all without`)
+    );
+  });
+  return METHODS.filter((method) => named.includes(method) !== isNegated);
+}
+
+function systemUser(env: Environment): string {
+  try {
+    return env.USER || userInfo().username;
+  } catch (error) {
+    return refuse('it names no user', error);
+  }
+}

@@ -1,0 +1,163 @@
+import type { ConnectionOptions } from 'node:tls';
+import pg from 'pg';
+import { FeedError } from '../error.ts';
+import type { Host, Method, PostgresAddress } from './address.ts';
+import { passwordInPassfile } from './passfile.ts';
+import { denied, explainedAtLogin, lacksTls, mayTakeOtherWay } from './refusals.ts';
+import { readTls, type TlsFor } from './tls.ts';
+
+export interface Login {
+  readonly address: PostgresAddress;
+  /** The server lists the connection under this name, unless the address has one. */
+  readonly name: string;
+  /** This comes before any password of the address or the variables. */
+  readonly password: string | undefined;
+  /** Called if `sslmode=prefer` has ended in a connection without TLS. */
+  readonly onPlaintext: (host: string) => void;
+}
+
+const METHOD_OF: Readonly<Record<string, Method>> = {
+  authenticationCleartextPassword: 'password',
+  authenticationMD5Password: 'md5',
+  authenticationSASL: 'scram-sha-256',
+};
+
+/**
+ * Logs in at the first host that takes writes. As in libpq, a host that is away is passed over, and
+ * one that refuses the login ends the search.
+ */
+export async function connect(login: Login): Promise<pg.Client> {
+  const { hosts, isShuffled, tls } = login.address;
+  const tlsFor = readTls(tls);
+  const inTurn = hosts
+    .map((host, i) => ({ host, place: isShuffled ? Math.random() : i }))
+    .sort((a, b) => a.place - b.place);
+  const reasons: string[] = [];
+  for (const { host } of inTurn) {
+    try {
+      return await connectTo(host, login, tlsFor);
+    } catch (cause) {
+      const error = explainedAtLogin(cause as Error);
+      if (error instanceof FeedError) throw error;
+      const [first = error] = error instanceof AggregateError ? (error.errors as Error[]) : [];
+      reasons.push(`${host.name}:${host.port}: ${first.message}`);
+    }
+  }
+  throw new Error(reasons.join('; '));
+}
+
+/**
+ * `prefer` and `allow` try both ways. libpq goes on in plaintext also after a bad certificate or a
+ * wrong password. This does so only if the server has no TLS, or its rules refuse it.
+ */
+async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.Client> {
+  const { tls, hostMs } = login.address;
+  const late = AbortSignal.timeout(Math.ceil(hostMs));
+  const plain = () => logIn(host, login, false, late);
+  const secure = () => logIn(host, login, tlsFor(host.name), late);
+  if (tls.mode === 'disable' || host.dial.startsWith('/')) return plain();
+  if (tls.mode !== 'prefer' && tls.mode !== 'allow') return secure();
+  const [first, second] = tls.mode === 'prefer' ? [secure, plain] : [plain, secure];
+  try {
+    return await first();
+  } catch (error) {
+    if (!mayTakeOtherWay(error as Error)) throw error;
+    const client = await second().catch((other: Error) => {
+      throw lacksTls(other) ? error : other;
+    });
+    if (second === plain) login.onPlaintext(`${host.name}:${host.port}`);
+    return client;
+  }
+}
+
+async function logIn(
+  host: Host,
+  { address, name, password }: Login,
+  ssl: ConnectionOptions | false,
+  late: AbortSignal,
+): Promise<pg.Client> {
+  const config = {
+    host: host.dial,
+    port: host.port,
+    user: address.user,
+    database: address.database,
+    password: () => password || passwordOf(address, host),
+    ssl,
+    sslnegotiation: ssl === false ? 'postgres' : address.tls.negotiation,
+    enableChannelBinding: ssl !== false && address.channelBinding !== 'disable',
+    application_name: address.applicationName || name,
+    options: address.serverOptions,
+    keepAlive: address.keepAliveMs !== null,
+    keepAliveInitialDelayMillis: address.keepAliveMs ?? 0,
+  } satisfies pg.ClientConfig;
+  const client = new pg.Client(config);
+  // A connection that breaks between two writes lets the next one fail.
+  client.on('error', () => {});
+  const { promise: stopped, reject } = Promise.withResolvers<never>();
+  const stop = (error: Error) => {
+    reject(error);
+    client.connection.stream.destroy();
+  };
+  const onLate = () => stop(new Error(`no answer within ${Math.round(address.hostMs / 1_000)} s`));
+  late.throwIfAborted();
+  late.addEventListener('abort', onLate);
+  guardLogin(client, address, ssl !== false, stop);
+  try {
+    await Promise.race([stopped, client.connect()]);
+    const asked = client.query('show transaction_read_only');
+    const [row] = (await Promise.race([stopped, asked])).rows;
+    if (row.transaction_read_only === 'on') throw new Error('the server takes no writes');
+    return client;
+  } catch (error) {
+    client.connection.stream.destroy();
+    throw error;
+  } finally {
+    late.removeEventListener('abort', onLate);
+  }
+}
+
+function passwordOf(address: PostgresAddress, host: Host): string {
+  let password: string | undefined;
+  try {
+    password = address.password ?? passwordInPassfile(address, host);
+  } catch (error) {
+    throw denied(`it asks for a password, and ${(error as Error).message}`, error);
+  }
+  if (password) return password;
+  throw denied('it asks for a password');
+}
+
+/**
+ * The client answers whatever a server asks for, and believes one that ends SCRAM without its proof.
+ * This sees each message first, and so stops a login before a password is sent.
+ */
+function guardLogin(
+  { connection }: pg.Client,
+  { methods, channelBinding }: PostgresAddress,
+  hasTls: boolean,
+  stop: (error: Error) => void,
+): void {
+  let method: Method = 'none';
+  let [isBound, isProven] = [false, false];
+  const onMessage = ({ name, mechanisms }: { name: string; mechanisms?: string[] }) => {
+    const asked = METHOD_OF[name];
+    const isOver = name === 'authenticationOk' || name === 'readyForQuery';
+    if (name === 'authenticationSASLFinal') isProven = true;
+    if (asked === undefined && !isOver) return;
+    if (asked !== undefined) {
+      method = asked;
+      isBound = hasTls && mechanisms?.includes('SCRAM-SHA-256-PLUS') === true;
+    }
+    const refuse = (why: string) => {
+      const text = `the feed refuses PostgreSQL's login by the method "${method}": ${why}`;
+      stop(new FeedError('access_denied', text));
+    };
+    if (!methods.includes(method)) refuse('require_auth does not allow it');
+    else if (channelBinding === 'require' && !isBound)
+      refuse('channel_binding=require needs scram-sha-256 with channel binding over TLS');
+    else if (isOver && method === 'scram-sha-256' && !isProven)
+      refuse('the server has not proved that it knows the password');
+    if (name === 'readyForQuery') connection.off('message', onMessage);
+  };
+  connection.on('message', onMessage);
+}

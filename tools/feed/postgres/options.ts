@@ -1,0 +1,144 @@
+import { FeedError } from '../error.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The options of libpq that the feed knows, each with the variable that gives its default. */
+const VARIABLES = {
+  host: 'PGHOST',
+  hostaddr: 'PGHOSTADDR',
+  port: 'PGPORT',
+  dbname: 'PGDATABASE',
+  user: 'PGUSER',
+  password: 'PGPASSWORD',
+  passfile: 'PGPASSFILE',
+  require_auth: 'PGREQUIREAUTH',
+  channel_binding: 'PGCHANNELBINDING',
+  connect_timeout: 'PGCONNECT_TIMEOUT',
+  target_session_attrs: 'PGTARGETSESSIONATTRS',
+  load_balance_hosts: 'PGLOADBALANCEHOSTS',
+  options: 'PGOPTIONS',
+  application_name: 'PGAPPNAME',
+  fallback_application_name: null,
+  client_encoding: null,
+  keepalives: null,
+  keepalives_idle: null,
+  gssencmode: 'PGGSSENCMODE',
+  sslmode: 'PGSSLMODE',
+  sslnegotiation: 'PGSSLNEGOTIATION',
+  sslrootcert: 'PGSSLROOTCERT',
+  sslcrl: 'PGSSLCRL',
+  sslcrldir: 'PGSSLCRLDIR',
+  sslcert: 'PGSSLCERT',
+  sslkey: 'PGSSLKEY',
+  sslpassword: null,
+  sslcertmode: 'PGSSLCERTMODE',
+  sslsni: 'PGSSLSNI',
+  sslcompression: 'PGSSLCOMPRESSION',
+  ssl_min_protocol_version: 'PGSSLMINPROTOCOLVERSION',
+  ssl_max_protocol_version: 'PGSSLMAXPROTOCOLVERSION',
+} as const;
+
+export type OptionName = keyof typeof VARIABLES;
+export type Options = Readonly<Partial<Record<OptionName, string>>>;
+
+/**
+ * Variables with these names say where to connect, or how safely, so an unknown one is refused.
+ * Others, such as PGDATA and PGTZ, mean nothing to the feed.
+ */
+const OF_CONNECTIONS =
+  /^PG(SSL|GSS|KRB|REQUIRE|CHANNEL|TARGET|OAUTH|(MIN|MAX)PROTOCOL|(SERVICE|REPLICATION|BINARY)$)/;
+
+const FORM = 'postgres://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]';
+
+/**
+ * Reads an address as libpq does, and adds the variables for the options that it lacks. No refusal
+ * repeats a part of the address that could be a password.
+ */
+export function optionsOf(address: string, env: Environment): Options {
+  const options: Partial<Record<OptionName, string>> = {};
+  const known: readonly unknown[] = Object.values(VARIABLES);
+  for (const [name, value] of Object.entries(env)) {
+    if (value && OF_CONNECTIONS.test(name) && !known.includes(name))
+      refuse(`the feed doesn't support the variable ${name}: unset it`);
+  }
+  for (const [name, variable] of Object.entries(VARIABLES)) {
+    if (variable !== null && env[variable]) options[name as OptionName] = env[variable];
+  }
+  for (const [name, value] of pairsOf(address)) {
+    if (Object.hasOwn(VARIABLES, name)) options[name as OptionName] = value;
+    else if (name === 'ssl' && value === 'true') options.sslmode = 'require';
+    else refuse(`"${name}" is no option of the feed. It has ${Object.keys(VARIABLES).join(', ')}`);
+  }
+  return options;
+}
+
+export function refuse(problem: string, cause?: unknown): never {
+  throw new FeedError('unknown_target', `the PostgreSQL address can't be used: ${problem}`, {
+    cause,
+  });
+}
+
+/** Gives the value of an option, which must be one of `values`. The first is the default. */
+export function oneOf<const T extends string>(
+  options: Options,
+  name: OptionName,
+  values: readonly T[],
+): T {
+  const value = options[name] ?? values[0];
+  return (
+    values.find((one) => one === value) ??
+    refuse(`${titleOf(name)} is "${value}", and the feed takes only ${values.join(', ')}`)
+  );
+}
+
+export function wholeOf(options: Options, name: OptionName): number | null {
+  const value = options[name];
+  if (value === undefined) return null;
+  if (/^\s*-?\d{1,9}\s*$/.test(value)) return Number(value);
+  return refuse(`${titleOf(name)} is "${value}", and must be a whole number`);
+}
+
+function titleOf(name: OptionName): string {
+  return VARIABLES[name] === null ? name : `${name} (or ${VARIABLES[name]})`;
+}
+
+/** `URL` knows no list of hosts, and takes a plus sign for a space. */
+function pairsOf(address: string): [name: string, value: string][] {
+  const parts = /^postgres(?:ql)?:\/\/(?:([^/?]*)@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(
+    address,
+  );
+  if (parts === null) refuse(`it must have the form ${FORM}`);
+  const [, login = '', hostList = '', dbname = '', query = ''] = parts;
+  const [user = '', ...password] = login.split(':');
+  const hosts = hostList.split(',').map((text) => {
+    const [, inBrackets, name, port = ''] =
+      /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(.*))?$/s.exec(text) ??
+      refuse(`it must have the form ${FORM}`);
+    return { host: inBrackets ?? name, port };
+  });
+  const before = {
+    user,
+    password: password.join(':'),
+    host: hosts.map(({ host }) => host).join(),
+    port: hosts.map(({ port }) => port).join(),
+    dbname,
+  };
+  const after = query
+    .split('&')
+    .filter((pair) => pair !== '')
+    .map(
+      (pair) => /^([^=]+)=(.*)$/s.exec(pair)?.slice(1) ?? refuse('each option must be NAME=VALUE'),
+    );
+  return [...Object.entries(before).filter(([, value]) => value !== ''), ...after].map(
+    ([name = '', value = '']) => [decoded(name), decoded(value)],
+  );
+}
+
+function decoded(text: string): string {
+  if (text.includes('%00')) refuse('it has %00, which no name or password may have');
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return refuse('it has a "%" that begins no escape. Write it as %25');
+  }
+}

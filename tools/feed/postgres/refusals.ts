@@ -1,0 +1,60 @@
+import pg from 'pg';
+import { FeedError } from '../error.ts';
+import { otherForm } from './tables.ts';
+
+/** These are the SQLSTATEs of a refused login, a missing database, right or name for the schema. */
+const DENIED = /^(28...|3D000|42501|42939)$/;
+const BROKEN_CONSTRAINT = /^23...$/;
+/** At a login these tell of an unknown, fixed or wrong setting in `options`. */
+const BAD_SETTING = /^(42704|42601|55P02|22023)$/;
+/** PgBouncer gives this state to all its errors, also to those that pass, so its words decide. */
+const POOLER = '08P01';
+const POOLER_DENIED =
+  /authentication failed|no such (database|user)|login rejected|no authentication method|SSL required|wrong password type|(database|role) ".*" does not exist|no pg_hba\.conf entry|not permitted to log in/;
+const POOLER_BAD_SETTING = /^unsupported (options )?startup parameter/;
+const BAD_TLS =
+  /CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^ERR_SSL_.*(PROTOCOL|VERSION|HANDSHAKE_FAILURE|UNKNOWN_CA)/;
+const NO_TLS = 'The server does not support SSL connections';
+
+/** Makes those errors final that another try would only repeat. */
+export function explained(error: unknown): unknown {
+  if (!(error instanceof pg.DatabaseError)) return error;
+  const { code = '', message } = error;
+  if (BROKEN_CONSTRAINT.test(code))
+    return otherForm(`PostgreSQL refuses the rows (${message})`, error);
+  const isDenied = DENIED.test(code) || (code === POOLER && POOLER_DENIED.test(message));
+  return isDenied ? denied(message, error) : error;
+}
+
+/** Does the same for the errors of a login. */
+export function explainedAtLogin(error: Error): Error {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  if (message === NO_TLS || BAD_TLS.test(code)) {
+    const text = `TLS with PostgreSQL fails (${message}): check the host's name, sslmode, sslrootcert and sslcrl`;
+    return new FeedError('access_denied', text, { cause: error });
+  }
+  if (BAD_SETTING.test(code) || (code === POOLER && POOLER_BAD_SETTING.test(message))) {
+    const text = `PostgreSQL refuses a setting (${message}): check options in the address, and PGOPTIONS`;
+    return new FeedError('unknown_target', text, { cause: error });
+  }
+  // The client itself refuses a server that can't prove that it knows the password.
+  return message.startsWith('SASL: ') ? denied(message, error) : (explained(error) as Error);
+}
+
+/** Tells whether the server may take with TLS what it has refused without, or the other way round. */
+export function mayTakeOtherWay(error: Error): boolean {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return message === NO_TLS || code === '28000' || (code === POOLER && message === 'SSL required');
+}
+
+export function denied(what: string, cause?: unknown): FeedError {
+  return new FeedError(
+    'access_denied',
+    `PostgreSQL refuses the feed (${what}): check user and database in the address, the password in --password-file or PGPASSWORD, and that the user may create tables in the schema`,
+    { cause },
+  );
+}
+
+export function lacksTls(error: Error): boolean {
+  return error.message === NO_TLS;
+}

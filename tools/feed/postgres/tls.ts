@@ -1,0 +1,140 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  createSecureContext,
+  getCACertificates,
+  type PeerCertificate,
+  type SecureVersion,
+} from 'node:tls';
+import { type Environment, type Options, oneOf, refuse } from './options.ts';
+
+const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
+const VERSIONS = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
+
+export interface TlsSettings {
+  readonly mode: (typeof MODES)[number];
+  readonly negotiation: 'postgres' | 'direct';
+  readonly showsCertificate: boolean;
+  readonly minVersion: SecureVersion;
+  readonly maxVersion: SecureVersion;
+  readonly files: Pick<
+    Options,
+    'sslrootcert' | 'sslcrl' | 'sslcrldir' | 'sslcert' | 'sslkey' | 'sslpassword'
+  >;
+  /** Files that are not named are looked for here. */
+  readonly folder: string | undefined;
+}
+
+/** Gives the options of a TLS connection to the host of this name. */
+export type TlsFor = (name: string) => ConnectionOptions;
+
+export function tlsSettingsOf(given: Options, env: Environment): TlsSettings {
+  const isSystem = given.sslrootcert === 'system';
+  const options: Options = {
+    ...(isSystem && { sslmode: 'verify-full' }),
+    ...given,
+  };
+  const mode = oneOf(options, 'sslmode', MODES);
+  // Anybody can get a certificate from a public CA, so only its name proves something.
+  if (isSystem && mode !== 'verify-full') refuse('sslrootcert=system needs sslmode=verify-full');
+  const negotiation = oneOf(options, 'sslnegotiation', ['postgres', 'direct']);
+  if (negotiation === 'direct' && ['disable', 'allow', 'prefer'].includes(mode))
+    refuse('sslnegotiation=direct needs sslmode=require, verify-ca or verify-full');
+  oneOf(options, 'sslsni', ['1']);
+  oneOf(options, 'sslcompression', ['0']);
+  const minVersion = versionOf(options, 'ssl_min_protocol_version') ?? 'TLSv1.2';
+  const maxVersion = versionOf(options, 'ssl_max_protocol_version') ?? 'TLSv1.3';
+  if (minVersion > maxVersion) refuse('ssl_min_protocol_version is above ssl_max_protocol_version');
+  return {
+    mode,
+    negotiation,
+    showsCertificate: oneOf(options, 'sslcertmode', ['allow', 'disable']) === 'allow',
+    minVersion,
+    maxVersion,
+    files: options,
+    folder: env.HOME ? join(env.HOME, '.postgresql') : undefined,
+  };
+}
+
+function versionOf(
+  options: Options,
+  name: `ssl_${'min' | 'max'}_protocol_version`,
+): SecureVersion | null {
+  const value = options[name]?.replace(/^tlsv/i, 'TLSv');
+  return value ? oneOf({ [name]: value }, name, VERSIONS) : null;
+}
+
+/**
+ * Reads the files as they are now. libpq goes on without a file that is named and missing. This
+ * throws, since a check that was asked for would not be made.
+ */
+export function readTls(settings: TlsSettings): TlsFor {
+  const { mode, files, folder, showsCertificate, minVersion, maxVersion } = settings;
+  if (mode === 'disable') return () => ({});
+  const usual = (name: string) =>
+    folder !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined;
+  const root = files.sslrootcert || usual('root.crt');
+  const isVerified = root !== undefined || mode === 'verify-full';
+  if (!isVerified && (mode === 'verify-ca' || files.sslcrl || files.sslcrldir))
+    throw new Error(`${mode === 'verify-ca' ? 'sslmode=verify-ca' : 'a CRL'} needs sslrootcert`);
+  const crls = [
+    ...(files.sslcrl ? [files.sslcrl] : []),
+    ...(files.sslcrldir ? crlsIn(files.sslcrldir) : []),
+  ];
+  const usualCrl = root === undefined || root === 'system' ? undefined : usual('root.crl');
+  if (crls.length === 0 && usualCrl !== undefined) crls.push(usualCrl);
+  const cert = showsCertificate ? files.sslcert || usual('postgresql.crt') : undefined;
+  const key = cert === undefined ? undefined : files.sslkey || usual('postgresql.key');
+  if (cert !== undefined && key === undefined) throw new Error(`${cert} needs sslkey`);
+  const secureContext = createSecureContext({
+    minVersion,
+    maxVersion,
+    ...(isVerified && { ca: authoritiesOf(root) }),
+    // Node reads only the first list of a text.
+    crl: crls.flatMap((file) => blocksIn(file, 'X509 CRL')),
+    ...(cert !== undefined && {
+      cert: blocksIn(cert, 'CERTIFICATE').join('\n'),
+      key: readFileSync(key!),
+      passphrase: files.sslpassword ?? '',
+    }),
+  });
+  return (name) => ({
+    secureContext,
+    rejectUnauthorized: isVerified,
+    ...(isIP(name) === 0 && { servername: name }),
+    checkServerIdentity: (_, shown) =>
+      mode === 'verify-full' ? wrongName(name, shown) : undefined,
+  });
+}
+
+function authoritiesOf(root: string | undefined): string[] {
+  if (root !== undefined && root !== 'system') return blocksIn(root, 'CERTIFICATE');
+  return [...getCACertificates('system'), ...getCACertificates('default')];
+}
+
+/** `openssl rehash` gives the lists these names. */
+function crlsIn(folder: string): string[] {
+  const names = readdirSync(folder).filter((name) => /^[\da-f]{8}\.r\d+$/.test(name));
+  if (names.length === 0) throw new Error(`${folder} has no CRL: run 'openssl rehash' on it`);
+  return names.map((name) => join(folder, name));
+}
+
+function blocksIn(file: string, label: string): string[] {
+  const block = new RegExp(`-----BEGIN ${label}-----[^-]+-----END ${label}-----`, 'g');
+  const blocks = readFileSync(file, 'latin1').match(block);
+  if (blocks === null) throw new Error(`${file} has no ${label} in PEM form`);
+  return blocks;
+}
+
+/** Unlike Node, libpq also takes an IP address as a DNS name, and as the common name. */
+function wrongName(name: string, shown: PeerCertificate): Error | undefined {
+  if (isIP(name) !== 0) {
+    const subject = shown.subjectaltname?.includes('IP Address:') ? 'never' : 'always';
+    if (new X509Certificate(shown.raw).checkHost(name, { subject, wildcards: false })) return;
+  }
+  return checkServerIdentity(name, shown);
+}
