@@ -38,6 +38,10 @@ export class IncomingCall {
     });
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
   /** Answers the hello. Only now may the caller send much. */
   welcome(reply: Uint8Array): void {
     if (this.#isOver) return;

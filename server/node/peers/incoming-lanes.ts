@@ -16,7 +16,7 @@ import {
   unknownServer,
 } from './handshake.ts';
 import type { Caller, IncomingCall } from './incoming-call.ts';
-import { REFUSALS_LOGGED_MAX } from './limits.ts';
+import { LANE_CALLS_MAX, REFUSALS_LOGGED_MAX } from './limits.ts';
 
 export interface IncomingLanesOptions extends HelloRules {
   readonly epoch: number;
@@ -28,10 +28,20 @@ export interface IncomingLanesOptions extends HelloRules {
   onHello(from: ServerId): void;
 }
 
-/** Takes what peers send to this server. Only the newest call of a peer and lane counts. */
+interface Greeted {
+  readonly call: IncomingCall;
+  readonly epoch: number;
+}
+
+/**
+ * Takes what peers send to this server. Of the calls of a peer and lane only the newest one that has
+ * sent a message counts. A hello alone ends no call of the same process: a peer that still dials the
+ * server which had this address before says hello too, and hangs up at the welcome.
+ */
 export class IncomingLanes {
   readonly #options: IncomingLanesOptions;
-  readonly #calls = new Map<string, IncomingCall>();
+  /** Each peer and lane has its calls here, the oldest first. */
+  readonly #calls = new Map<string, Greeted[]>();
   #logged = { second: 0, refusals: 0 };
 
   constructor(options: IncomingLanesOptions) {
@@ -43,7 +53,9 @@ export class IncomingLanes {
   }
 
   close(): void {
-    for (const call of this.#calls.values()) call.end({ code: status.OK, details: 'OK' });
+    for (const { call } of [...this.#calls.values()].flat()) {
+      call.end({ code: status.OK, details: 'OK' });
+    }
     this.#calls.clear();
   }
 
@@ -63,10 +75,15 @@ export class IncomingLanes {
       return;
     }
     const key = `${hello.serverId}/${hello.lane}`;
-    this.#calls.get(key)?.end({ code: status.ABORTED, details: 'replaced by a newer stream' });
-    this.#calls.set(key, call);
+    const before = (this.#calls.get(key) ?? []).filter((one) => !one.call.isOver);
+    const kept = before.filter((one) => one.epoch === hello.epoch).slice(1 - LANE_CALLS_MAX);
+    replace(before.filter((one) => !kept.includes(one)));
+    this.#calls.set(key, [...kept, { call, epoch: hello.epoch }]);
     const decoder = new FrameDecoder(hello.serverId, self);
-    call.onMessage = (frame) => this.#deliver(call, hello, decoder, frame);
+    call.onMessage = (frame) => {
+      if (kept.length > 0) replace(kept.splice(0));
+      this.#deliver(call, hello, decoder, frame);
+    };
     const protocolVersion = commonVersion(hello.protocol, protocol)!;
     call.welcome(encodeWelcome({ serverId: self, epoch, protocolVersion }));
     this.#options.onHello(hello.serverId);
@@ -108,5 +125,11 @@ export class IncomingLanes {
       return;
     }
     for (const message of messages) this.#options.receive(hello.serverId, message);
+  }
+}
+
+function replace(older: readonly Greeted[]): void {
+  for (const { call } of older) {
+    call.end({ code: status.ABORTED, details: 'replaced by a newer stream' });
   }
 }

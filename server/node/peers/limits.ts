@@ -81,3 +81,6 @@ export const SILENT_POLL_MS = 50;
 export const ARENA_SHARED_BYTES_MAX = 32 << 10;
 /** A shared chunk has this size, so one payload that is kept holds at most this much memory. */
 export const ARENA_CHUNK_BYTES = 64 << 10;
+
+/** A peer may have this many streams open on one lane. One more ends the oldest. */
+export const LANE_CALLS_MAX = 4;

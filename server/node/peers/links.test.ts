@@ -32,7 +32,7 @@ import {
   type Hello,
   otherDisk,
 } from './handshake.ts';
-import { HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
+import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
 
@@ -386,6 +386,38 @@ test('a new stream of a server and lane ends the older one, whose frames no long
   newer.write(encodeFrame([request(2)], RELEASE.protocol.max));
   await until(() => two.received.length === 1);
   expect(refsOf(two)).toEqual([2]);
+});
+
+describe('a server at the address of a former one', () => {
+  /** Server 1 knows both server 2 and its successor, server 3, at one address. */
+  async function replaced(): Promise<[Node, Node, string]> {
+    const [first, second] = await freePorts(2);
+    const ports = [first!, second!, second!];
+    const peers = [{ id: 1, zone: 'hz1', address: `127.0.0.1:${first}`, certName: 'server-1' }];
+    const three = await startNode(3, ports, { peers });
+    return [await startNode(1, ports), three, `127.0.0.1:${second}`];
+  }
+
+  test('keeps the stream of a peer that dials the former one too', async () => {
+    const [one, three] = await replaced();
+    await until(() => one.events.includes('up 3'));
+    await sleep(4 * BACKOFF_MS_MAX);
+    expect(one.links.stats()[0]!.refusal).toContain('answers as server 3');
+    expect(one.events.filter((event) => event === 'up 3')).toHaveLength(1);
+    one.links.send(3, request(1));
+    one.links.flush();
+    await until(() => three.received.length === 1);
+  });
+
+  test('is dialled once, when the former one is retired', async () => {
+    const [one, , address] = await replaced();
+    const statesOfFormer = () => one.links.stats()[0]!.lanes.map(({ state }) => state);
+    one.links.retire(2, ['127.0.0.1:1']);
+    expect(statesOfFormer()).not.toContain('closed');
+    one.links.retire(2, [address]);
+    await sleep(2 * BACKOFF_MS_MAX);
+    expect(statesOfFormer()).toEqual(['closed', 'closed']);
+  });
 });
 
 describe('a peer', () => {

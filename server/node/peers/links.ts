@@ -57,6 +57,7 @@ export interface PeerLinksOptions {
 }
 
 interface Peer extends Place {
+  readonly address: string;
   readonly certName: string;
   readonly lanes: Readonly<Record<Lane, OutgoingLane>>;
   /**
@@ -66,6 +67,8 @@ interface Peer extends Place {
   state: 'unknown' | 'up' | 'down';
   /** The emulated network loses messages in at least one direction. */
   isCut: boolean;
+  /** Another server has the address of this one, which is dialled no more. */
+  isReplaced: boolean;
 }
 
 /**
@@ -111,6 +114,18 @@ export class PeerLinks {
     if (this.#started) this.#startPeer(peer);
   }
 
+  /**
+   * Stops dialling a removed server if its address is among those of the members. It stays known, so
+   * that it is still told of its lost disk if it calls.
+   */
+  retire(id: ServerId, membersAddresses: readonly string[]): void {
+    const peer = this.#peers.get(id);
+    if (peer === undefined || !membersAddresses.includes(peer.address)) return;
+    peer.isReplaced = true;
+    peer.lanes.control.close();
+    peer.lanes.bulk.close();
+  }
+
   /** Takes the lanes of peers at this host:port until `close`. Throws `port_in_use`. */
   listen(address: string): Promise<void> {
     return this.#listener.listen(address);
@@ -125,7 +140,8 @@ export class PeerLinks {
     for (const peer of this.#peers.values()) this.#startPeer(peer);
   }
 
-  #startPeer({ lanes }: Peer): void {
+  #startPeer({ lanes, isReplaced }: Peer): void {
+    if (isReplaced) return;
     lanes.control.start();
     lanes.bulk.start();
   }
@@ -134,7 +150,7 @@ export class PeerLinks {
     const peer = this.#peers.get(to);
     // A unit's log may name a server before the registry does so here. Its messages are lost, as
     // any message may be.
-    if (peer === undefined) return;
+    if (peer === undefined || peer.isReplaced) return;
     peer.lanes[laneOf(message)].push(message, nowMs());
   }
 
@@ -225,7 +241,16 @@ export class PeerLinks {
       });
     };
     const lanes = { control: lane('control'), bulk: lane('bulk') };
-    return { id, zone, certName, state: 'unknown', isCut: false, lanes };
+    return {
+      id,
+      zone,
+      address,
+      certName,
+      state: 'unknown',
+      isCut: false,
+      isReplaced: false,
+      lanes,
+    };
   }
 
   #opened(id: ServerId, lane: Lane): void {

@@ -49,7 +49,7 @@ export class ServerPeers {
 
   /**
    * The registry's log brings new servers. Connections to servers that leave stay open, for these
-   * may have yet to learn of it.
+   * may have yet to learn of it, until another server has their address.
    */
   followRegistry(): void {
     const { config, core } = this.#options;
@@ -58,6 +58,8 @@ export class ServerPeers {
     this.#knownTopology = topology;
     this.#members = membersOf(config, topology);
     for (const peer of peersAmong(this.#members, config.server)) this.links.add(peer);
+    const addresses = this.#members.map(({ peerAddress }) => peerAddress);
+    for (const id of topology?.removed ?? []) this.links.retire(id, addresses);
   }
 
   /** Call this every few seconds. */
@@ -117,7 +119,7 @@ export class ServerPeers {
       this.#knownLogs.hasOlder(serverId, logEnd);
     if (!hasOlder) return null;
     return otherDisk(
-      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Remove it ('evenkeel member remove') and add it under a new id`,
+      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Empty the folder, and add it under a new id with 'evenkeel member replace ${serverId}'`,
     );
   }
 }
