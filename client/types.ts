@@ -211,6 +211,15 @@ export interface Topology {
     | undefined;
   /** Browsers reach the console of the answering server at this host:port, if it has one. */
   readonly console?: { readonly address: string } | undefined;
+  /** What a new server must know of the others. Servers up to 0.2.0 don't tell. */
+  readonly roster?:
+    | {
+        /** The certificate of each of `servers` must bear the name at its place in this list. */
+        readonly certNames: readonly string[];
+        /** These ids are never used again. */
+        readonly removedServerIds: readonly number[];
+      }
+    | undefined;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
   /** The reason why the server that answered avoids leading. It is empty if the server is well. */

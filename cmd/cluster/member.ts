@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
-import { FailedError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';
 import { ask, topologiesOf } from './ask-servers.ts';
@@ -13,7 +12,9 @@ import {
   withChange,
 } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
-import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+import { register as replace } from './member-replace.ts';
+import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
+import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 const THROUGH = 'it is through in every unit';
 
@@ -54,6 +55,7 @@ export function register(program: Command): void {
   ).action((ids: string[], flags: RemoveFlags) =>
     withClient(flags, (client) => remove(client, ids, flags)),
   );
+  replace(member);
   withConnection(
     asList(member.command('list')).description('servers, and where each votes'),
   ).action((flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)));
@@ -77,49 +79,8 @@ export async function followAddition(
   const look = await watchCluster(client, flags, `server ${id} catches up`, (now) =>
     unitsBehind(now, id),
   );
-  const units = look?.units ?? [];
-  const standsByIn = units.filter(({ latest }) => latest?.standbys.includes(id)).length;
-  const lacks = units.filter(({ holders }) => !holders.includes(id)).length;
-  const followsText =
-    standsByIn === 0
-      ? ''
-      : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
-  const lacksText =
-    lacks === 0
-      ? ''
-      : `; it holds ${units.length - lacks} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
-  const text = `server ${id} is a member${followsText}${lacksText}`;
-  return { voting: lacks < units.length, standsByIn, text };
-}
-
-/** A server of the first release would write the entry without the name, and the id be spent. */
-async function checkAllKnowCertNames(client: EvenkeelClient, flags: AddFlags): Promise<void> {
-  const { servers } = await client.topology();
-  const answers = await Promise.all(servers.map(({ address }) => ask(address, flags)));
-  const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
-  if (old === undefined) return;
-  throw new FailedError(
-    `release_too_old: server ${old.serverId} knows no --cert-name: upgrade it first`,
-  );
-}
-
-/**
- * Counts the units that a new server is to hold, and in which it does not vote yet or is too far
- * behind to take a vote over.
- */
-function unitsBehind(look: Look, id: number): string {
-  const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
-  if (!knows(look.registry)) return 'the registry has yet to show it';
-  const own = look.views.find(({ serverId }) => serverId === id);
-  // A server that gets no unit shows by nothing else that it has arrived.
-  const getsNone = look.units.every(({ holders }) => !holders.includes(id));
-  if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
-    return 'it has yet to hear of the cluster: see that it runs, at these addresses';
-  return unitsLeft(look, 'without it', (unit) => {
-    const { latest, holders, level, isPlaced } = unit;
-    if (isPlaced) return holders.includes(id) && !(level.includes(id) && isSettledIn(look, unit));
-    return latest?.standbys.includes(id) ? !level.includes(id) : !latest?.voters.includes(id);
-  });
+  const { facts, text } = shareOf(look, id);
+  return { ...facts, text: `server ${id} is a member${text}` };
 }
 
 async function remove(

@@ -7,17 +7,18 @@ const DEFAULT_SERVERS = ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'];
 
 /**
  * Finds the servers to ask: those of the flag, else of EVENKEEL_SERVERS, else of the client file,
- * else those of `evenkeel up`. An empty variable counts as none.
+ * else `fallback`. An empty variable counts as none.
  */
 export function addressesOf(
   { servers }: { readonly servers?: string },
   env: Readonly<Record<string, string | undefined>> = process.env,
+  fallback: string[] = DEFAULT_SERVERS,
 ): string[] {
   if (servers !== undefined) return checked('--servers', servers.split(','));
   const { EVENKEEL_SERVERS: list = '', EVENKEEL_CLIENT: file = '' } = env;
   if (list !== '' && !isServerSetting(list)) return checked('EVENKEEL_SERVERS', list.split(','));
   if (file !== '') return checked(`EVENKEEL_CLIENT ${file}`, readClientFile(file).servers);
-  return DEFAULT_SERVERS;
+  return fallback;
 }
 
 /** `evenkeel server` takes its setting `servers` from the same variable, as a list of objects. */

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type EvenkeelClient, id } from '../../client/index.ts';
@@ -142,6 +142,53 @@ test(
     );
     const debits = balances.reduce((sum, { debitsPosted }) => sum + debitsPosted, 0n);
     expect(debits).toBe(BigInt(load.booked));
+  },
+  BUDGET_MS,
+);
+
+test(
+  'lost disks are replaced one after the other under load, also where units have lists of servers',
+  async () => {
+    const { folder, cluster, addresses, client, evenkeel } = await start();
+    const load = new Load([client]);
+    const replace = async (name: string, former: number, successor: number) => {
+      const [file, data] = [join(folder, name, 'config.json'), join(folder, name, 'data')];
+      rmSync(data, { recursive: true });
+      mkdirSync(data);
+      const words = `member replace ${former} --config ${file} --servers ${addresses.join()} --json`;
+      const command = new Command(onTestFinished, words.split(' '));
+      await command.says('stderr', new RegExp(`start server ${successor} now`), 30_000);
+      // The server is killed while it gets its copies.
+      const first = new Command(onTestFinished, ['server', '--config', file]);
+      await first.says('stderr', /listening/, 20_000);
+      first.signal('SIGKILL');
+      await first.ended;
+      const server = new Command(onTestFinished, ['server', '--config', file]);
+      expect((await command.ended).code, command.stderr).toBe(0);
+      expect(JSON.parse(command.stdout)).toMatchObject({ serverId: successor, voting: true });
+      return server;
+    };
+    cluster.kill(3, 'SIGKILL', { hold: true });
+    const successor = await replace('sh1-3', 3, 4);
+    expect((await evenkeel('unit', 'balance', '--apply')).code).toBe(0);
+    await until('lists of servers', 20_000, async () =>
+      (await client.topology()).units.every(({ placement }) => placement !== undefined),
+    );
+    cluster.kill(1, 'SIGKILL', { hold: true });
+    await replace('hz1-1', 1, 5);
+    successor.signal('SIGKILL');
+    await successor.ended;
+    await replace('sh1-3', 4, 6);
+
+    // No server is left that the cluster began with.
+    cluster.kill(2, 'SIGKILL', { hold: true });
+    const before = load.booked;
+    await until('transfers on new disks alone', 20_000, () => load.booked > before + 200);
+    await load.stop();
+    expect(load.failed).toEqual([]);
+    const ids = Array.from({ length: ACCOUNTS }, (_, n) => account(n));
+    const debits = (await client.lookupAccounts(ids)).map(({ debitsPosted }) => debitsPosted);
+    expect(debits.reduce((sum, one) => sum + one)).toBe(BigInt(load.booked));
   },
   BUDGET_MS,
 );

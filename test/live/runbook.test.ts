@@ -16,14 +16,14 @@ const SOON = { timeout: 60_000, interval: 200 };
 type Shell = (line: string) => Promise<{ code: number | null; said: string }>;
 
 /** Reads the numbered steps of the page: where each is typed, and its lines. */
-function stepsOfRunbook(): { isOnServers: boolean; lines: string[] }[] {
+function stepsOf(heading: string): { isOnServers: boolean; lines: string[] }[] {
   const page = readFileSync(join(CHECKOUT, 'docs/operations.md'), 'utf8');
-  const [section] = /^## Three machines$.*?^#/ms.exec(page)!;
+  const [section] = new RegExp(`^## ${heading}$.*?^#`, 'ms').exec(page)!;
   return section
     .split(/^\*\*\d+\. /m)
     .slice(1)
     .map((step) => ({
-      isOnServers: step.startsWith("On each server's machine"),
+      isOnServers: /^On (each|the) server's machine/.test(step),
       lines: step.match(/(?<=^ {4})\S(.*\\\n)*.*/gm)!,
     }));
 }
@@ -76,7 +76,7 @@ function mayOverlay(): boolean {
   return spawnSync('unshare', ['--mount', 'sh', '-c', line]).status === 0;
 }
 
-test('the runbook for three machines works line by line', async ({ skip }) => {
+test('the runbooks for three machines and for a lost disk work line by line', async ({ skip }) => {
   skip(
     !mayIsolate() || !mayOverlay(),
     'it needs root, overlayfs, ip, curl, useradd and util-linux',
@@ -99,7 +99,7 @@ test('the runbook for three machines works line by line', async ({ skip }) => {
       expect(end.code, transcript).toBe(0);
     }
   };
-  for (const { isOnServers, lines } of stepsOfRunbook()) {
+  for (const { isOnServers, lines } of stepsOf('Three machines')) {
     // The first machine compiles the command for all three.
     const [first, ...others] = isOnServers ? servers : [office];
     await type(first!, lines);
@@ -129,7 +129,61 @@ test('the runbook for three machines works line by line', async ({ skip }) => {
   expect(await curl(`${ann} https://10.0.0.1:7431/metrics`)).toMatch(/^# HELP evenkeel_.*\n200$/s);
   await type(office, ['ip link set hz2-2 up', 'ip link set sh1-3 up']);
   await expect.poll(() => ask('/readyz'), SOON).toBe('ok\n200');
-}, 240_000);
+
+  await replaceThirdDisk(office, servers, type);
+}, 480_000);
+
+async function replaceThirdDisk(
+  office: Shell,
+  [first, second, third]: readonly Shell[],
+  type: (shell: Shell, lines: readonly string[]) => Promise<void>,
+): Promise<void> {
+  await type(office, [
+    'evenkeel cert client bob --dir retail/certs',
+    'evenkeel access grant cert:bob administrator',
+    'evenkeel access grant cert:ann operator',
+    'evenkeel access grant cert:ann writer',
+    'evenkeel access enable --four-eyes',
+  ]);
+  const [mount, lend, replace, check] = stepsOf('Replacing a disk').map(({ lines }) => lines);
+  const refusal = async () => (await third!(replace![0]!)).said;
+  await type(office, lend!);
+  expect(await refusal()).toContain('server_answers');
+  await type(third!, ['systemctl stop evenkeel']);
+  expect(await refusal()).toContain('data_present');
+
+  // The supervisor starts the server on the new disk before anybody has read the page.
+  await type(third!, ['find /var/lib/evenkeel -mindepth 1 -delete', 'systemctl start evenkeel']);
+  const journal = async (shell: Shell) => (await shell('cat /var/log/journal')).said;
+  await expect.poll(() => journal(third!), SOON).toMatch(/disk_replaced|log_lost/);
+  await type(third!, mount!);
+
+  const bob = '--tls-cert retail/certs/bob.crt --tls-key retail/certs/bob.key';
+  const approve = async (request: number) => {
+    const said = async () => (await third!('cat /run/said')).said;
+    await expect.poll(said, SOON).toContain(`evenkeel access approve ${request}`);
+    await type(office, [`evenkeel access approve ${request} ${bob}`]);
+  };
+  // The first run is killed between the removal and the addition.
+  const killed = third!(`echo $$ >/run/pid; exec ${replace![0]} 2>/run/said`);
+  await approve(1);
+  await expect.poll(async () => (await third!('cat /run/said')).said, SOON).toContain('approve 2');
+  await type(third!, ['kill -9 "$(cat /run/pid)"', ': >/run/said']);
+  await killed;
+  const resumed = third!(`${replace![0]} 2>/run/said`);
+  await approve(2);
+  const done = { code: 0, said: 'server 4 has replaced server 3, and has all its copies\n' };
+  expect(await resumed).toEqual(done);
+  await type(third!, ['kill -9 "$(cat /run/server.pid)"', 'systemctl stop evenkeel', ...replace!]);
+  await type(office, check!);
+
+  // The new server is half of the quorum, and a peer that still names the old one finds no fault.
+  const doctor = 'runuser -u evenkeel -- evenkeel doctor --config /etc/evenkeel/config.json';
+  await type(first!, [doctor]);
+  await type(second!, ['systemctl stop evenkeel']);
+  await type(office, ['evenkeel transfer 1 2 0.01 --ledger EUR --servers 10.1.0.1:7401']);
+  expect(await journal(first!)).not.toContain('"level":"error"');
+}
 
 test('systemd finds no fault in the unit', ({ skip }) => {
   const { error, status, stdout, stderr } = spawnSync(

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QihgYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8iHgoLQ29uc29sZUluZm8SDwoHYWRkcmVzcxgBIAEoCSJcCgVVc2FnZRIOCgZjcHVfdXMYASABKAQSDQoFY29yZXMYAiABKA0SEgoKZGlza19ieXRlcxgDIAEoBBIMCgRyb3dzGAQgASgEEhIKCmtlcHRfYnl0ZXMYBSABKAQiSQoJUGxhY2VtZW50Eg8KB3NlcnZlcnMYASADKA0SDQoFem9uZXMYAiADKAkSDgoGYmVmb3JlGAMgAygNEgwKBGdvYWwYBCADKA0iQwoOQWRkWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIMCgRjaXR5GAIgASgJEhUKDWxlYWRlcl93ZWlnaHQYAyABKA0iEQoPQWRkWm9uZVJlc3BvbnNlImgKDlNldFpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkSDgoEY2l0eRgCIAEoCUgAEhcKDWxlYWRlcl93ZWlnaHQYAyABKA1IAUIKCghuZXdfY2l0eUITChFuZXdfbGVhZGVyX3dlaWdodCIRCg9TZXRab25lUmVzcG9uc2UiIQoRUmVtb3ZlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIUChJSZW1vdmVab25lUmVzcG9uc2UiUAoPTW92ZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SFgoOZnJvbV9zZXJ2ZXJfaWQYAiABKA0SFAoMdG9fc2VydmVyX2lkGAMgASgNIjkKEE1vdmVVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iMgoQUGxhY2VVbml0UmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEg0KBXpvbmVzGAIgAygJIjoKEVBsYWNlVW5pdFJlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIjQKE0JhbGFuY2VVbml0c1JlcXVlc3QSDQoFYXBwbHkYASABKAgSDgoGY29waWVzGAIgASgNIj0KFEJhbGFuY2VVbml0c1Jlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIicKEVNldEtlZXBlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0iFAoSU2V0S2VlcGVyc1Jlc3BvbnNlIjkKDlN1cnZpdmVSZXF1ZXN0EicKCHN1cnZpdmVzGAEgASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMiEQoPU3Vydml2ZVJlc3BvbnNlIkMKCkxheW91dFBsYW4SJAoFbW92ZXMYASADKAsyFS5ldmVua2VlbC52MS5Vbml0TW92ZRIPCgdrZWVwZXJzGAIgAygNIksKCFVuaXRNb3ZlEg8KB3VuaXRfaWQYASABKA0SFwoPZnJvbV9zZXJ2ZXJfaWRzGAIgAygNEhUKDXRvX3NlcnZlcl9pZHMYAyADKA0iMgoMQWNjZXNzU3RhdHVzEhAKCGluX2ZvcmNlGAEgASgIEhAKCHRyb3VibGVzGAIgAygJIl0KA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iSgoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCBIMCgRjaXR5GAQgASgJIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyJKChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIRCgljZXJ0X25hbWUYAiABKAkiEwoRQWRkU2VydmVyUmVzcG9uc2UiPwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDRITCgthY2NlcHRfcmlzaxgCIAEoCCIXChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2UiIAoQRHJhaW5ab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhMKEURyYWluWm9uZVJlc3BvbnNlIiIKElJlc3RvcmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhUKE1Jlc3RvcmVab25lUmVzcG9uc2UiTgoYTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SEgoKbWluX2FnZV9tcxgCIAEoDRINCgVsaW1pdBgDIAEoDSJXChlMaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlEiwKCWNyb3NzaW5ncxgBIAMoCzIZLmV2ZW5rZWVsLnYxLk9wZW5Dcm9zc2luZxIMCgRtb3JlGAIgASgIIuMBCgxPcGVuQ3Jvc3NpbmcSCgoCaWQYASABKAwSGAoQZGViaXRfYWNjb3VudF9pZBgCIAEoDBIZChFjcmVkaXRfYWNjb3VudF9pZBgDIAEoDBIOCgZhbW91bnQYBCABKAwSDgoGbGVkZ2VyGAUgASgNEhQKDGhvbWVfdW5pdF9pZBgGIAEoDRITCgtmYXJfdW5pdF9pZBgHIAEoDRInCgRzdGVwGAggASgOMhkuZXZlbmtlZWwudjEuQ3Jvc3NpbmdTdGVwEg4KBmFnZV9ucxgJIAEoBhIOCgZoaWRkZW4YCiABKAgiWgoWR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBINCgVlcG9jaBgBIAEoDRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgMEg4KBmxlZGdlchgEIAEoDSKhAQoXR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USDQoFZXBvY2gYASABKA0SKwoHbGVkZ2VycxgCIAMoCzIaLmV2ZW5rZWVsLnYxLkxlZGdlckJhbGFuY2USDQoFd3JvbmcYAyADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgMEiIKBGN1dHMYBSADKAsyFC5ldmVua2VlbC52MS5Vbml0Q3V0IioKB1VuaXRDdXQSDAoEdW5pdBgBIAEoDRIRCgl0aW1lc3RhbXAYAiABKAYicgoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpciKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi+QQKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUy4AoKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QiqwYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkiXQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCSIaCgdQcm9ncmFtEg8KB3ZlcnNpb24YASABKAkiPwoMQXVkaXRUcm91YmxlEgsKA2xvZxgBIAEoDRITCgt1bnNpZ25lZF9tcxgCIAEoBBINCgVlcnJvchgDIAEoCSIwCgtSZWZ1c2VkUGVlchIRCglzZXJ2ZXJfaWQYASABKA0SDgoGcmVhc29uGAIgASgJInEKCFJlY292ZXJ5Eg8KB3VuaXRfaWQYASABKA0SEgoKbGFzdF9pbmRleBgCIAEoBBISCgpoZWxkX2luZGV4GAMgASgEEhIKCmdvYWxfaW5kZXgYBCABKAQSGAoQbGVhZGVyX3NlcnZlcl9pZBgFIAEoDSJKCgRab25lEgwKBG5hbWUYASABKAkSFQoNbGVhZGVyX3dlaWdodBgCIAEoDRIPCgdkcmFpbmVkGAMgASgIEgwKBGNpdHkYBCABKAkiSQoGU2VydmVyEgoKAmlkGAEgASgNEgwKBHpvbmUYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIUCgxwZWVyX2FkZHJlc3MYBCABKAkiPQoKTGVkZ2VySW5mbxIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iRgoTQ3JlYXRlTGVkZ2VyUmVxdWVzdBIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiJyCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyIo0BCgtDb2RlQmFsYW5jZRIMCgRjb2RlGAEgASgNEhAKCGFjY291bnRzGAIgASgEEhYKDmRlYml0c19wZW5kaW5nGAMgASgMEhUKDWRlYml0c19wb3N0ZWQYBCABKAwSFwoPY3JlZGl0c19wZW5kaW5nGAUgASgMEhYKDmNyZWRpdHNfcG9zdGVkGAYgASgMIqkBCgxDbGVhcmluZ1BhaXISFAoMZnJvbV91bml0X2lkGAEgASgNEhIKCnRvX3VuaXRfaWQYAiABKA0SEQoJY3Jvc3NpbmdzGAMgASgEEhQKDHNlbnRfcGVuZGluZxgEIAEoDBITCgtzZW50X3Bvc3RlZBgFIAEoDBIYChByZWNlaXZlZF9wZW5kaW5nGAYgASgMEhcKD3JlY2VpdmVkX3Bvc3RlZBgHIAEoDCL5BAoEVW5pdBIKCgJpZBgBIAEoDRISCgpzbG90X2NvdW50GAIgASgNEiUKBXNsb3RzGAMgAygLMhYuZXZlbmtlZWwudjEuU2xvdFJhbmdlEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBCABKA0SDAoEdGVybRgFIAEoBBIUCgxjb21taXRfaW5kZXgYBiABKAQSFQoNYXBwbGllZF9pbmRleBgHIAEoBBITCgtib29rc19pbmRleBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhgKEGV4ZWN1dGlvbl9kaWdlc3QYCiABKAkSHwoEcm9sZRgLIAEoDjIRLmV2ZW5rZWVsLnYxLlJvbGUSDgoGdm90ZXJzGAwgAygNEhAKCGxlYXJuZXJzGA0gAygNEhQKDHJ1bGVfdmVyc2lvbhgOIAEoDRIVCg1kaWZmZXJzX2luZGV4GA8gASgEEhUKDXRyYW5zZmVyc19sZWQYECABKAQSGwoTdW5hbnN3ZXJlZF9yZXF1ZXN0cxgRIAEoDRIWCg5vcGVuX2Nyb3NzaW5ncxgSIAEoBBIeChZvbGRlc3RfY3Jvc3NpbmdfYWdlX21zGBMgASgEEhIKCnN0YW5kc3RpbGwYFCABKAkSFQoNdGltZV9haGVhZF9tcxgVIAEoBBIQCghzdGFuZGJ5cxgWIAMoDRIpCglwbGFjZW1lbnQYFyABKAsyFi5ldmVua2VlbC52MS5QbGFjZW1lbnQSJwoIc3Vydml2ZXMYGCABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxITCgtib29rc19ieXRlcxgZIAEoBBIQCghoYXNfY29weRgaIAEoCCIoCglTbG90UmFuZ2USDQoFZmlyc3QYASABKA0SDAoEbGFzdBgCIAEoDSpKCghTdXJ2aXZlcxIYChRTVVJWSVZFU19VTlNQRUNJRklFRBAAEhEKDVNVUlZJVkVTX1pPTkUQARIRCg1TVVJWSVZFU19DSVRZEAIqZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTLgCgoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USRAoHQWRkWm9uZRIbLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQWRkWm9uZVJlc3BvbnNlEkQKB1NldFpvbmUSGy5ldmVua2VlbC52MS5TZXRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXNwb25zZRJNCgpSZW1vdmVab25lEh4uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZW1vdmVab25lUmVzcG9uc2USRwoITW92ZVVuaXQSHC5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlcXVlc3QaHS5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlc3BvbnNlEkoKCVBsYWNlVW5pdBIdLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlcXVlc3QaHi5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXNwb25zZRJTCgxCYWxhbmNlVW5pdHMSIC5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVzcG9uc2USTQoKU2V0S2VlcGVycxIeLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1Jlc3BvbnNlEkQKB1N1cnZpdmUSGy5ldmVua2VlbC52MS5TdXJ2aXZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXNwb25zZRJiChFMaXN0T3BlbkNyb3NzaW5ncxIlLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBomLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USXAoPR2V0VHJpYWxCYWxhbmNlEiMuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBokLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlc3BvbnNlQjUKC2V2ZW5rZWVsLnYxQgxDbHVzdGVyUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -186,6 +186,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.ConsoleInfo console = 24;
    */
   console?: ConsoleInfo | undefined;
+
+  /**
+   * Absent: the answering server's release does not tell.
+   *
+   * @generated from field: evenkeel.v1.Roster roster = 25;
+   */
+  roster?: Roster | undefined;
 };
 
 /**
@@ -194,6 +201,34 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * What a new server must know of the others, besides their addresses.
+ *
+ * @generated from message evenkeel.v1.Roster
+ */
+export type Roster = Message<"evenkeel.v1.Roster"> & {
+  /**
+   * The certificate of each of `servers` must bear the name at its place in this list.
+   *
+   * @generated from field: repeated string cert_names = 1;
+   */
+  certNames: string[];
+
+  /**
+   * These ids are never used again.
+   *
+   * @generated from field: repeated uint32 removed_server_ids = 2;
+   */
+  removedServerIds: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.Roster.
+ * Use `create(RosterSchema)` to create a new message.
+ */
+export const RosterSchema: GenMessage<Roster> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
 
 /**
  * @generated from message evenkeel.v1.ConsoleInfo
@@ -212,7 +247,7 @@ export type ConsoleInfo = Message<"evenkeel.v1.ConsoleInfo"> & {
  * Use `create(ConsoleInfoSchema)` to create a new message.
  */
 export const ConsoleInfoSchema: GenMessage<ConsoleInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 3);
 
 /**
  * @generated from message evenkeel.v1.Usage
@@ -259,7 +294,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
  * Use `create(UsageSchema)` to create a new message.
  */
 export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
  * The registry has given a unit these servers. The keepers hold it too.
@@ -301,7 +336,7 @@ export type Placement = Message<"evenkeel.v1.Placement"> & {
  * Use `create(PlacementSchema)` to create a new message.
  */
 export const PlacementSchema: GenMessage<Placement> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 5);
 
 /**
  * @generated from message evenkeel.v1.AddZoneRequest
@@ -334,7 +369,7 @@ export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
  * Use `create(AddZoneRequestSchema)` to create a new message.
  */
 export const AddZoneRequestSchema: GenMessage<AddZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
  * @generated from message evenkeel.v1.AddZoneResponse
@@ -347,7 +382,7 @@ export type AddZoneResponse = Message<"evenkeel.v1.AddZoneResponse"> & {
  * Use `create(AddZoneResponseSchema)` to create a new message.
  */
 export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * What is absent stays as it is.
@@ -388,7 +423,7 @@ export type SetZoneRequest = Message<"evenkeel.v1.SetZoneRequest"> & {
  * Use `create(SetZoneRequestSchema)` to create a new message.
  */
 export const SetZoneRequestSchema: GenMessage<SetZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * @generated from message evenkeel.v1.SetZoneResponse
@@ -401,7 +436,7 @@ export type SetZoneResponse = Message<"evenkeel.v1.SetZoneResponse"> & {
  * Use `create(SetZoneResponseSchema)` to create a new message.
  */
 export const SetZoneResponseSchema: GenMessage<SetZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneRequest
@@ -418,7 +453,7 @@ export type RemoveZoneRequest = Message<"evenkeel.v1.RemoveZoneRequest"> & {
  * Use `create(RemoveZoneRequestSchema)` to create a new message.
  */
 export const RemoveZoneRequestSchema: GenMessage<RemoveZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneResponse
@@ -431,7 +466,7 @@ export type RemoveZoneResponse = Message<"evenkeel.v1.RemoveZoneResponse"> & {
  * Use `create(RemoveZoneResponseSchema)` to create a new message.
  */
 export const RemoveZoneResponseSchema: GenMessage<RemoveZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitRequest
@@ -458,7 +493,7 @@ export type MoveUnitRequest = Message<"evenkeel.v1.MoveUnitRequest"> & {
  * Use `create(MoveUnitRequestSchema)` to create a new message.
  */
 export const MoveUnitRequestSchema: GenMessage<MoveUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitResponse
@@ -475,7 +510,7 @@ export type MoveUnitResponse = Message<"evenkeel.v1.MoveUnitResponse"> & {
  * Use `create(MoveUnitResponseSchema)` to create a new message.
  */
 export const MoveUnitResponseSchema: GenMessage<MoveUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitRequest
@@ -499,7 +534,7 @@ export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
  * Use `create(PlaceUnitRequestSchema)` to create a new message.
  */
 export const PlaceUnitRequestSchema: GenMessage<PlaceUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitResponse
@@ -516,7 +551,7 @@ export type PlaceUnitResponse = Message<"evenkeel.v1.PlaceUnitResponse"> & {
  * Use `create(PlaceUnitResponseSchema)` to create a new message.
  */
 export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsRequest
@@ -542,7 +577,7 @@ export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
  * Use `create(BalanceUnitsRequestSchema)` to create a new message.
  */
 export const BalanceUnitsRequestSchema: GenMessage<BalanceUnitsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsResponse
@@ -559,7 +594,7 @@ export type BalanceUnitsResponse = Message<"evenkeel.v1.BalanceUnitsResponse"> &
  * Use `create(BalanceUnitsResponseSchema)` to create a new message.
  */
 export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersRequest
@@ -578,7 +613,7 @@ export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
  * Use `create(SetKeepersRequestSchema)` to create a new message.
  */
 export const SetKeepersRequestSchema: GenMessage<SetKeepersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersResponse
@@ -591,7 +626,7 @@ export type SetKeepersResponse = Message<"evenkeel.v1.SetKeepersResponse"> & {
  * Use `create(SetKeepersResponseSchema)` to create a new message.
  */
 export const SetKeepersResponseSchema: GenMessage<SetKeepersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.SurviveRequest
@@ -608,7 +643,7 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
  * Use `create(SurviveRequestSchema)` to create a new message.
  */
 export const SurviveRequestSchema: GenMessage<SurviveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.SurviveResponse
@@ -621,7 +656,7 @@ export type SurviveResponse = Message<"evenkeel.v1.SurviveResponse"> & {
  * Use `create(SurviveResponseSchema)` to create a new message.
  */
 export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.LayoutPlan
@@ -645,7 +680,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -674,7 +709,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -700,7 +735,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -740,7 +775,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -759,7 +794,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -792,7 +827,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -816,7 +851,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
@@ -864,7 +899,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * A data centre.
@@ -904,7 +939,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -940,7 +975,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
@@ -975,7 +1010,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1011,7 +1046,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1035,7 +1070,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1048,7 +1083,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1065,7 +1100,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1091,7 +1126,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1104,7 +1139,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1130,7 +1165,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1143,7 +1178,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1160,7 +1195,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1173,7 +1208,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1190,7 +1225,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1203,7 +1238,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1237,7 +1272,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1261,7 +1296,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * Ids and amount as in Transfer.
@@ -1333,7 +1368,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1372,7 +1407,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1415,7 +1450,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1439,7 +1474,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * Debits equal credits over all codes, posted and pending alike.
@@ -1470,7 +1505,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * Sums are as amounts in Transfer, but may be longer than 16 bytes.
@@ -1518,7 +1553,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
@@ -1570,7 +1605,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -1761,7 +1796,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * Both ends are included.
@@ -1785,7 +1820,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * A commit outlives the loss of any one of these.

@@ -8,11 +8,13 @@ import type { LogIdentity } from '../../core/log/log.ts';
 import { syncPath } from './sync-path.ts';
 import { writeWhole } from './whole-file.ts';
 
-const IDENTITY_FILE = 'identity.json';
+export const IDENTITY_FILE = 'identity.json';
 const IDENTITY_DRAFT = `${IDENTITY_FILE}.tmp`;
 const LOCK_FILE = 'lock';
 /** These files may lie in a folder whose identity was never written completely. */
 const BEFORE_IDENTITY = [IDENTITY_DRAFT, LOCK_FILE, `${LOCK_FILE}-journal`, 'lost+found'];
+/** `member replace` moves what a server has left into a folder whose name begins with this. */
+export const FORMER_PREFIX = 'former-server-';
 
 const identitySchema = z.strictObject({
   founders: z.array(z.int().min(1)),
@@ -118,9 +120,14 @@ export function checkIdentity(path: string, own: LogIdentity): boolean {
     if (describe(found) === describe(own)) return true;
     throw foreign(`${path} belongs to ${describe(found)}, but this is ${describe(own)}`);
   }
-  const strange = names.find((name) => !BEFORE_IDENTITY.includes(name));
+  const strange = names.find(needsIdentity);
   if (strange === undefined) return false;
   throw foreign(`${path} holds ${strange} but no ${IDENTITY_FILE}, so nobody knows whose it is`);
+}
+
+/** Tells whether a name in a data folder is part of one server's state. */
+export function needsIdentity(name: string): boolean {
+  return !BEFORE_IDENTITY.includes(name) && !name.startsWith(FORMER_PREFIX);
 }
 
 function readIdentity(path: string): Identity {

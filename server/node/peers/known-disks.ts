@@ -37,7 +37,7 @@ export class KnownDisks {
     if (known === disk) return null;
     if (known !== undefined)
       return otherDisk(
-        `server ${peer} came with disk ${known} before and has ${disk} now; what it had promised is gone. Remove it ('evenkeel member remove') and add it under a new id`,
+        `server ${peer} came with disk ${known} before and has ${disk} now; what it had promised is gone. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
       );
     if (disk === '') return { text: `no disk: server ${peer} does not say which one it has` };
     const disks = { ...Object.fromEntries(this.#disks), [`${peer}`]: disk };

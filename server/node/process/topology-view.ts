@@ -16,7 +16,7 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { Access } from '../access/access.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
-import { serversOf } from '../config/servers.ts';
+import { certNameOf, serversOf } from '../config/servers.ts';
 import { consoleAddressOf } from '../console/addresses.ts';
 import type { TlsState } from '../tls/server-tls.ts';
 import { slotRanges } from './slot-ranges.ts';
@@ -54,6 +54,10 @@ export function topologyView(
       drained,
     })),
     servers: [...servers],
+    roster: {
+      certNames: servers.map(certNameOf),
+      removedServerIds: [...(topology?.removed ?? [])],
+    },
     ledgers: (topology?.ledgers ?? []).map(({ ledger, currency, scale }) => ({
       number: ledger,
       currency,

@@ -20,16 +20,25 @@ cat >/run/bin/evenkeel <<'END'
 NODE_COMPILE_CACHE=/run/cache exec node /run/checkout/cmd/main.ts "$@"
 END
 
-# This starts the installed unit's command, as its user and with its mask for new files.
+# This starts the installed unit's command, as its user and with its mask for new files, and stops it.
 cat >/run/bin/systemctl <<'END'
 #!/bin/sh
 set -eu
-[ "$1 $2" = 'enable --now' ]
-unit=$(cat "/etc/systemd/system/$3.service")
+runs() { [ -e /run/server.pid ] && grep -qs evenkeel "/proc/$(cat /run/server.pid)/cmdline"; }
+case "$*" in
+  'stop evenkeel')
+    if runs; then kill "$(cat /run/server.pid)"; fi
+    while runs; do sleep 0.1; done
+    exit ;;
+  'start evenkeel' | 'enable --now evenkeel') if runs; then exit; fi ;;
+  *) exit 1 ;;
+esac
+unit=$(cat /etc/systemd/system/evenkeel.service)
 setting() { echo "$unit" | sed -n "s/^$1=//p"; }
 umask "$(setting UMask)"
 setpriv --reuid "$(setting User)" --regid "$(setting User)" --init-groups --no-new-privs \
   $(setting ExecStart) >/var/log/journal 2>&1 &
+echo $! >/run/server.pid
 END
 chmod 755 /run/bin/evenkeel /run/bin/systemctl
 

@@ -1,0 +1,129 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Command } from 'commander';
+import type { EvenkeelClient } from '../../client/index.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { ask, topologiesOf } from './ask-servers.ts';
+import {
+  type ChangeFlags,
+  COPY_TIMEOUT_SECONDS,
+  parseServerId,
+  report,
+  timeoutMs,
+  withChange,
+} from './change.ts';
+import { withClient } from './connect.ts';
+import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
+import { addressesOf } from './servers.ts';
+import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+
+const EXAMPLE = `
+Run it on the server's machine, with the new disk mounted. If it is cut short, run it again.
+
+Example:
+  evenkeel member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'`;
+
+interface Flags extends ChangeFlags {
+  readonly config: string;
+  readonly start?: string;
+  readonly dataDeleted?: true;
+}
+
+export function register(member: Command): void {
+  withChange(
+    member
+      .command('replace <id>')
+      .description('give the addresses of a server that has lost its disk to a new one')
+      .requiredOption('--config <file>', "the server's configuration, which is rewritten")
+      .option('--start <command>', 'a line of shell that starts the server, run when it may start')
+      .option('--data-deleted', 'the data folder is on another machine, and you have deleted it'),
+    'the new server has all its copies',
+    COPY_TIMEOUT_SECONDS,
+  )
+    .addHelpText('after', EXAMPLE)
+    .action(run);
+}
+
+async function run(idText: string, given: Flags): Promise<void> {
+  const formerId = parseServerId('id', idText);
+  // The other commands of `member` need neither the schema of configurations nor SQLite.
+  const { loadConfig } = await import('../../server/node/config/config.ts');
+  const config = loadConfig(given.config);
+  const flags = { ...given, servers: othersOf(config, given).join() };
+  await withClient(flags, async (client) => {
+    const id = await replace(client, formerId, config, flags);
+    const look = await watchCluster(client, flags, `server ${id} gets its copies`, (now) =>
+      copiesLeft(now, formerId, id),
+    );
+    const { facts, text } = shareOf(look, id);
+    const state = look === null ? 'gets its copies once it runs' : 'has all its copies';
+    report(
+      flags,
+      { serverId: id, formerServerId: formerId, ...facts },
+      `server ${id} has replaced server ${formerId}, and ${state}${text}`,
+    );
+  });
+}
+
+/** Whoever answers at the server's own address may know nothing of the cluster yet. */
+function othersOf({ server, servers }: ServerConfig, flags: Flags): string[] {
+  const configured = servers.map(({ address }) => address);
+  const own = servers.find(({ id }) => id === server)!.address;
+  const others = addressesOf(flags, process.env, configured).filter((address) => address !== own);
+  if (others.length > 0) return others;
+  throw new FailedError(
+    `last_voter: no server but ${own} is named; give --servers, or restore a backup if there is no other`,
+  );
+}
+
+async function replace(
+  client: EvenkeelClient,
+  formerId: number,
+  config: ServerConfig,
+  flags: Flags,
+): Promise<number> {
+  const { replaceServer } = await import('../../tools/init/replace/replace.ts');
+  if (config.tls?.plaintext === 'all') await checkAllKnowCertNames(client, flags);
+  const progress = new Progress({ plain: flags.start !== undefined });
+  try {
+    const id = await replaceServer({
+      client,
+      progress,
+      timeoutMs: timeoutMs(flags),
+      formerId,
+      file: flags.config,
+      config,
+      folder: flags.dataDeleted ? null : config.dataDir,
+      ask: async (address) => topologiesOf([await ask(address, flags)])[0] ?? null,
+    });
+    progress.done();
+    if (flags.start === undefined) progress.note(`start server ${id} now, unless it runs`);
+    else await start(flags.start);
+    return id;
+  } finally {
+    progress.stop();
+  }
+}
+
+async function start(line: string): Promise<void> {
+  const child = spawn(line, { shell: true, stdio: ['ignore', process.stderr, process.stderr] });
+  const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+  if (code === 0) return;
+  throw new FailedError(
+    `start_failed: '${line}' has exited with ${code ?? signal}; correct that, and run this again`,
+  );
+}
+
+function copiesLeft(look: Look, formerId: number, id: number): string {
+  const own = look.views.find(({ serverId }) => serverId === id);
+  const behind = unitsBehind(look, id);
+  if (behind !== '') return own === undefined ? `${behind}; it does not answer from here` : behind;
+  return unitsLeft(look, 'yet to be copied', (unit) => {
+    const { latest, holders, level, isPlaced } = unit;
+    if (latest === undefined || (isPlaced && !isSettledIn(look, unit))) return true;
+    const lags = own !== undefined && holders.includes(id) && !level.includes(id);
+    return lags || [...latest.voters, ...latest.learners].includes(formerId);
+  });
+}

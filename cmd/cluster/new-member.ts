@@ -1,0 +1,57 @@
+import type { EvenkeelClient } from '../../client/index.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { ask, topologiesOf } from './ask-servers.ts';
+import type { ServersFlags } from './connect.ts';
+import { isSettledIn, type Look, unitsLeft } from './watch-cluster.ts';
+
+/** A server of the first release would write the entry without the name, and the id be spent. */
+export async function checkAllKnowCertNames(
+  client: EvenkeelClient,
+  flags: ServersFlags,
+): Promise<void> {
+  const { servers } = await client.topology();
+  const answers = await Promise.all(servers.map(({ address }) => ask(address, flags)));
+  const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
+  if (old === undefined) return;
+  throw new FailedError(
+    `release_too_old: server ${old.serverId} knows no --cert-name: upgrade it first`,
+  );
+}
+
+/**
+ * Counts the units that a new server is to hold, and in which it does not vote yet or is too far
+ * behind to take a vote over.
+ */
+export function unitsBehind(look: Look, id: number): string {
+  const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
+  if (!knows(look.registry)) return 'the registry has yet to show it';
+  const own = look.views.find(({ serverId }) => serverId === id);
+  // A server that gets no unit shows by nothing else that it has arrived.
+  const getsNone = look.units.every(({ holders }) => !holders.includes(id));
+  if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
+    return 'it has yet to hear of the cluster: see that it runs, at these addresses';
+  return unitsLeft(look, 'without it', (unit) => {
+    const { latest, holders, level, isPlaced } = unit;
+    if (isPlaced) return holders.includes(id) && !(level.includes(id) && isSettledIn(look, unit));
+    return latest?.standbys.includes(id) ? !level.includes(id) : !latest?.voters.includes(id);
+  });
+}
+
+/** Tells what a new server holds. The text continues a sentence, and is empty if it votes in all units. */
+export function shareOf(
+  look: Look | null,
+  id: number,
+): { facts: { voting: boolean; standsByIn: number }; text: string } {
+  const units = look?.units ?? [];
+  const standsByIn = units.filter(({ latest }) => latest?.standbys.includes(id)).length;
+  const lacks = units.filter(({ holders }) => !holders.includes(id)).length;
+  const followsText =
+    standsByIn === 0
+      ? ''
+      : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
+  const lacksText =
+    lacks === 0
+      ? ''
+      : `; it holds ${units.length - lacks} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
+  return { facts: { voting: lacks < units.length, standsByIn }, text: followsText + lacksText };
+}

@@ -1,0 +1,68 @@
+import {
+  accessSync,
+  chmodSync,
+  chownSync,
+  constants,
+  realpathSync,
+  renameSync,
+  statSync,
+} from 'node:fs';
+import { basename, dirname } from 'node:path';
+import type { Topology } from '../../../client/index.ts';
+import { checkConfig, type ServerConfig } from '../../../server/node/config/config.ts';
+import type { ServerRow } from '../../../server/node/config/servers.ts';
+import { syncPath } from '../../../server/node/files/sync-path.ts';
+import { writeWholeText } from '../../../server/node/files/whole-file.ts';
+import { readJsonFile } from '../../../server/node/text/text-file.ts';
+import { MisuseError } from '../../terminal/exit.ts';
+
+type Members = Pick<Topology, 'servers' | 'zones' | 'roster'>;
+
+/** Throws `MisuseError` unless this process can give the server another id through this file. */
+export function assertRewritable(file: string, config: ServerConfig): void {
+  const { server, servers } = readJsonFile(file) as Partial<ServerConfig>;
+  if (server !== config.server || servers === undefined) {
+    throw new MisuseError(
+      `${file} must hold 'server' and 'servers' itself: the environment can't be rewritten`,
+    );
+  }
+  const folder = dirname(realpathSync(file));
+  try {
+    accessSync(folder, constants.W_OK);
+  } catch (cause) {
+    const text = `${file} must be rewritten, and ${folder} is read-only for you: run this as root`;
+    throw new MisuseError(text, { cause });
+  }
+}
+
+/**
+ * Makes the file that of member `id`, which joins. It names the members of today, for the server
+ * must know whichever of them leads. All other settings stay, and so do owner and mode.
+ */
+export function rewriteConfig(file: string, config: ServerConfig, id: number, now: Members): void {
+  const servers = now.servers.map((member, i): ServerRow => {
+    const { zone, address, peerAddress } = member;
+    // A server that has replaced another one has its address and its certificate.
+    const known = config.servers.find((row) => row.peerAddress === peerAddress);
+    const certName = now.roster?.certNames[i] ?? known?.certName;
+    const isNamed = config.tls !== undefined && certName !== undefined;
+    return { id: member.id, zone, address, peerAddress, ...(isNamed && { certName }) };
+  });
+  const zones = now.zones.map(({ name, city, leaderWeight }) => {
+    // A server of 0.1.0 tells no city.
+    const cityHere = config.zones.find((zone) => zone.name === name)?.city;
+    return { name, city: city || (cityHere ?? name), leaderWeight };
+  });
+  const changes = { server: id, join: true, zones, servers };
+  checkConfig({ ...config, ...changes }, file);
+  const path = realpathSync(file);
+  const { uid, gid, mode } = statSync(path);
+  const draft = `${path}.new`;
+  const text = JSON.stringify({ ...(readJsonFile(path) as object), ...changes }, null, 2);
+  writeWholeText(dirname(draft), basename(draft), `${text}\n`, 0o600);
+  chownSync(draft, uid, gid);
+  chmodSync(draft, mode);
+  syncPath(draft);
+  renameSync(draft, path);
+  syncPath(dirname(path));
+}

@@ -1,0 +1,122 @@
+import { existsSync, mkdtempSync, readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EvenkeelError } from '../../../server/core/error.ts';
+import type { LogIdentity } from '../../../server/core/log/log.ts';
+import { recover } from '../../../server/core/log/recovery.ts';
+import { openToRead } from '../../../server/node/books/file/connection.ts';
+import { hasSchema, readMeta } from '../../../server/node/books/file/schema.ts';
+import {
+  FORMER_PREFIX,
+  IDENTITY_FILE,
+  identityOf,
+  needsIdentity,
+  openDataFolder,
+} from '../../../server/node/files/data-folder.ts';
+import { NodeDisk } from '../../../server/node/files/disk.ts';
+import { syncPath } from '../../../server/node/files/sync-path.ts';
+
+/** A server that its supervisor starts again and again holds the folder for a moment each time. */
+const LOCK_TRIES = 100;
+const LOCK_PAUSE_MS = 100;
+
+/**
+ * Throws `data_folder_missing`, `data_folder_locked` or `data_present` unless the folder is on a new
+ * disk. A server may have been started on it already, as long as it has got no entry.
+ */
+export async function assertBlank(folder: string): Promise<void> {
+  await whileBlank(folder, () => {});
+}
+
+/**
+ * Makes a blank folder fit for a new server. What a refused server has left is moved into a folder
+ * within, and nothing is deleted. Fails as `assertBlank` does.
+ */
+export async function setAside(folder: string): Promise<void> {
+  await whileBlank(folder, ({ server }) => {
+    const aside = mkdtempSync(join(folder, `${FORMER_PREFIX}${server}-`));
+    const move = (name: string) => renameSync(join(folder, name), join(aside, name));
+    const names = readdirSync(folder).filter(needsIdentity);
+    for (const name of names) if (name !== IDENTITY_FILE) move(name);
+    // The identity goes last: no new server takes the folder before, and a second run goes on.
+    syncPath(folder);
+    move(IDENTITY_FILE);
+    syncPath(folder);
+  });
+}
+
+/** Calls `use` under the folder's lock, unless no server has ever been started on it. */
+async function whileBlank(folder: string, use: (identity: LogIdentity) => void): Promise<void> {
+  if (!existsSync(folder)) {
+    const text = `data_folder_missing: there is no ${folder}; run this on the server's machine, once the new disk is mounted there`;
+    throw new EvenkeelError('data_folder_missing', text);
+  }
+  const identity = identityOf(folder);
+  if (identity === null) {
+    const name = readdirSync(folder).find(needsIdentity);
+    if (name !== undefined) throw dataPresent(`${folder} holds ${name}`);
+    return;
+  }
+  const release = await lock(folder, identity);
+  try {
+    assertNoEntries(folder, identity);
+    use(identity);
+  } finally {
+    release();
+  }
+}
+
+async function lock(folder: string, identity: LogIdentity): Promise<() => void> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      const held = openDataFolder(folder, identity, []);
+      return () => held.release();
+    } catch (error) {
+      if ((error as EvenkeelError).code !== 'data_folder_locked' || tries === LOCK_TRIES)
+        throw error;
+      await sleep(LOCK_PAUSE_MS);
+    }
+  }
+}
+
+function assertNoEntries(folder: string, identity: LogIdentity): void {
+  const what = `${folder} holds data of server ${identity.server}`;
+  let hasEntries: boolean;
+  try {
+    hasEntries = booksHaveEntries(join(folder, 'books')) || logHasEntries(folder, identity);
+  } catch (error) {
+    throw dataPresent(`${what} that can't be read (${(error as Error).message})`, error);
+  }
+  if (hasEntries) throw dataPresent(what);
+}
+
+function booksHaveEntries(folder: string): boolean {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  return names
+    .filter((name) => name.endsWith('.sqlite'))
+    .some((name) => {
+      const database = openToRead(join(folder, name));
+      try {
+        return hasSchema(database) && readMeta(database).index > 0;
+      } finally {
+        database.close();
+      }
+    });
+}
+
+function logHasEntries(folder: string, identity: LogIdentity): boolean {
+  if (!existsSync(join(folder, 'log'))) return false;
+  const disk = new NodeDisk(join(folder, 'log'));
+  try {
+    const { contents, rot } = recover(disk, identity);
+    if (rot !== null) throw rot;
+    return contents.units().some((unit) => unit.lastIndex() > 0);
+  } finally {
+    disk.close();
+  }
+}
+
+function dataPresent(what: string, cause?: unknown): EvenkeelError {
+  const text = `data_present: ${what}; start the server if its disk is good, and else move all of the folder's content elsewhere first`;
+  return new EvenkeelError('data_present', text, { cause });
+}

@@ -1,0 +1,128 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  ClientError,
+  type ClusterServer,
+  type EvenkeelClient,
+  type Topology,
+} from '../../../client/index.ts';
+import { FailedError } from '../../terminal/exit.ts';
+import type { Progress } from '../../terminal/progress.ts';
+
+const POLL_MS = 250;
+/** Servers up to 0.2.0 don't tell which ids were used, so this many are tried. */
+const IDS_TRIED_MAX = 64;
+
+export interface Changing {
+  readonly client: Pick<EvenkeelClient, 'topology' | 'grants' | 'addServer' | 'removeServers'>;
+  readonly progress: Pick<Progress, 'step' | 'update' | 'note'>;
+  /** Each change may take this long, the wait for a second person included. */
+  readonly timeoutMs: number;
+}
+
+/** Resolves once the server is no member. It may have been removed before. */
+export async function removeMember(changing: Changing, id: number): Promise<void> {
+  await change(
+    changing,
+    `server ${id} is removed`,
+    () => changing.client.removeServers([id]),
+    ({ servers }) => servers.every((server) => server.id !== id),
+  );
+}
+
+/**
+ * Gives the id of the member that has the place of the removed server `former`, and adds one if
+ * there is none yet. A second run asks for the same id, so that it finds its request again.
+ */
+export async function addSuccessor(changing: Changing, former: ClusterServer): Promise<number> {
+  const { client } = changing;
+  const successorIn = ({ servers }: Topology) =>
+    servers.find(({ id, peerAddress }) => id !== former.id && peerAddress === former.peerAddress);
+  const { servers, roster } = await client.topology();
+  const used = [former.id, ...servers.map(({ id }) => id), ...(roster?.removedServerIds ?? [])];
+  const first = Math.max(...used) + 1;
+  for (let id = first; ; id += 1) {
+    try {
+      const now = await change(
+        changing,
+        `server ${id} is added at ${former.address}`,
+        () => client.addServer({ ...former, id }),
+        (topology) => successorIn(topology) !== undefined,
+      );
+      return successorIn(now)!.id;
+    } catch (error) {
+      if (reasonOf(error) !== 'server_id_used' || id === first + IDS_TRIED_MAX) throw error;
+    }
+  }
+}
+
+/** Asks for a change unless it is made, and gives the first topology that shows it. */
+async function change(
+  { client, progress, timeoutMs }: Changing,
+  what: string,
+  ask: () => Promise<void>,
+  isMade: (topology: Topology) => boolean,
+): Promise<Topology> {
+  const untilMs = performance.now() + timeoutMs;
+  let asked: Asked | null = null;
+  for (;;) {
+    // The list of requests is read first: that brings the server level with the registry.
+    const isDropped = asked?.request !== undefined && !(await waits(client, asked.request));
+    const topology = await client.topology();
+    if (isMade(topology)) return topology;
+    if (isDropped) {
+      throw new FailedError(
+        `request_dropped: request ${asked!.request} was rejected or has expired; run this again to ask anew`,
+      );
+    }
+    if (asked === null) progress.step(what);
+    if (asked === null || asked.mustRepeat) {
+      asked = await outcomeOf(ask, async () => {
+        await client.grants().catch(() => {});
+        return isMade(await client.topology());
+      });
+      if (asked.request !== undefined) progress.note(asked.waitsFor);
+      else if (!asked.mustRepeat) continue;
+    }
+    if (performance.now() >= untilMs) {
+      const text = `${what}: not through after ${timeoutMs / 1_000} s, ${asked.waitsFor}; run this again to go on`;
+      throw new FailedError(text, { code: 'timeout' });
+    }
+    progress.update(`${what}: ${asked.waitsFor}`);
+    await sleep(POLL_MS);
+  }
+}
+
+interface Asked {
+  readonly waitsFor: string;
+  readonly mustRepeat?: true;
+  /** A second person must approve the request with this number. */
+  readonly request?: number;
+}
+
+async function outcomeOf(ask: () => Promise<void>, isMade: () => Promise<boolean>): Promise<Asked> {
+  try {
+    await ask();
+  } catch (error) {
+    const reason = reasonOf(error);
+    if (reason === 'change_in_flight') {
+      return { waitsFor: 'an earlier change of members is under way', mustRepeat: true };
+    }
+    if (reason === 'approval_needed') {
+      const request = Number(/request (\d+)/.exec((error as Error).message)![1]);
+      return { waitsFor: `somebody else must run 'evenkeel access approve ${request}'`, request };
+    }
+    // A try whose answer was lost may have made the change.
+    if (!['member_exists', 'member_unknown'].includes(reason) || !(await isMade())) throw error;
+  }
+  return { waitsFor: 'the registry has yet to show it' };
+}
+
+async function waits(client: Changing['client'], request: number): Promise<boolean> {
+  const { waiting } = await client.grants();
+  return waiting.some(({ number }) => number === request);
+}
+
+/** Servers begin the text of a refusal with its reason. */
+function reasonOf(error: unknown): string {
+  return error instanceof ClientError ? (/^\[\w+\] (\w+): /.exec(error.message)?.[1] ?? '') : '';
+}

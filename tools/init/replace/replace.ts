@@ -1,0 +1,93 @@
+/**
+ * Replaces a server whose disk is lost by a new one with the same addresses and certificate.
+ *
+ * The old id is removed and a new one is added, by the ordinary entries of the registry. So the
+ * empty replica never votes or counts under the id whose promises it has forgotten, and servers of
+ * older releases follow along. Removing first loses nothing: the server that goes is dead already.
+ *
+ * No journal is kept. The members, the configuration and the data folder show which steps are done,
+ * so a run that was killed is repeated with the same words.
+ */
+import type { Topology } from '../../../client/index.ts';
+import type { ServerConfig } from '../../../server/node/config/config.ts';
+import { identityOf } from '../../../server/node/files/data-folder.ts';
+import { FailedError, MisuseError } from '../../terminal/exit.ts';
+import { assertRewritable, rewriteConfig } from './config-file.ts';
+import { assertBlank, setAside } from './folder.ts';
+import { addSuccessor, type Changing, removeMember } from './members.ts';
+
+export interface Replacing extends Changing {
+  readonly formerId: number;
+  readonly file: string;
+  readonly config: ServerConfig;
+  /** This is null if the data folder is on another machine, and the operator vouches for its loss. */
+  readonly folder: string | null;
+  /** Gives the view of the server at this address, or null if none answers. */
+  readonly ask: (address: string) => Promise<Topology | null>;
+}
+
+/** Gives the id of the new server, once that is a member and may be started. */
+export async function replaceServer(replacing: Replacing): Promise<number> {
+  const { client, formerId, file, config, folder, progress } = replacing;
+  const own = config.servers.find(({ id }) => id === config.server)!;
+  const before = await client.topology();
+  const holderId = checkedHolder(replacing, before, own.peerAddress);
+  const hasSuccessor = holderId !== undefined && holderId !== formerId;
+  const isConfigured = hasSuccessor && config.server === holderId;
+  if (isConfigured && (folder === null || identityOf(folder)?.server === holderId)) return holderId;
+
+  // A server that was started on the new disk knows no registry, and is refused by its peers.
+  const answer = await replacing.ask(own.address);
+  if (answer !== null && answer.zones.length > 0) {
+    throw new FailedError(
+      `server_answers: server ${answer.serverId} runs at ${own.address}, and has its data; only a server that has lost its disk is replaced in this way`,
+    );
+  }
+  if (folder !== null) await assertBlank(folder);
+  if (hasSuccessor && hasVoted(before, holderId)) {
+    throw new FailedError(
+      `disk_replaced: server ${holderId} has replaced server ${formerId}, and has had data since; if that is lost too, run 'evenkeel member replace ${holderId}'`,
+    );
+  }
+  if (!isConfigured) assertRewritable(file, config);
+
+  await removeMember(replacing, formerId);
+  const id = await addSuccessor(replacing, { ...own, id: formerId });
+  progress.step(`${file} is made that of server ${id}`);
+  if (!isConfigured) rewriteConfig(file, config, id, await client.topology());
+  // A supervisor may have started the new server already.
+  if (folder !== null && (identityOf(folder)?.server ?? id) !== id) await setAside(folder);
+  return id;
+}
+
+/** Gives the member at the configured address. Throws if the id or the file is the wrong one. */
+function checkedHolder(
+  { formerId, file, config }: Replacing,
+  { clusterId, servers, roster }: Topology,
+  peerAddress: string,
+): number | undefined {
+  if (clusterId !== config.clusterId) {
+    throw new MisuseError(`${file} is of cluster ${config.clusterId}, but ${clusterId} answers`);
+  }
+  const former = servers.find(({ id }) => id === formerId);
+  const holder = servers.find((server) => server.peerAddress === peerAddress);
+  if (former === undefined && roster?.removedServerIds.includes(formerId) === false) {
+    const ids = servers.map(({ id }) => id).join(', ');
+    throw new FailedError(`member_unknown: server ${formerId} is no member: there are ${ids}`);
+  }
+  const isMisplaced = former !== undefined && former !== holder;
+  // Successors have higher ids, and their files have `join`.
+  const isFounderHere = holder?.id === config.server && !config.join;
+  const isOtherHere =
+    former === undefined && holder !== undefined && (holder.id < formerId || isFounderHere);
+  if (isMisplaced || isOtherHere) {
+    throw new MisuseError(
+      `${file} is the configuration of the server at ${peerAddress}, which is not server ${formerId}`,
+    );
+  }
+  return holder?.id;
+}
+
+function hasVoted({ units }: Topology, id: number): boolean {
+  return units.some(({ voters, standbys }) => voters.includes(id) && !standbys.includes(id));
+}
