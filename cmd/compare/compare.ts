@@ -27,6 +27,9 @@ Exit codes:
 const choice = (flags: string, description: string, choices: readonly string[]) =>
   new Option(flags, description).choices(choices);
 
+const half = (flags: string, description: string) =>
+  new Option(flags, description).conflicts(['balanceColumn', 'sideColumn']);
+
 export function register(program: Command): void {
   const numberIn = ['id', 'party', 'user-data-128', 'user-data-64', 'user-data-32'];
   const learnt = '(default: as the files show, if they leave no doubt)';
@@ -37,6 +40,9 @@ export function register(program: Command): void {
       .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
       .option('--account-column <column>', "the account's number in the old core", 'account')
       .option('--balance-column <column>', 'its balance at the end of the day', 'balance')
+      .option('--side-column <column>', "the balance's side, such as C or D")
+      .addOption(half('--debit-column <column>', 'debit balances, if the sides have a column each'))
+      .addOption(half('--credit-column <column>', 'credit balances, likewise'))
       .option('--day-column <column>', 'the day', 'day')
       .addOption(
         new Option('--day <date>', 'the day of all rows, if no column has it').conflicts(
@@ -44,6 +50,7 @@ export function register(program: Command): void {
         ),
       )
       .option('--currency-column <column>', 'leave out rows of other currencies')
+      .option('--encoding <name>', `such as gbk, big5 or windows-1250 ${learnt}`)
       .addOption(choice('--decimal <mark>', `before the decimals ${learnt}`, ['point', 'comma']))
       .addOption(choice('--date-order <order>', `of 01/02/26 ${learnt}`, ['dmy', 'mdy', 'ymd']))
       .option('--minor-units', 'balances count minor units, such as cents')

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { parseAccounts, parseDayEnds, parseDayFlag, parseTolerance } from './flags.ts';
+import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
+import {
+  checkColumns,
+  parseAccounts,
+  parseDayEnds,
+  parseDayFlag,
+  parseTolerance,
+} from './flags.ts';
 
 test.each([
   ['24:00', 24],
@@ -27,4 +34,19 @@ test.each<[string, () => unknown]>([
   ['--day', () => parseDayFlag('2026-02-30')],
 ])('a wrong %s is named', (option, parse) => {
   expect(parse).toThrow(new RegExp(`^${option}[ :]`));
+});
+
+test('--encoding takes the names that people know, and says what to do with others', () => {
+  expect(['GBK', 'cp936', 'cp1250', 'SJIS'].map(parseEncoding)).toEqual([
+    'gbk',
+    'gbk',
+    'windows-1250',
+    'shift_jis',
+  ]);
+  expect(() => parseEncoding('ebcdic')).toThrow(/got 'ebcdic': convert/);
+});
+
+test('debits and credits need two columns', () => {
+  expect(() => checkColumns({ debitColumn: 'a' })).toThrow('give both');
+  expect(() => checkColumns({ debitColumn: 'a', creditColumn: 'A' })).toThrow('the same column');
 });

@@ -11,6 +11,10 @@ export interface Flags extends ConnectionFlags {
   readonly ledger: string;
   readonly accountColumn: string;
   readonly balanceColumn: string;
+  readonly sideColumn?: string;
+  readonly debitColumn?: string;
+  readonly creditColumn?: string;
+  readonly encoding?: string;
   readonly dayColumn: string;
   readonly day?: string;
   readonly currencyColumn?: string;
@@ -29,6 +33,16 @@ export interface Flags extends ConnectionFlags {
 }
 
 const MINUTES_PER_DAY = 1_440;
+
+export function checkColumns({
+  debitColumn,
+  creditColumn,
+}: Pick<Flags, 'debitColumn' | 'creditColumn'>): void {
+  if ((debitColumn === undefined) !== (creditColumn === undefined))
+    throw new MisuseError('give both --debit-column and --credit-column, or --balance-column');
+  if (debitColumn !== undefined && debitColumn.toLowerCase() === creditColumn?.toLowerCase())
+    throw new MisuseError('--debit-column and --credit-column name the same column');
+}
 
 export function parseDayFlag(text: string): Day {
   const day = /^\d{4}(-?)\d\d\1\d\d$/.test(text) ? dayOfNumber(+text.replaceAll('-', '')) : null;

@@ -2,6 +2,7 @@ import { type FileForm, readBalances } from '../../tools/migrate/balances/balanc
 import { compare } from '../../tools/migrate/compare/compare.ts';
 import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
 import { Worksheet } from '../../tools/migrate/compare/worksheet.ts';
+import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
@@ -11,6 +12,7 @@ import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
+  checkColumns,
   type Flags,
   parseAccounts,
   parseCodes,
@@ -36,13 +38,15 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
   const isWanted = parseAccounts(flags.accounts);
   const codes = parseCodes(flags.code);
   const day = flags.day === undefined ? flags.dayColumn : parseDayFlag(flags.day);
+  const encoding = parseEncoding(flags.encoding);
+  checkColumns(flags);
   const isListedOnly = flags.listedOnly === true;
   // Findings come on the same terminal, where a live line would run into them.
   const progress = new Progress({ plain: true });
   await withClient(flags, async (client) => {
     const ledger = parseLedger(await client.ledgers(), flags.ledger);
     const tolerance = parseTolerance(flags.tolerance, ledger);
-    const form = { ...flags, ledger, day, isMinorUnits: flags.minorUnits === true };
+    const form = { ...flags, ledger, day, encoding, isMinorUnits: flags.minorUnits === true };
     const context = { ...flags, files, ledger, ends };
     const sheet = new Worksheet();
     try {
@@ -89,7 +93,7 @@ async function fill(
   const rowsOf = files.map(() => 0);
   let rows = 0;
   progress.step("reading the old core's balances");
-  const { otherCurrencies, totals } = await readBalances(files, form, (old) => {
+  const notes = await readBalances(files, form, (old) => {
     // Where transfers name their day, the old core may close it before the clock does.
     if (old.day >= today && isByTime) {
       const problem = `the day ${dayText(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
@@ -101,9 +105,7 @@ async function fill(
     rows += 1;
     if (rows % PROGRESS_EVERY === 0) progress.update(`read ${rows} balances`);
   });
-  for (const { path, line } of totals)
-    progress.note(`${path}:${line}: the last row names no account, and is left out as a total`);
-  if (otherCurrencies > 0) progress.note(`left out ${otherCurrencies} rows of other currencies`);
+  for (const note of notes) progress.note(note);
   // An export that has failed must never pass for a day on which all was well.
   const empty = files[rowsOf.indexOf(0)];
   if (empty !== undefined)

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
 import { readBook } from '../../tools/migrate/book/csv.ts';
+import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
 import { reportJson, reportText } from '../../tools/migrate/replay/report.ts';
 import { runBook } from '../../tools/migrate/replay/run-book.ts';
@@ -36,6 +37,7 @@ Exit codes:
 
 interface Flags extends ConnectionFlags {
   readonly rate: string;
+  readonly encoding?: string;
 }
 
 /**
@@ -48,6 +50,7 @@ export function register(program: Command): void {
       .command('replay <file>')
       .description("book a bank's book into a running cluster and compare every balance")
       .option('--rate <rows>', 'rows a second, or max', '2000')
+      .option('--encoding <name>', 'such as gbk or windows-1250 (default: as the file shows)')
       .addHelpText('after', HELP),
     WAIT_SECONDS,
   ).action(replay);
@@ -55,7 +58,8 @@ export function register(program: Command): void {
 
 async function replay(file: string, flags: Flags): Promise<void> {
   const rate = parseRateFlag(flags.rate);
-  const { rows } = await readBook(file);
+  const encoding = parseEncoding(flags.encoding);
+  const { rows } = await readBook(file, { encoding, note: console.error });
   const addresses = addressesOf(flags);
   const clients = addresses.map(
     (_, i) =>

@@ -20,7 +20,7 @@ export interface DemoInput {
 }
 
 export async function readInput(path: string | undefined): Promise<DemoInput> {
-  const book = path === undefined ? generated() : await readBook(path);
+  const book = path === undefined ? generated() : await readBook(path, { note: console.error });
   const { balancesExact, balanceOffMax } = compareBalances(book.rows, expectedBalances(book.rows));
   return { book, expected: { balancesExact, balanceOffMax: Number(balanceOffMax) } };
 }

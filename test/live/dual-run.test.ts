@@ -276,6 +276,23 @@ test('only what is posted counts, between units and on spread accounts too', asy
   expect(namesakes).toMatchObject([{ kind: 'ambiguous', ids: { length: 3 } }, { ok: false }]);
 }, 120_000);
 
+test('a report with a column for each side is read, and what is left out is told', async () => {
+  const report = [
+    'Saldenliste',
+    'Konto|Name|Soll|Haben',
+    '999999|\xcd\xf5\xab||5.00|',
+    '5555||0|0',
+    'Summe||5.00|',
+  ];
+  writeFileSync(join(folder, 'report.txt'), `${report.join('\n')}\n`, 'latin1');
+  const columns = '--account-column Konto --debit-column Soll --credit-column Haben';
+  const line = `compare report.txt --ledger CHF --day 2026-01-05 --listed-only ${columns}`;
+  const { code, stdout, stderr } = await evenkeel(`${line} --encoding gbk`);
+  expect(code, stderr).toBe(1);
+  expect(stdout).toMatch(/account 999999 is not in the ledger.* has -5.00 CHF/);
+  expect(stderr).toContain('report.txt:5: left out as a total: "Summe||5.00|"');
+});
+
 test('a scheduler can tell a bad file and a lost cluster from a difference', async () => {
   const refusal = async (name: string, rows: string) => {
     writeFileSync(join(folder, name), `account,day,balance\n${rows}`);

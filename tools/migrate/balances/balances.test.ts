@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { dayText } from '../compare/days.ts';
 import { type FileForm, readBalances } from './balances.ts';
@@ -10,6 +11,9 @@ const folder = mkdtempSync(join(tmpdir(), 'evenkeel-compare-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 type Form = Partial<FileForm>;
+
+/** The notes on the file that was read last. */
+let notes: string[] = [];
 
 /** Gives each balance as 'line account day amount', or the refusal. */
 async function read(content: string | Buffer, form: Form = {}): Promise<string[] | string> {
@@ -24,11 +28,15 @@ async function read(content: string | Buffer, form: Form = {}): Promise<string[]
   return readBalances([path], whole, ({ line, account, day, balance }) => {
     rows.push(`${line} ${account} ${dayText(day)} ${balance}`);
   }).then(
-    () => rows.sort(),
+    (told) => {
+      notes = told.map((note) => note.replace(`${folder}/`, ''));
+      return rows.sort();
+    },
     (error: Error) => error.message.replaceAll(`${folder}/`, ''),
   );
 }
 
+const CNY = { number: 156, currency: 'CNY', scale: 2 };
 const HEADER = 'account;day;balance\n';
 const PLAIN = 'account,day,balance\n7,2026-01-31,1234.50\n8,2026-01-31,-0.05\n';
 const utf16 = (text: string) => Buffer.from(text, 'utf16le');
@@ -111,6 +119,16 @@ test.each<[string, string, Form?]>([
   ['+000000012.500', '1250'],
   ['−3', '-300'],
   ['12.50 DR', '-1250'],
+  ['12.50 Dr.', '-1250'],
+  ['Cr. 12.50', '1250'],
+  ['1.234,50 S', '-123450'],
+  ['1.234,50 € H', '123450'],
+  ['借 12.50', '-1250'],
+  [' -   ', '0'],
+  ['€ –', '0'],
+  ['60.00元', '6000', { ledger: CNY }],
+  ['￥60.00', '6000', { ledger: CNY }],
+  ['RMB -60.00', '-6000', { ledger: CNY }],
   ['12.50CR', '-1250', { positive: 'debit' }],
   ['1,234', '123400', { decimal: 'point' }],
   ['1,230', '123', { decimal: 'comma' }],
@@ -122,6 +140,15 @@ test.each<[string, string, Form?]>([
 test.each<[string, Form?]>([
   ['2026/2/3'],
   ['2026-02-03 00:00:00.000'],
+  ['2026/2/3 23:59'],
+  ['2026-02-03-00.00.00.000000'],
+  ['2026-02-03-24.00.00'],
+  ['2026-02-03 00:00:00 +08:00'],
+  ['03FEB2026:00:00:00'],
+  ['Feb  3 2026 12:00AM'],
+  ['20260203235959'],
+  ['2026年2月3日 23:59'],
+  ['03-FEB-26 11.59.59.000000 PM', { dateOrder: 'dmy' }],
   ['3. 2. 2026'],
   ['03-FEB-2026'],
   ['03FEB2026'],
@@ -164,6 +191,9 @@ test.each<[string | Buffer, RegExp]>([
   [`${HEADER}1;20260131;0.125\n`, /:2: .*more than 2 decimals/],
   [`${HEADER}1;20260131;1.2E+11\n`, /:2: .*spreadsheet may have rounded/],
   [`${HEADER}1;20260131;5 USD\n`, /:2: column balance: expected an amount, got "5 USD"$/],
+  [`${HEADER}1;20260131;60.00元\n`, /:2: column balance: expected an amount/],
+  [`${HEADER}1;20260131;1€50\n`, /:2: column balance: expected an amount/],
+  [`${HEADER}1;20260131;100,-\n`, /:2: .*may be a minus or stand for no cents/],
   [`${HEADER}1;20260131;-5 CR\n`, /:2: .*both a minus and a side/],
   [`${HEADER}1;20260131\n`, /:2: column balance: expected an amount, got ""/],
   [`${HEADER}1;02/03/2026;1\n`, /:2: column day: .*give --date-order dmy or mdy/],
@@ -183,4 +213,241 @@ test.each<[string | Buffer, RegExp]>([
 
 test.each(['\u001a', '\ufeff'])('refuses an amount with %j inside', async (mark) => {
   expect(await read(`account,day,balance\n1,2026-01-02,1${mark}00\n`)).toMatch(/^old\.csv:2: /);
+});
+
+/** Gives the amounts in the order of their lines, or the refusal. */
+async function amounts(content: string | Buffer, form: Form = {}): Promise<number[] | string> {
+  const got = await read(content, form);
+  if (typeof got === 'string') return got;
+  const rows = got.map((row) => row.split(' ').map(Number));
+  return rows.sort((a, b) => a[0]! - b[0]!).map((row) => row[3]!);
+}
+
+describe('a name that holds the delimiter', () => {
+  const header = 'account;day;name;available;balance;note\n';
+  const shifted = '1;20260131;Keller; Anna;100;250;\n';
+  const other = '2;20260131;Sonne;0;-100;\n';
+  const numbered = { accountColumn: '1', day: '2', balanceColumn: '5' };
+
+  test.each<[string, string, number, Form?]>([
+    ['before other rows', header + shifted + other, 2],
+    ['after other rows', header + other + shifted, 3],
+    ['with tabs', (header + shifted + other).replaceAll(';', '\t'), 2],
+    ['with bars', (header + shifted + other).replaceAll(';', '|'), 2],
+    ['in the only row', header + shifted, 2],
+    ['in every row', header + shifted + shifted.replace('1', '2'), 2],
+    ['where all rows end in one more', header + (other + shifted).replaceAll('\n', ';\n'), 3],
+    ['where rows leave out empty cells', header + (shifted + other).replaceAll(';\n', '\n'), 2],
+    ['in the first row of a file without a header', shifted + other, 1, numbered],
+  ])('is refused %s', async (_, content, line, form) => {
+    expect(await amounts(content, form)).toMatch(new RegExp(`:${line}: expected . fields.*quotes`));
+  });
+
+  test('is not suspected where all rows merely end in a delimiter', async () => {
+    const rows = '1;20260131;Keller;250;100;\n2;20260131;Sonne;-100;0;\n';
+    expect(await amounts(`account;day;name;balance;available\n${rows}`)).toEqual([25000, -10000]);
+  });
+
+  test('never lets another column pass for the balance', async () => {
+    const row = fc.record({ isSplit: fc.boolean(), note: fc.constantFrom('', '', 'x', '7') });
+    const file = fc.record({
+      columns: fc.shuffledSubarray(['account', 'day', 'name', 'available', 'balance'], {
+        minLength: 5,
+      }),
+      rows: fc.array(row, { minLength: 1, maxLength: 4 }),
+      delimiter: fc.constantFrom(';', ',', '|', '\t'),
+      end: fc.constantFrom<string[]>([], ['']),
+    });
+    const property = fc.asyncProperty(file, async ({ columns, rows, delimiter, end }) => {
+      const lines = rows.map(({ isSplit, note }, i) => {
+        const name = isSplit ? `Keller${delimiter} Anna` : 'Keller';
+        const cells: Record<string, string> = {
+          account: `${i + 1}`,
+          day: '20260131',
+          name,
+          available: '100',
+          balance: '250',
+        };
+        return [...columns.map((column) => cells[column]), note, ...end];
+      });
+      const text = [[...columns, 'note'], ...lines].map((cells) => `${cells.join(delimiter)}\n`);
+      const got = await read(text.join(''));
+      if (typeof got !== 'string')
+        expect(got).toEqual(rows.map((_, i) => `${i + 2} ${i + 1} 2026-01-31 25000`));
+    });
+    await fc.assert(property, { seed: 1, numRuns: 150 });
+  });
+});
+
+describe('an encoding', () => {
+  const bytes = (text: string) => Buffer.from(text, 'latin1');
+  const header = 'ACCOUNT|DAY|NAME|FROZEN|BALANCE|\r\n';
+  const row = (name: string, account = 1) => `${account}|20260112|${name}|0.00|100.00|\r\n`;
+
+  test.each([
+    ['GBK', '\xcd\xf5\xab\x7c'],
+    ['Big5', '\xa5\x7c\xa4\x74'],
+    ['Shift-JIS', '\x83\x7c\x81\x5b\x83\x8b'],
+    ['Windows-1252', 'Ren\xe9'],
+  ])('is found from the rows, wherever the first of them in %s comes', async (_, name) => {
+    expect(await amounts(bytes(header + row(name)))).toEqual([10000]);
+    const late = header + row('x'.repeat(900), 2).repeat(80) + row(name);
+    expect(await amounts(bytes(late))).toEqual(Array(81).fill(10000));
+  });
+
+  test.each([
+    ['GBK', '\xc4\xea', '\xd4\xc2', '\xc8\xd5', '\xd4\xaa', '\xba\xcf\xbc\xc6', '合计'],
+    ['Big5', '\xa6\x7e', '\xa4\xeb', '\xa4\xe9', '\xa4\xb8', '\xa6\x58\xad\x70', '合計'],
+    ['Shift-JIS', '\x94\x4e', '\x8c\x8e', '\x93\xfa', '\x8c\xb3', '\x8d\x87\x8c\x76', '合計'],
+  ])('is found from days, amounts and totals in %s', async (_, y, m, d, yuan, total, label) => {
+    const text = `${HEADER}1;2026${y}1${m}12${d};60.00${yuan}\n${total};;60.00\n`;
+    expect(await read(bytes(text), { ledger: CNY })).toEqual(['2 1 2026-01-12 6000']);
+    expect(notes).toEqual([`old.csv:3: left out as a total: "${label};;60.00"`]);
+  });
+
+  test('is asked for where two of them cut a row differently, and both fit', async () => {
+    const rows = '1|20260112|Ren\xe9|1|2\n2|20260112|A|3|4\n3|20260112|B|5\n';
+    const file = bytes(`account|day|name|balance|limit\n${rows}`);
+    expect(await amounts(file)).toMatch(/:2: a bar .* part of a letter: give --encoding/);
+    expect(await amounts(file, { encoding: 'windows-1252' })).toEqual([100, 300, 500]);
+  });
+
+  test('that takes a bar for the rest of a letter does not move the columns', async () => {
+    const file = bytes(`account|day|name|balance|limit\n1|20260112|\xcd|1|2\n2|20260112|A|3|4\n`);
+    expect(await amounts(file, { encoding: 'gbk' })).toMatch(/:2: .* a field is missing/);
+  });
+
+  test('is named where a cell makes no sense in it', async () => {
+    const file = bytes(`${HEADER}1;20260131;5\xfe\n`);
+    expect(await amounts(file)).toMatch(/:2: column balance: .*read as .*give --encoding/);
+  });
+});
+
+describe('sides', () => {
+  const withSide = (cells: string) =>
+    amounts(`account;day;balance;dc\n1;20260131;${cells}\n`, { sideColumn: 'dc' });
+  const pair = { debitColumn: 'debit', creditColumn: 'credit' };
+  const PAIR = 'account,day,debit,credit\n';
+
+  test.each([
+    ['5;C', 500],
+    ['5;d', -500],
+    ['5;Soll', -500],
+    ['5;贷', 500],
+    ['5;借', -500],
+    ['5;-', -500],
+    ['5 DR;D', -500],
+    ['0;平', 0],
+    ['-;', 0],
+  ])('in a column of their own: %s', async (cells, minor) => {
+    expect(await withSide(cells)).toEqual([minor]);
+  });
+
+  test.each([
+    ['5;', /has no side/],
+    ['5;X', /column dc: expected a side/],
+    ['-5;D', /both a minus and a side/],
+    ['5 CR;D', /two sides/],
+  ])('in a column of their own are refused: %s', async (cells, refusal) => {
+    expect(await withSide(cells)).toMatch(refusal);
+  });
+
+  test('in a column that no option names are pointed out', async () => {
+    await read('account,day,balance,D/C\n1,20260131,5,D\n');
+    expect(notes).toEqual([expect.stringMatching(/"D\/C" is not read.*--side-column/)]);
+  });
+
+  test('with a column each', async () => {
+    const rows = ['5,', ',7', '-,7', '2,7', ','].map((cells, i) => `${i + 1},20260131,${cells}\n`);
+    const file = `${PAIR}${rows.join('')},,7,21\n`;
+    expect(await amounts(file, pair)).toEqual([-500, 700, 700, 500, 0]);
+    expect(await amounts(file, { ...pair, positive: 'debit' })).toEqual([500, -700, -700, -500, 0]);
+  });
+
+  test.each([
+    ['1,20260131,-5,\n', /column debit: .*both a minus and a side/],
+    ['1,20260131', /column debit: .*the row ends before it/],
+    ['1,20260131,12,50,\n2,20260131,7,25,\n', /:2: expected 4 fields, got 5/],
+  ])('with a column each are refused: %j', async (rows, refusal) => {
+    expect(await amounts(PAIR + rows, pair)).toMatch(refusal);
+  });
+});
+
+describe('the lines of a report', () => {
+  const header = 'account,name,day,balance\n';
+  const rows = '1,A,20260131,100.00\n2,B,20260131,-30.00\n';
+  const last = '3,C,20260131,1.00\n';
+
+  test.each([
+    ['Total of 2 accounts,,,70.00', 'a total'],
+    ['合计：3户,,,70.00', 'a total'],
+    ['合　计,,20260131,70.00', 'a total'],
+    [',Subtotal Zurich,20260131,"1,070.00"', 'a total'],
+    [',Total,,5.00', 'a total'],
+    ['*** End of report ***', 'a total'],
+    [',,,70.00', 'the sum of the rows above it'],
+    ['Yhteensä,,,70.00', 'the sum of the rows above it'],
+    [',,20260131,70.00', 'the sum of the rows above it'],
+    ['Total Zurich,,20260131,70.00', 'the sum of the rows above it'],
+    ['Total Zurich,,,5.00', 'a total'],
+    ['制表人：张三,,日期：2026-02-01,', 'a text without an amount'],
+    ['(2 rows)', 'a count of rows'],
+    ['(2 rows affected)', 'a count of rows'],
+    ['2 rows selected.', 'a count of rows'],
+    ['2 record(s) selected.', 'a count of rows'],
+    ['-------,----,---,-------', 'a ruled line'],
+    ['Account,Name,Day,Balance', 'a repeated header'],
+    ['Printed on 31.01.2026 18:00 page 2', 'a text without an amount'],
+  ])('%j is left out as %s, between rows or after them', async (line, what) => {
+    const note = `old.csv:4: left out as ${what}: "${line.slice(0, 6)}`;
+    expect(await amounts(`${header}${rows}${line}\n${last}`)).toEqual([10000, -3000, 100]);
+    expect(notes).toEqual([expect.stringContaining(note)]);
+    expect(await amounts(`${header}${rows}${line}`)).toEqual([10000, -3000]);
+    expect(notes).toEqual([expect.stringContaining(note)]);
+  });
+
+  test.each([
+    ',C,20260131,50.00',
+    ',,,50.00',
+    'SUSPENSE,C,20260131,70.00',
+    'Summa Oy,C,20260131,50.00',
+    'End Customer,C,20260131,70.00',
+    'TOTAL01,C,20260131,50.00',
+    ',Total SA,20260131,50.00',
+    ',Total SA,,50.00',
+    ',Total,20260131,50.00',
+    ',合计贸易公司,20260131,50.00',
+    '3 (closed),C,20260131,50.00',
+    'DE02120300,C,,',
+    '3;Total;20260131;50.00',
+    'Total SA;3;20260131;50',
+    '3 C 20260131 50',
+    'C 3 31.01.2026 50.00',
+    '3',
+  ])('%j may be an account, and is refused', async (line) => {
+    expect(await amounts(`${header}${rows}${line}\n`)).toMatch(/^old.csv:4: column /);
+    expect(await amounts(`${header}${rows}${line}\n${last}`)).toMatch(/^old.csv:4: column /);
+  });
+
+  test('an account whose name is Total is a row', async () => {
+    expect(await amounts(`${header}${rows}3,Total,20260131,70.00`)).toEqual([10000, -3000, 7000]);
+  });
+
+  test('sums without a label may cover one group or all', async () => {
+    const file = `${header}${rows},,,70.00\n${last},,,1.00\n,,,71.00\n`;
+    expect(await amounts(file)).toEqual([10000, -3000, 100]);
+  });
+
+  test('titles are told, and hide no row', async () => {
+    const titles = 'A note for the reader\n'.repeat(24);
+    expect(await amounts(titles + header + rows)).toEqual([10000, -3000]);
+    expect(notes).toEqual(['old.csv:25: left out the 24 lines above this header']);
+    expect(await amounts(last + header + rows)).toMatch(/:1: this row stands above the header/);
+    expect(await amounts('Note\n'.repeat(1_000) + header)).toMatch(/in the first 1000 lines/);
+  });
+
+  test('are counted from the 101st on', async () => {
+    await read(header + `${last}Subtotal,,,1.00\n`.repeat(103));
+    expect(notes.slice(100)).toEqual(['old.csv: left out 3 more lines, each as a total']);
+  });
 });

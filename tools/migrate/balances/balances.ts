@@ -1,7 +1,13 @@
 import type { Ledger } from '../../../client/index.ts';
 import type { Day } from '../compare/days.ts';
 import type { OldBalance } from '../compare/worksheet.ts';
+import { openBytes } from '../csv/bytes.ts';
 import { FileError, shown } from '../csv/file-error.ts';
+import type { Row, Wanted } from '../csv/form.ts';
+import { comparable } from '../csv/header.ts';
+import { hasTotalWord } from '../csv/report-lines.ts';
+import { NO_TOTAL, type Section, Sums } from '../csv/sums.ts';
+import { Table } from '../csv/table.ts';
 import {
   accountOf,
   amountOf,
@@ -9,40 +15,56 @@ import {
   type DateOrder,
   type DecimalMark,
   dateOf,
+  type Mark,
+  marked,
+  markOf,
   minorUnitsOf,
   type Readings,
+  signsOf,
   type Written,
+  ZERO,
 } from './cells.ts';
 import { Custom } from './custom.ts';
-import { readTable } from './table.ts';
 
 /** What the command line says of the old core's files. */
 export interface FileForm {
   readonly ledger: Ledger;
   readonly accountColumn: string;
   readonly balanceColumn: string;
+  /** A column that has the balance's side. */
+  readonly sideColumn?: string | undefined;
+  /** These two together take the place of `balanceColumn`. */
+  readonly debitColumn?: string | undefined;
+  readonly creditColumn?: string | undefined;
   /** The name of the column that has the day, or the day of all rows. */
   readonly day: string | Day;
   readonly currencyColumn?: string | undefined;
+  readonly encoding?: string | undefined;
   readonly decimal?: DecimalMark | undefined;
   readonly dateOrder?: DateOrder | undefined;
   readonly isMinorUnits: boolean;
   readonly positive: 'credit' | 'debit';
 }
 
-/** The rows that were no balances of the ledger. */
-export interface LeftOut {
-  otherCurrencies: number;
-  /** The last row of a file is taken for its total if it names no account. */
-  readonly totals: { readonly path: string; readonly line: number }[];
+type Content = 'account' | 'balance' | 'debit' | 'credit' | 'side' | 'day' | 'currency';
+
+/** A row with the file in which it stands. */
+interface Place extends Pick<Row, 'line' | 'fields'> {
+  readonly file: number;
 }
 
-interface Row {
-  readonly file: number;
-  readonly line: number;
-  readonly cells: readonly string[];
-  readonly account: bigint;
+/** The balance, or what one of the columns for debit and credit adds to it. */
+interface Part {
+  readonly column: Content;
   readonly amount: Readings<DecimalMark, Written>;
+  readonly mark: Mark | null;
+}
+
+interface Entry {
+  readonly place: Place;
+  readonly section: Section;
+  readonly account: bigint;
+  readonly parts: readonly Part[];
   readonly date: Day | Readings<DateOrder, Day>;
 }
 
@@ -50,142 +72,251 @@ interface Row {
 const WAITING_MAX = 100_000;
 /** The cache of dates is emptied at this size, which only a file of nonsense reaches. */
 const DATES_MAX = 100_000;
-const [ACCOUNT, BALANCE, DAY] = [0, 1, 2];
-const EXPECTED = ["an account's number", 'an amount', 'a day'];
+const CURRENCIES_NAMED_MAX = 10;
+const EXPECTED: Readonly<Record<Content, string>> = {
+  account: "an account's number",
+  balance: 'an amount',
+  debit: 'an amount',
+  credit: 'an amount',
+  side: 'a side',
+  day: 'a day',
+  currency: 'a currency',
+};
+const SIDE_NAMES =
+  /^(?:side|sign|d[_/]?c|c[_/]?d|dr[_/]?cr|cr[_/]?dr|s[_/]?h|(?:余额)?方向|借[_/]?贷.*)$/;
 
-/** Hands all balances of the files to `take`, in any order. Throws `FileError` for the first fault. */
+/**
+ * Hands all balances of the files to `take`, in any order, and gives notes for the user on all that
+ * was left out. Throws `FileError` for the first fault.
+ */
 export async function readBalances(
   paths: readonly string[],
   form: FileForm,
   take: (balance: OldBalance) => void,
-): Promise<LeftOut> {
+): Promise<string[]> {
   const reader = new Reader(paths, form, take);
-  for (const file of paths.keys()) await reader.read(file);
-  reader.settleWaiting();
-  return reader.leftOut;
+  const notes: string[] = [];
+  for (const file of paths.keys()) notes.push(...(await reader.read(file)));
+  return [...notes, ...reader.end()];
+}
+
+function columnsOf(form: FileForm): Map<Content, Wanted> {
+  const names: readonly (readonly [Content, string | undefined, Wanted['role']?])[] = [
+    ['account', form.accountColumn, 'key'],
+    ['balance', form.debitColumn === undefined ? form.balanceColumn : undefined, 'amount'],
+    ['debit', form.debitColumn, 'amount'],
+    ['credit', form.creditColumn, 'amount'],
+    ['side', form.sideColumn],
+    ['day', typeof form.day === 'string' ? form.day : undefined],
+    ['currency', form.currencyColumn || undefined],
+  ];
+  const columns = new Map<Content, Wanted>();
+  for (const [content, name, role] of names) {
+    const pair = content === 'balance' ? ', or two by --debit-column and --credit-column' : '';
+    const hint = `name the right one by --${content}-column${pair}`;
+    const mayBeEmpty = ['debit', 'credit', 'side'].includes(content);
+    if (name !== undefined) columns.set(content, { name, hint, role, mayBeEmpty });
+  }
+  return columns;
 }
 
 class Reader {
-  readonly leftOut: LeftOut = { otherCurrencies: 0, totals: [] };
   readonly #paths: readonly string[];
   readonly #form: FileForm;
   readonly #take: (balance: OldBalance) => void;
-  readonly #signs: readonly string[];
+  readonly #columns: ReadonlyMap<Content, Wanted>;
+  /** The contents in the order of a row's fields. */
+  readonly #contents: readonly Content[];
+  readonly #signs: RegExp;
   readonly #decimal: Custom<DecimalMark>;
   readonly #order: Custom<DateOrder>;
-  readonly #dates = new Map<string, Row['date']>();
-  readonly #waiting: Row[] = [];
+  readonly #dates = new Map<string, Entry['date']>();
+  readonly #waiting: Entry[] = [];
+  readonly #sums: readonly Sums<Place>[];
+  readonly #otherCurrencies = new Set<string>();
+  #otherRows = 0;
 
   constructor(paths: readonly string[], form: FileForm, take: (balance: OldBalance) => void) {
     this.#paths = paths;
     this.#form = form;
     this.#take = take;
+    this.#columns = columnsOf(form);
+    this.#contents = [...this.#columns.keys()];
     this.#signs = signsOf(form.ledger.currency);
     this.#decimal = new Custom('--decimal', ['point', 'comma'], form.decimal);
     this.#order = new Custom('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
+    this.#sums = paths.map(() => new Sums());
   }
 
-  async read(file: number): Promise<void> {
-    const { accountColumn, balanceColumn, day, currencyColumn } = this.#form;
-    const wanted = [
-      { option: '--account-column', name: accountColumn },
-      { option: '--balance-column', name: balanceColumn },
-      ...(typeof day === 'string' ? [{ option: '--day-column', name: day }] : []),
-      ...(currencyColumn ? [{ option: '--currency-column', name: currencyColumn }] : []),
-    ].map(({ option, name }) => ({ name, hint: `name the right one by ${option}` }));
+  async read(file: number): Promise<string[]> {
     const path = this.#paths[file]!;
-    const totals: { cells: readonly string[]; line: number }[] = [];
-    await readTable(path, wanted, (cells, line) => {
-      // A row without an account that others follow is no total, and is refused here.
-      for (const total of totals.splice(0)) this.#readRow(file, total.line, total.cells);
-      if (/\d/.test(cells[ACCOUNT]!)) this.#readRow(file, line, cells);
-      else totals.push({ cells, line });
+    const { encoding, sideColumn, debitColumn } = this.#form;
+    const { head, all } = await openBytes(path);
+    const form = { columns: [...this.#columns.values()], isRowPerLine: false, encoding };
+    const table: Table = new Table(path, head, form, {
+      row: ({ line, fields, cells }) => {
+        const isCut = (i: number) => table.header.places[i]! >= cells.length;
+        this.#readRow({ file, line, fields }, isCut);
+      },
+      total: ({ line, fields }, isLabelled) => {
+        const place = { file, line, fields };
+        this.#sums[file]!.close(isLabelled || this.#isOfOtherCurrency(place) ? null : place);
+      },
     });
-    this.leftOut.totals.push(...totals.map(({ line }) => ({ path, line })));
+    for await (const chunk of all) table.write(chunk);
+    const notes = table.end();
+    const side = table.header.cells.find((name) => SIDE_NAMES.test(comparable(name)));
+    if (side === undefined || (sideColumn ?? debitColumn) !== undefined) return notes;
+    const todo = "if it has the balance's side, give --side-column";
+    return [...notes, `${path}: the column ${shown(side)} is not read: ${todo}`];
   }
 
-  /** Takes the rows that have waited. Refuses the first whose meaning is still open. */
-  settleWaiting(): void {
-    for (const row of this.#waiting.splice(0)) {
-      const open = this.#settle(row);
-      if (open === null) continue;
-      throw this.#refusal(row, open, (open === DAY ? this.#order : this.#decimal).question);
+  /** Makes the checks that need all rows, and gives a note on those of other currencies. */
+  end(): string[] {
+    this.#settleWaiting();
+    for (const sums of this.#sums) {
+      const wrong = sums.firstWrong((total) => this.#claimOf(total));
+      if (wrong !== null) throw this.#refusal(wrong, 'account', NO_TOTAL);
     }
+    const names = [...this.#otherCurrencies].map(shown).join(', ');
+    if (this.#otherRows === 0) return [];
+    return [`left out ${this.#otherRows} rows of other currencies, such as ${names}`];
   }
 
-  #readRow(file: number, line: number, cells: readonly string[]): void {
-    const { day, currencyColumn, ledger } = this.#form;
-    if (currencyColumn && !isCurrency(cells.at(-1)!, ledger)) {
-      if (cells.at(-1) === '') throw new FileError(this.#paths[file]!, line, 'it has no currency');
-      this.leftOut.otherCurrencies += 1;
+  #readRow(place: Place, isCut: (field: number) => boolean): void {
+    const { day, currencyColumn } = this.#form;
+    if (currencyColumn && this.#cell(place, 'currency') === '')
+      throw new FileError(this.#paths[place.file]!, place.line, 'it has no currency');
+    if (this.#isOfOtherCurrency(place)) {
+      if (this.#otherCurrencies.size < CURRENCIES_NAMED_MAX)
+        this.#otherCurrencies.add(this.#cell(place, 'currency'));
+      this.#otherRows += 1;
       return;
     }
-    let column = ACCOUNT;
-    const where = () => `${shown(cells[column]!)} in ${this.#paths[file]}:${line}`;
-    let row: Row;
-    try {
-      const account = accountOf(cells[ACCOUNT]!);
-      column = BALANCE;
-      const amount = amountOf(cells[BALANCE]!, this.#signs);
-      this.#decimal.learn(amount, where);
-      column = DAY;
-      const date = typeof day === 'string' ? this.#dateOf(cells[DAY]!) : day;
-      if (typeof date !== 'number') this.#order.learn(date, where);
-      row = { file, line, cells, account, amount, date };
-    } catch (error) {
-      if (!(error instanceof CellError)) throw error;
-      throw this.#refusal({ file, line, cells }, column, error.message);
+    const account = this.#read(place, 'account', accountOf);
+    const parts = this.#partsOf(place);
+    // Two empty columns are a balance of 0, but two that are missing are a row cut short.
+    if (parts.length === 2 && parts.every(({ column }) => this.#cell(place, column) === '')) {
+      const cut = parts.find(({ column }) => isCut(this.#contents.indexOf(column)));
+      if (cut !== undefined) throw this.#refusal(place, cut.column, 'the row ends before it');
     }
-    if (this.#settle(row) === null) return;
-    if (this.#waiting.push(row) >= WAITING_MAX) this.settleWaiting();
+    for (const { column, amount } of parts)
+      this.#read(place, column, () =>
+        this.#decimal.learn(amount, () => this.#where(place, column)),
+      );
+    const date =
+      typeof day === 'string' ? this.#read(place, 'day', (cell) => this.#dateOf(place, cell)) : day;
+    const entry = { place, section: this.#sums[place.file]!.current, account, parts, date };
+    if (this.#settle(entry) === null) return;
+    if (this.#waiting.push(entry) >= WAITING_MAX) this.#settleWaiting();
   }
 
-  #dateOf(cell: string): Row['date'] {
+  #partsOf(place: Place): Part[] {
+    const amount = (cell: string) => amountOf(cell, this.#signs);
+    if (this.#columns.has('balance')) {
+      const mark = this.#columns.has('side') ? this.#read(place, 'side', markOf) : null;
+      return [{ column: 'balance', amount: this.#read(place, 'balance', amount), mark }];
+    }
+    return (['debit', 'credit'] as const).map((column) => {
+      const isEmpty = this.#cell(place, column) === '';
+      return { column, amount: isEmpty ? ZERO : this.#read(place, column, amount), mark: column };
+    });
+  }
+
+  #dateOf(place: Place, cell: string): Entry['date'] {
     if (this.#dates.size >= DATES_MAX) this.#dates.clear();
     const date = this.#dates.get(cell) ?? dateOf(cell, this.#form.dateOrder);
     this.#dates.set(cell, date);
+    if (typeof date !== 'number') this.#order.learn(date, () => this.#where(place, 'day'));
     return date;
   }
 
-  /** Takes the row and gives null, or gives the column whose meaning is open. */
-  #settle(row: Row): number | null {
-    const { file, line, account, amount, date } = row;
-    const written = this.#decimal.meaning(amount, (one, other) => one.whole === other.whole);
-    if (written === undefined) return BALANCE;
-    const day = typeof date === 'number' ? date : this.#order.meaning(date, Object.is);
-    if (day === undefined) return DAY;
-    const { ledger, isMinorUnits, positive } = this.#form;
-    let balance: bigint;
-    try {
-      balance = minorUnitsOf(written, isMinorUnits ? 0 : ledger.scale, positive);
-    } catch (error) {
-      throw this.#refusal(row, BALANCE, (error as CellError).message);
+  /** Takes the rows that have waited. Refuses the first whose meaning is still open. */
+  #settleWaiting(): void {
+    for (const entry of this.#waiting.splice(0)) {
+      const open = this.#settle(entry);
+      if (open === null) continue;
+      const { question } = open === 'day' ? this.#order : this.#decimal;
+      throw this.#refusal(entry.place, open, question);
     }
-    this.#take({ account, day, balance, file, line });
+  }
+
+  /** Takes the row and gives null, or gives the column whose meaning is open. */
+  #settle({ place, section, account, parts, date }: Entry): Content | null {
+    const balance = this.#balanceOf(place, parts);
+    if (typeof balance !== 'bigint') return balance;
+    const day = typeof date === 'number' ? date : this.#order.meaning(date, Object.is);
+    if (day === undefined) return 'day';
+    section.sum += balance;
+    section.rows += 1;
+    this.#take({ account, day, balance, file: place.file, line: place.line });
     return null;
   }
 
-  #refusal(row: Pick<Row, 'file' | 'line' | 'cells'>, column: number, why: string): FileError {
-    const { accountColumn, balanceColumn, day } = this.#form;
-    const name = [accountColumn, balanceColumn, day][column];
-    const got = `${shown(row.cells[column]!)}${why === '' ? '' : `: ${why}`}`;
-    const problem = `column ${name}: expected ${EXPECTED[column]}, got ${got}`;
-    return new FileError(this.#paths[row.file]!, row.line, problem);
+  /** Gives the balance, or the column whose meaning is open. */
+  #balanceOf(place: Place, parts: readonly Part[]): bigint | Content {
+    const { ledger, isMinorUnits, positive } = this.#form;
+    const scale = isMinorUnits ? 0 : ledger.scale;
+    let balance = 0n;
+    for (const { column, amount, mark } of parts) {
+      const written = this.#decimal.meaning(amount, (one, other) => one?.whole === other?.whole);
+      if (written === undefined) return column;
+      balance += this.#read(place, column, () =>
+        minorUnitsOf(mark === null ? written : marked(written, mark), scale, positive),
+      );
+    }
+    return balance;
   }
-}
 
-function isCurrency(cell: string, { currency, number }: Ledger): boolean {
-  return cell.toUpperCase() === currency.toUpperCase() || Number(cell) === number;
-}
+  /** Gives what a line without an account would add up, or null if it can't be a total. */
+  #claimOf(place: Place): Section | null {
+    const hasDay = /\d/.test(this.#cell(place, 'day'));
+    // With a day and a name it is the row of an account such as SUSPENSE.
+    const account = this.#cell(place, 'account');
+    if (hasDay && !/^(?:null)?$/i.test(account) && !hasTotalWord(account)) return null;
+    try {
+      const parts = this.#partsOf(place).map((part) =>
+        part.mark === 'none' ? { ...part, mark: null } : part,
+      );
+      const sum = this.#balanceOf(place, parts);
+      // One row says little, because its neighbour may have the same balance.
+      const isLikely = hasTotalWord(account) || (!hasDay && this.#columns.has('day'));
+      return typeof sum === 'bigint' ? { sum, rows: isLikely ? 1 : 2 } : null;
+    } catch (error) {
+      if (error instanceof FileError) return null;
+      throw error;
+    }
+  }
 
-/** Gives the currency's code and its symbols, the longest first. */
-function signsOf(currency: string): string[] {
-  if (!/^[A-Z]{3}$/.test(currency)) return [currency];
-  const symbols = (['symbol', 'narrowSymbol'] as const).map(
-    (currencyDisplay) =>
-      new Intl.NumberFormat('en', { style: 'currency', currency, currencyDisplay })
-        .formatToParts(0)
-        .find(({ type }) => type === 'currency')!.value,
-  );
-  return [currency, ...symbols];
+  #isOfOtherCurrency(place: Place): boolean {
+    const { currency, number } = this.#form.ledger;
+    const cell = this.#cell(place, 'currency');
+    return cell !== '' && cell.toUpperCase() !== currency.toUpperCase() && Number(cell) !== number;
+  }
+
+  /** A column that the files don't have is empty. */
+  #cell({ fields }: Place, column: Content): string {
+    const field = this.#contents.indexOf(column);
+    return field < 0 ? '' : fields[field]!;
+  }
+
+  #read<Value>(place: Place, column: Content, parse: (cell: string) => Value): Value {
+    try {
+      return parse(this.#cell(place, column));
+    } catch (error) {
+      if (!(error instanceof CellError)) throw error;
+      throw this.#refusal(place, column, error.message);
+    }
+  }
+
+  #where(place: Place, column: Content): string {
+    return `${shown(this.#cell(place, column))} in ${this.#paths[place.file]}:${place.line}`;
+  }
+
+  #refusal(place: Place, column: Content, why: string): FileError {
+    const got = `${shown(this.#cell(place, column))}${why === '' ? '' : `: ${why}`}`;
+    const { name } = this.#columns.get(column)!;
+    const problem = `column ${name}: expected ${EXPECTED[column]}, got ${got}`;
+    return new FileError(this.#paths[place.file]!, place.line, problem);
+  }
 }

@@ -1,4 +1,12 @@
-import { spelledDay, spelledWhole } from '../book/spelling.ts';
+import {
+  bareDay,
+  DASH,
+  spelledDay,
+  spelledSide,
+  spelledWhole,
+  withoutSide,
+  withoutTextMark,
+} from '../book/spelling.ts';
 import { type Day, dayOf } from '../compare/days.ts';
 
 /** A cell can't be read. The message says why, and may be empty if the text is simply no such value. */
@@ -24,18 +32,28 @@ export interface Written {
 
 const U128_END = 2n ** 128n;
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
-/** A balance is that of a whole day, so a time may only be its first or its last moment. */
-const EDGE_OF_DAY = /[ T](?:0?0:00(?::00)?|23:59:59|12:00(?::00)? AM)(?:\.\d+)?(?:Z|[+-][\d:]+)?$/i;
 /** Thousands may be grouped as in India too: 12,34,567. */
 const NUMBERS = {
   point: /^(\d*|[1-9]\d{0,2}([, '’])(?:\d{3}\2)*\d{3}|[1-9]\d?,(?:\d\d,)+\d{3})(?:\.(\d*))?$/,
   comma: /^(\d*|[1-9]\d{0,2}([. '’])(?:\d{3}\2)*\d{3})(?:,(\d*))?$/,
 };
 
+const NOTHING: Written = { isNegative: false, side: null, whole: '0', decimals: '' };
+export const ZERO: Readings<DecimalMark, Written> = { point: NOTHING, comma: NOTHING };
+/** How currencies are written at home, where English has no such sign. */
+const LOCAL_SIGNS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['CNY', ['人民币', 'RMB', '元', '圆']],
+  ['TWD', ['元']],
+  ['HKD', ['元']],
+  ['JPY', ['円']],
+  ['KRW', ['원']],
+  ['CHF', ['SFr.', 'Fr.']],
+  ['INR', ['Rs.', 'Rs']],
+]);
+
 /** Reads an account's number. Zeros before it, and spaces or hyphens in it, mean nothing. */
 export function accountOf(cell: string): bigint {
-  // Spreadsheets keep a number as text by these marks.
-  let text = /^\d+$/.test(cell) ? cell : cell.replace(/^="(.*)"$|^'/, '$1').normalize('NFKC');
+  let text = /^\d+$/.test(cell) ? cell : withoutTextMark(cell).normalize('NFKC');
   if (/^\d+(?:[ -]\d+)+$/.test(text)) text = text.replace(/[ -]/g, '');
   // No account has three decimals, so these are thousands.
   if (/^[1-9]\d{0,2}[.,]\d{3}$/.test(text)) text = text.replace(/[.,]/, '');
@@ -49,20 +67,32 @@ export function accountOf(cell: string): bigint {
   return number;
 }
 
-/** `signs` are those that may stand beside the number: the currency's code, and its symbols. */
-export function amountOf(cell: string, signs: readonly string[]): Readings<DecimalMark, Written> {
+/** Gives a pattern for what may stand beside an amount: the currency's code, names and symbols. */
+export function signsOf(currency: string): RegExp {
+  const symbols = (/^[A-Z]{3}$/.test(currency) ? (['symbol', 'narrowSymbol'] as const) : []).map(
+    (currencyDisplay) =>
+      new Intl.NumberFormat('en', { style: 'currency', currency, currencyDisplay })
+        .formatToParts(0)
+        .find(({ type }) => type === 'currency')!.value,
+  );
+  const signs = [currency, ...(LOCAL_SIGNS.get(currency) ?? []), ...symbols]
+    .sort((a, b) => b.length - a.length)
+    .map((sign) => sign.normalize('NFKC').replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
+    .join('|');
+  // S$ is no side and a dollar, and 1€50 is not 150.
+  return new RegExp(`(?<![a-z])(?:(?<!\\d[.,]?)(?:${signs})|(?:${signs})(?![.,]?\\d))`, 'gi');
+}
+
+export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Written> {
   let text = cell;
   let side: Written['side'] = null;
   if (!/^-?[\d.,]+$/.test(text)) {
-    text = text
-      .normalize('NFKC')
-      .replace(/[−–]/, '-')
-      .replace(/^="(.*)"$|^'/, '$1');
-    const sign = signs.find((one) => text.includes(one));
-    if (sign !== undefined) text = text.replace(sign, '').trim();
-    const [, before, letters] = /^(.*\d) ?(CR?|D[RB]?)$/i.exec(text) ?? [];
-    if (letters !== undefined) side = /^c/i.test(letters) ? 'credit' : 'debit';
-    text = (before ?? text).replace(/^\((.*)\)$|^([^-]+)-$/, '-$1$2').replace(/^\+|\+$/, '');
+    text = withoutTextMark(text.normalize('NFKC')).replace(/[−–—]/g, '-').replace(signs, '').trim();
+    if (DASH.test(text)) return ZERO;
+    if (/^[^-]*\d[.,]-$/.test(text))
+      throw new CellError('the dash may be a minus or stand for no cents: write the decimals');
+    [text, side] = withoutSide(text);
+    text = text.replace(/^\((.*)\)$|^([^-]+)-$/, '-$1$2').replace(/^\+|\+$/, '');
   }
   const isNegative = text.startsWith('-');
   if (isNegative && side !== null) throw new CellError('it has both a minus and a side');
@@ -76,6 +106,27 @@ export function amountOf(cell: string, signs: readonly string[]): Readings<Decim
   if (readings.point !== undefined || readings.comma !== undefined) return readings;
   const isRounded = /\dE[-+]?\d/i.test(text);
   throw new CellError(isRounded ? 'a spreadsheet may have rounded it: take the original file' : '');
+}
+
+/** What a column of its own says of an amount: its side, its sign, or that it is 0. */
+export type Mark = 'credit' | 'debit' | '+' | '-' | 'none';
+
+export function markOf(cell: string): Mark {
+  if (cell === '' || cell === '平') return 'none';
+  const mark = cell === '+' || cell === '-' ? cell : spelledSide(cell);
+  if (mark === null) throw new CellError('write C or D, Cr or Dr, H or S, 贷 or 借, + or -');
+  return mark;
+}
+
+/** Gives the amount with the side or the sign that its column, or another one, gives it. */
+export function marked(written: Written, mark: Mark): Written {
+  if (!/[1-9]/.test(written.whole + written.decimals)) return written;
+  if (mark === 'none') throw new CellError('it is not 0, and has no side');
+  // Some books repeat the side by a minus, and others reverse it.
+  if (written.isNegative) throw new CellError('it has both a minus and a side');
+  if (written.side !== null && written.side !== mark) throw new CellError('it has two sides');
+  if (mark === '+' || mark === '-') return { ...written, isNegative: mark === '-' };
+  return { ...written, side: mark };
 }
 
 /** Gives minor units, with the sign that the file gives the side `positive`. Nothing is rounded. */
@@ -92,12 +143,7 @@ export function minorUnitsOf(
 
 /** Gives a day, or its readings if it depends on the order of day, month and year. */
 export function dateOf(cell: string, given?: DateOrder): Day | Readings<DateOrder, Day> {
-  const text = cell
-    .normalize('NFKC')
-    .replace(EDGE_OF_DAY, '')
-    .replace(/^(\d+)年(\d+)月(\d+)日$/, '$1-$2-$3')
-    .replace(/^([a-z]{3,9})\.? (\d\d?),? (\d{4})$/i, '$2 $1 $3')
-    .replace(/^(\d\d)(\d\d|[a-z]{3})(\d\d)$|^(\d\d)([a-z]{3})(\d{4})$/i, '$1$4-$2$5-$3$6');
+  const text = bareDay(cell).replace(/^(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3');
   const [, one, mark, two = '', three = ''] =
     /^(\d\d?)([-/. ]) ?(\d\d?|[a-z]{3,9})[-/. ]+(\d\d|\d{4})$/i.exec(text) ?? [];
   const isNamed = /^[a-z]/i.test(two);

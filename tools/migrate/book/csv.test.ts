@@ -105,6 +105,36 @@ describe('a book in its form', () => {
     expect(rows).toMatchObject([{ line: 200_002, amount: 90_000 }]);
   });
 
+  test('may have titles, totals and a count of rows, which are told', () => {
+    const sum = ',,,,,,551000,,,\n';
+    const text = `${'Note\n'.repeat(24)}${HEADER}${ROW}Subtotal,,,,,,90000,,,\n${OTHER}${sum}(2 rows)`;
+    const notes: string[] = [];
+    const { rows } = parseBook('book.csv', Buffer.from(text), { note: (note) => notes.push(note) });
+    expect(rows).toEqual(typed.map((row, i) => ({ ...row, line: 26 + 2 * i })));
+    expect(notes.map((note) => note.split(':')[1])).toEqual(['25', '27', '29', '30']);
+  });
+
+  test('may have bars, and letters whose second byte is one', () => {
+    const text = `memo,${HEADER}\xcd\xf5\xab|,${ROW}x,${OTHER}`.replaceAll(',', '|');
+    const bytes = Buffer.from(text, 'latin1');
+    expect(parse(bytes).rows).toEqual(typed);
+    expect(parseBook('book.csv', bytes, { encoding: 'gbk' }).rows).toEqual(typed);
+    expect(() => parseBook('book.csv', bytes, { encoding: 'windows-1252' })).toThrow(':2: ');
+  });
+
+  test.each([
+    ['side', 'Dr.', { side: 'debit' }],
+    ['side', '贷', { side: 'credit' }],
+    ['date', '1993/1/2 23:59', { date: '1993-01-02' }],
+    ['date', '1993年1月2日', { date: '1993-01-02' }],
+    ['amount_haler', ' - ', { amount: 0 }],
+    ['recorded_balance_haler', '-', { recordedBalance: 0 }],
+    ['recorded_balance_haler', '90 000 S', { recordedBalance: -90_000 }],
+    ['account_id', "'576", { accountId: 576 }],
+  ] as const)('may have the %s %j', (column, value, read) => {
+    expect(parse(withField(column, value)).rows[1]).toMatchObject(read);
+  });
+
   test('may hold February 29 of a leap year, an amount of 0 and the largest safe integer', () => {
     expect(parse(withField('date', '1996-02-29')).rows).toHaveLength(2);
     expect(parse(withField('date', '2000-02-29')).rows).toHaveLength(2);
@@ -134,7 +164,7 @@ describe('a faulty field is refused with its line and column', () => {
     ['account_id', '-576', 'a whole number, 1 or more'],
     ['account_id', '5\u001a76', 'a whole number, 1 or more'],
     ['account_id', '5\ufeff76', 'a whole number, 1 or more'],
-    ['side', 'cr', 'one of credit, debit'],
+    ['side', 'in', 'one of credit, debit'],
     ['side', '', 'one of credit, debit'],
     ['operation', 'cash', 'one of cash-deposit, cash-withdrawal, card-withdrawal'],
     ['purpose', 'rent', 'one of interest-credited, statement-fee, household'],
@@ -197,6 +227,17 @@ describe('a faulty line is refused', () => {
       'a line with another end than the rest',
       `${HEADER}${ROW.trimEnd()}\r${OTHER}`,
       ':2: expected 10 fields',
+    ],
+    [
+      'a row without its ids',
+      `${HEADER}${ROW},1993-01-01,,credit,,,90000,1,,\n`,
+      ':3: column transaction_id',
+    ],
+    ['a sum that is none', `${HEADER}${ROW},,,,,,5,,,\n`, ':3: column transaction_id'],
+    [
+      'a row that a name has shifted',
+      `${HEADER.replace('recorded_balance_haler', 'memo,limit').trimEnd()},recorded_balance_haler,note\n1,1993-01-01,5,credit,,,1,a,,,,1,\n2,1993-01-01,5,credit,,,1,a,b,,,7,2,\n`,
+      ':3: expected 13 fields as in line 2, got 14',
     ],
     ['a text over two lines', `${HEADER}${ROW.replace('cash', '"cash\n')}`, ':2: column purpose'],
     ['a quote that the next line closes', `${HEADER}1,"a""b\nc"\n`, ':2: this row has a quote'],

@@ -1,29 +1,44 @@
 import { openBytes } from '../csv/bytes.ts';
-import { FileError } from '../csv/file-error.ts';
-import type { Form, Header } from '../csv/header.ts';
-import { CsvReader, type Row } from '../csv/reader.ts';
+import { FileError, shown } from '../csv/file-error.ts';
+import type { Header, Row, Wanted } from '../csv/form.ts';
+import { NO_TOTAL, type Section, Sums } from '../csv/sums.ts';
+import { Table } from '../csv/table.ts';
 import { type Book, type BookRow, COLUMNS, type Column } from './book.ts';
 import { RowReader } from './row.ts';
+import { spelledWhole } from './spelling.ts';
 
 /**
  * A book is in memory as a whole and takes about 200 bytes a row. At 60 bytes a line this limit
  * allows 17 million rows.
  */
 const BOOK_BYTES_MAX = 2 ** 30;
-/** A stray quote in a column of the bank's own must not join transactions into one row. */
-const FORM: Form = {
-  columns: COLUMNS.map((name) => ({ name, hint: `expected the header ${COLUMNS.join(',')}` })),
-  isRowPerLine: true,
-};
 /** These may be missing at the end of a row, because some spreadsheets leave out empty cells. */
 const OPTIONAL: readonly Column[] = ['partner_bank', 'partner_account'];
-const BLANK = /^[\s,;"]*$/;
+const ROLES: Partial<Record<Column, Wanted['role']>> = {
+  transaction_id: 'key',
+  account_id: 'key',
+  amount_haler: 'amount',
+  recorded_balance_haler: 'amount',
+};
+const WANTED: readonly Wanted[] = COLUMNS.map((name) => ({
+  name,
+  hint: `expected the header ${COLUMNS.join(',')}`,
+  role: ROLES[name],
+  mayBeEmpty: ['operation', 'purpose', ...OPTIONAL].includes(name),
+}));
+
+export interface BookOptions {
+  /** Without it the encoding is found from the bytes. */
+  readonly encoding?: string | undefined;
+  /** Is told of the lines that are left out, such as titles and totals. */
+  readonly note?: (text: string) => void;
+}
 
 /**
  * Reads a bank's book, plain or gzipped, and checks all of it before it returns, so that nothing of
  * a faulty book can be booked. Throws `FileError` for the first fault.
  */
-export async function readBook(path: string): Promise<Book> {
+export async function readBook(path: string, options: BookOptions = {}): Promise<Book> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of (await openBytes(path)).all) {
@@ -32,25 +47,49 @@ export async function readBook(path: string): Promise<Book> {
       throw new FileError(path, null, `expected at most ${BOOK_BYTES_MAX} bytes of text`);
     chunks.push(chunk);
   }
-  return parseBook(path, Buffer.concat(chunks.splice(0)));
+  return parseBook(path, Buffer.concat(chunks.splice(0)), options);
 }
 
 /** Reads a book from plain bytes. `path` only names it in errors. */
-export function parseBook(path: string, bytes: Buffer): Book {
+export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}): Book {
   const typed = new RowReader(path);
   const rows: BookRow[] = [];
-  const reader = new CsvReader(path, bytes, FORM, (row) => {
-    if (row.cells.every((cell) => BLANK.test(cell))) return;
-    checkWhole(path, row, reader.header);
-    rows.push(typed.read(row.line, row.fields));
+  const sums = new Sums<Row>();
+  let summed = 0;
+  // A stray quote in a column of the bank's own must not join transactions into one row.
+  const form = { columns: WANTED, isRowPerLine: true, encoding: options.encoding };
+  const table: Table = new Table(path, bytes, form, {
+    row: (row) => {
+      checkWhole(path, row, table.header);
+      rows.push(typed.read(row.line, row.fields));
+    },
+    total: (row, isLabelled) => {
+      sums.current.rows = rows.length - summed;
+      for (; summed < rows.length; summed += 1) sums.current.sum += BigInt(rows[summed]!.amount);
+      sums.close(isLabelled ? null : row);
+    },
   });
-  reader.write(bytes);
-  reader.end();
-  if (rows.length > 0) return { path, rows };
-  throw new FileError(path, reader.header.line + 1, 'expected a row after the header');
+  table.write(bytes);
+  const notes = table.end();
+  const wrong = sums.firstWrong(claimOf);
+  if (wrong !== null) {
+    const problem = `expected a whole number, 1 or more, got ${shown(wrong.fields[0]!)}`;
+    throw new FileError(path, wrong.line, `column transaction_id: ${problem}: ${NO_TOTAL}`);
+  }
+  if (rows.length === 0)
+    throw new FileError(path, table.header.line + 1, 'expected a row after the header');
+  for (const note of notes) options.note?.(note);
+  return { path, rows };
 }
 
-/** Refuses a row that has too few or too many cells, or in which the file may have been cut. */
+/** Gives what a line without ids would add up. With a side it is a transaction that has lost them. */
+function claimOf({ fields }: Row): Section | null {
+  const spelled = spelledWhole(fields[COLUMNS.indexOf('amount_haler')]!);
+  if ('why' in spelled || fields[COLUMNS.indexOf('side')] !== '') return null;
+  return { sum: BigInt(spelled.plain), rows: 1 };
+}
+
+/** Refuses a row that has too few cells, or in which the file may have been cut. */
 function checkWhole(path: string, { line, cells, isEnded }: Row, header: Header): void {
   const width = header.cells.length;
   const columnAt = (place: number) => COLUMNS[header.places.indexOf(place)];
@@ -63,7 +102,6 @@ function checkWhole(path: string, { line, cells, isEnded }: Row, header: Header)
     const column = columnAt(place);
     if (!isEnded || (column !== undefined && !OPTIONAL.includes(column))) throw refuse(column);
   }
-  if (cells.slice(width).some((cell) => cell !== '')) throw refuse();
   // The last field may be cut though all fields are there. Nothing is booked of partner_account.
   if (!isEnded && (columnAt(width - 1) ?? 'partner_account') !== 'partner_account')
     throw new FileError(path, line, 'expected a line end: the file may end inside this line');

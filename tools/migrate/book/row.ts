@@ -1,6 +1,14 @@
 import { FileError, shown } from '../csv/file-error.ts';
-import { type Book, type BookRow, type Column, OPERATIONS, PURPOSES, SIDES } from './book.ts';
-import { spelledDay, spelledWhole } from './spelling.ts';
+import {
+  type Book,
+  type BookRow,
+  type Column,
+  OPERATIONS,
+  PURPOSES,
+  SIDES,
+  type Side,
+} from './book.ts';
+import { DASH, spelledDay, spelledSide, spelledWhole, withoutSide } from './spelling.ts';
 
 const WHOLE = /^(?:0|[1-9]\d*)$/;
 const WHOLE_OR_NEGATIVE = /^(?:0|-?[1-9]\d*)$/;
@@ -55,16 +63,11 @@ export class RowReader {
       transactionId: this.#identifier('transaction_id', fields[0]!),
       date: this.#date(fields[1]!),
       accountId: this.#identifier('account_id', fields[2]!),
-      side: this.#oneOf('side', SIDES, fields[3]!),
+      side: this.#side(fields[3]!),
       operation: this.#oneOf('operation', OPERATIONS, fields[4]!),
       purpose: this.#oneOf('purpose', PURPOSES, fields[5]!),
-      amount: this.#integer('amount_haler', WHOLE, 'a whole number, 0 or more', fields[6]!),
-      recordedBalance: this.#integer(
-        'recorded_balance_haler',
-        WHOLE_OR_NEGATIVE,
-        'a whole number',
-        fields[7]!,
-      ),
+      amount: this.#amount(fields[6]!),
+      recordedBalance: this.#balance(fields[7]!),
       partnerBank: this.#matching(
         'partner_bank',
         PARTNER_BANK,
@@ -107,6 +110,25 @@ export class RowReader {
       throw this.#refuse(column, 'a whole number below 2^53', text);
     }
     return value;
+  }
+
+  #amount(text: string): number {
+    if (DASH.test(text)) return 0;
+    return this.#integer('amount_haler', WHOLE, 'a whole number, 0 or more', text);
+  }
+
+  #balance(text: string): number {
+    const column = 'recorded_balance_haler';
+    if (DASH.test(text)) return 0;
+    const [number, side] = WHOLE_OR_NEGATIVE.test(text) ? [text, null] : withoutSide(text);
+    if (side === null) return this.#integer(column, WHOLE_OR_NEGATIVE, 'a whole number', text);
+    const value = this.#integer(column, WHOLE, 'a whole number, 0 or more, with a side', number);
+    return side === 'debit' ? 0 - value : value;
+  }
+
+  #side(text: string): Side {
+    if (text === 'credit' || text === 'debit') return text;
+    return spelledSide(text) ?? this.#oneOf('side', SIDES, text);
   }
 
   #identifier(column: Column, text: string): number {

@@ -1,97 +1,116 @@
-import { isUtf8 } from 'node:buffer';
-import type { Options } from 'csv-parse/sync';
 import { HEAD_BYTES } from './bytes.ts';
+import { encodingsOf } from './encodings.ts';
 import { FileError, shown } from './file-error.ts';
-import { parseRows, withoutOpenQuote } from './quotes.ts';
-
-/** What a command asks of a file. */
-export interface Form {
-  /** Each column has its name, or its number from 1 on, and says what to do if it is missing. */
-  readonly columns: readonly { readonly name: string; readonly hint: string }[];
-  /** No cell spans lines. A quote that stays open, and a stray carriage return, are then text. */
-  readonly isRowPerLine: boolean;
-}
-
-export interface Header {
-  readonly encoding: string;
-  readonly delimiter: string;
-  readonly lineEnd: RegExp;
-  /** The line of the header, or 0 if the file has none. */
-  readonly line: number;
-  /** The cells of the header, or those of the first row if there is none. */
-  readonly cells: readonly string[];
-  /** The places of the wanted columns, in their order. */
-  readonly places: readonly number[];
-}
+import type { Form, Header } from './form.ts';
+import { cellsOf } from './quotes.ts';
 
 /** A comma comes last, because it may also stand in amounts. */
 const DELIMITERS = ['\t', ';', '|', ','];
 /** Titles and empty lines may come before the header. */
-const HEADER_LINE_MAX = 20;
-/** A file that is no UTF-8 is read in the one of these that gives its header the wanted names. */
-const LEGACY_ENCODINGS = ['windows-1252', 'windows-1250', 'windows-1251', 'gb18030'];
+const HEADER_LINE_MAX = 1_000;
+
+/** A line as one delimiter cuts it, with the places of the wanted columns. A missing one has -1. */
+interface Cut {
+  readonly line: number;
+  readonly delimiter: string;
+  readonly cells: readonly string[];
+  readonly places: readonly number[];
+}
 
 /** Finds out from its first bytes how a file is written, and where the wanted columns are. */
 export function findHeader(path: string, head: Buffer, form: Form): Header {
-  const { columns: wanted, isRowPerLine } = form;
-  const isNumbered = wanted.every(({ name }) => /^[1-9]\d{0,3}$/.test(name));
-  let nearest: { line: number; cells: string[]; places: number[]; found: number } | undefined;
-  for (const encoding of encodingsOf(head)) {
+  const readings = encodingsOf(head, form.encoding).map((encoding) => {
     const start = new TextDecoder(encoding).decode(head.subarray(0, 2 * HEAD_BYTES));
-    const lineEnd = isRowPerLine && start.includes('\n') ? /\r?\n/ : /\r\n?|\n/;
-    for (const [i, line] of start.split(lineEnd, HEADER_LINE_MAX).entries()) {
+    const lineEnd = form.isRowPerLine && start.includes('\n') ? /\r?\n/ : /\r\n?|\n/;
+    return { encoding, lineEnd, lines: start.split(lineEnd, HEADER_LINE_MAX) };
+  });
+  let nearest: Cut | undefined;
+  for (const { lines, lineEnd } of readings) {
+    for (const [i, text] of lines.entries()) {
       for (const delimiter of DELIMITERS) {
-        const text = isRowPerLine ? withoutOpenQuote(line, delimiter) : line;
-        const cells = cellsOf(text, { delimiter, relax_quotes: isRowPerLine });
-        const names = cells.map(comparable);
-        const places = wanted.map(({ name }) => {
-          if (!isNumbered) return names.indexOf(comparable(name));
-          return Number(name) <= cells.length ? Number(name) - 1 : -1;
-        });
-        const found = places.filter((place) => place >= 0).length;
-        if (found === wanted.length) {
-          const header = { encoding, delimiter, lineEnd, cells, places };
-          if (isNumbered) return { ...header, line: 0 };
-          const twice = places.find((place) => names.includes(names[place]!, place + 1));
-          if (twice === undefined) return { ...header, line: i + 1 };
-          throw new FileError(path, i + 1, `two columns are named ${shown(cells[twice]!)}`);
+        const cut = cutOf(text, i + 1, delimiter, form);
+        if (!isHeader(cut, form)) {
+          if (nearest === undefined || isNearer(cut, nearest)) nearest = cut;
+          continue;
         }
-        const lead = found - (nearest?.found ?? 0) || cells.length - (nearest?.cells.length ?? 0);
-        if (lead > 0) nearest = { line: i + 1, cells, places, found };
+        const encodings = readings
+          .filter((other) => isHeader(cutOf(other.lines[i] ?? '', i + 1, delimiter, form), form))
+          .map(({ encoding }) => encoding);
+        if (isNumbered(form)) return { ...cut, encodings, lineEnd, line: 0, titles: 0 };
+        checkNames(path, cut);
+        const titles = countTitles(path, lines.slice(0, i), cut, form);
+        return { ...cut, encodings, lineEnd, titles };
       }
     }
   }
-  if (nearest === undefined) throw new FileError(path, null, 'is empty, or no CSV file');
-  const { name, hint } = wanted[nearest.places.indexOf(-1)]!;
+  if (nearest === undefined || nearest.cells.every((cell) => cell === ''))
+    throw new FileError(path, null, 'is empty, or no CSV file');
+  const isLong = head.length >= HEAD_BYTES || readings[0]!.lines.length >= HEADER_LINE_MAX;
+  const { name, hint } = form.columns[Math.max(0, nearest.places.indexOf(-1))]!;
   const has = nearest.cells.slice(0, 30).map(shown).join(', ');
-  const problem = `there is no column ${shown(name)} among ${has}: ${hint}`;
-  throw new FileError(path, nearest.line, problem);
+  const problem = [
+    nearest.places.includes(-1)
+      ? `there is no column ${shown(name)} among ${has}: ${hint}`
+      : `no line has a number in column ${name}: ${hint}`,
+    ...(isLong ? [`the header must lie in the first ${HEADER_LINE_MAX} lines and 64 KiB`] : []),
+    ...(readings.length > 1 && /\P{ASCII}/u.test(has)
+      ? ['if these are garbled, give --encoding']
+      : []),
+  ];
+  throw new FileError(path, nearest.line, problem.join('; '));
 }
 
-function encodingsOf(head: Buffer): readonly string[] {
-  // UTF-16 shows by its mark, or else by the zero that each ASCII letter has in it.
-  if ((head[0] === 0xff && head[1] === 0xfe) || head[1] === 0) return ['utf-16le'];
-  if ((head[0] === 0xfe && head[1] === 0xff) || head[0] === 0) return ['utf-16be'];
-  try {
-    // A head may end inside a character.
-    if (!isUtf8(head)) new TextDecoder('utf-8', { fatal: true }).decode(head, { stream: true });
-    return ['utf-8'];
-  } catch {
-    return [...LEGACY_ENCODINGS, 'utf-8'];
-  }
+function isNumbered({ columns }: Form): boolean {
+  return columns.every(({ name }) => /^[1-9]\d{0,3}$/.test(name));
 }
 
-function cellsOf(line: string, options: Options): string[] {
-  try {
-    return parseRows(line, options)[0] ?? [];
-  } catch {
-    // The line is a title, or has another delimiter.
-    return [];
-  }
+function cutOf(text: string, line: number, delimiter: string, form: Form): Cut {
+  const cells = cellsOf(text, delimiter, form.isRowPerLine);
+  const names = cells.map(comparable);
+  const places = isNumbered(form)
+    ? form.columns.map(({ name }) => (Number(name) <= cells.length ? Number(name) - 1 : -1))
+    : form.columns.map(({ name }) => names.indexOf(comparable(name)));
+  return { line, delimiter, cells, places };
+}
+
+/** In a file without a header the first row stands in for it. */
+function isHeader(cut: Cut, form: Form): boolean {
+  if (cut.places.includes(-1)) return false;
+  const key = cut.cells[cut.places[0]!]!;
+  return !isNumbered(form) || (/\p{Nd}/u.test(key) && !/\p{L}{3}/u.test(key.replace(/^0x.*/i, '')));
+}
+
+function isNearer(cut: Cut, other: Cut): boolean {
+  const found = ({ places }: Cut) => places.filter((place) => place >= 0).length;
+  const size = ({ cells }: Cut) => (cells.some((cell) => cell !== '') ? cells.length : 0);
+  return (found(cut) - found(other) || size(cut) - size(other)) > 0;
+}
+
+function checkNames(path: string, { line, cells, places }: Cut): void {
+  const names = cells.map(comparable);
+  const twice = places.find((place) => names.includes(names[place]!, place + 1));
+  if (twice !== undefined)
+    throw new FileError(path, line, `two columns are named ${shown(cells[twice]!)}`);
+}
+
+/** Refuses rows above the header, as sorting a file or joining two leaves them. */
+function countTitles(path: string, lines: readonly string[], header: Cut, form: Form): number {
+  const titles = lines.map((text) => cellsOf(text, header.delimiter, true));
+  const row = titles.findIndex((cells) => {
+    const numbers = (role: string) =>
+      header.places.filter((_, i) => form.columns[i]!.role === role).map((at) => cells[at] ?? '');
+    return (
+      numbers('key').every((cell) => /^(?:(?=.*\p{Nd})\P{L}+|0x[\da-f]+)$/iu.test(cell)) &&
+      numbers('amount').some((cell) => /\p{Nd}|^[-–—]$/u.test(cell))
+    );
+  });
+  if (row < 0) return titles.filter((cells) => cells.some((cell) => cell !== '')).length;
+  const problem = `this row stands above the header of line ${header.line}: move the header up`;
+  throw new FileError(path, row + 1, problem);
 }
 
 /** People may write `account_id` as 'Account ID'. */
-function comparable(name: string): string {
+export function comparable(name: string): string {
   return name
     .normalize('NFKC')
     .trim()

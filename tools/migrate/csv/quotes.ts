@@ -29,3 +29,14 @@ export function withoutOpenQuote(line: string, delimiter: string): string {
     return `${line.slice(0, at)}""${line.slice(at, end)}"${line.slice(end)}`;
   }
 }
+
+/** Cuts one line by itself. Gives no cells if its quotes don't fit this delimiter. */
+export function cellsOf(line: string, delimiter: string, isLenient: boolean): string[] {
+  if (!line.includes('"')) return line.split(delimiter).map((cell) => cell.trim());
+  try {
+    const text = isLenient ? withoutOpenQuote(line, delimiter) : line;
+    return parseRows(text, { delimiter, relax_quotes: isLenient })[0] ?? [];
+  } catch {
+    return [];
+  }
+}

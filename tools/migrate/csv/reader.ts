@@ -1,7 +1,7 @@
-import { TextDecoder } from 'node:util';
 import { CsvError } from 'csv-parse/sync';
+import type { Decoder } from './decoder.ts';
 import { FileError } from './file-error.ts';
-import { type Form, findHeader, type Header } from './header.ts';
+import type { Form, Header, Row } from './form.ts';
 import { parseRows, withoutOpenQuote } from './quotes.ts';
 
 const PIECE_BYTES = 65_536;
@@ -14,59 +14,57 @@ const LINE_CHARACTERS_MAX = 2 ** 20;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-Z is what is looked for.
 const FILE_MARKS = /^[\u001a\ufeff]+|(?<!\u001a)\u001a+$/g; // oxlint-disable-line no-control-regex
 
-export interface Row {
-  /** The line in which the row begins. */
-  readonly line: number;
-  /** All cells of the row, which may be fewer or more than the header has. */
-  readonly cells: readonly string[];
-  /** The cells of the wanted columns. One that a short row lacks is empty. */
-  readonly fields: readonly string[];
-  /** False for a last row without a line end. */
-  readonly isEnded: boolean;
-}
-
 /**
  * Turns the bytes of a CSV file of any size into rows, and hands those below the header to `take`,
  * except for empty ones. Throws `FileError` for the first fault.
  */
 export class CsvReader {
-  readonly header: Header;
   readonly #path: string;
+  readonly #header: Header;
   readonly #isRowPerLine: boolean;
   readonly #take: (row: Row) => void;
-  readonly #decoder: TextDecoder;
+  readonly #decoder: Decoder;
   /** The text that is not yet a whole row, and the line in which it begins. */
   #rest = '';
   #line = 1;
 
-  /** The encoding and the header are found in `head`. It must be given to `write` as well. */
-  constructor(path: string, head: Buffer, form: Form, take: (row: Row) => void) {
-    this.header = findHeader(path, head, form);
+  constructor(
+    path: string,
+    header: Header,
+    form: Form,
+    decoder: Decoder,
+    take: (row: Row) => void,
+  ) {
     this.#path = path;
+    this.#header = header;
     this.#isRowPerLine = form.isRowPerLine;
     this.#take = take;
-    this.#decoder = new TextDecoder(this.header.encoding);
+    this.#decoder = decoder;
   }
 
   write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      const piece = this.#decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true });
-      const text = this.#rest + piece;
-      // A carriage return waits for the line feed that may follow it.
-      const end = text.endsWith('\r') ? -1 : text.length;
-      this.#readLines(text.slice(0, end));
-      this.#rest += text.slice(end);
-      if (this.#rest.length > LINE_CHARACTERS_MAX) throw this.#refusal();
-    }
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+      this.#readPiece(bytes.subarray(at, at + PIECE_BYTES));
   }
 
   end(): void {
+    this.#readPiece(null);
     this.#readLines(this.#rest);
     if (this.#parse([this.#rest], false).length > 0) throw this.#refusal();
   }
 
+  #readPiece(piece: Buffer | null): void {
+    const line = this.#line + this.#rest.split('\n').length - 1;
+    const text = this.#rest + this.#decoder.decode(piece, line);
+    // A carriage return waits for the line feed that may follow it.
+    const end = text.endsWith('\r') ? -1 : text.length;
+    this.#readLines(text.slice(0, end));
+    this.#rest += text.slice(end);
+    if (this.#rest.length > LINE_CHARACTERS_MAX) throw this.#refusal();
+  }
+
   #readLines(text: string): void {
-    const lines = text.split(this.header.lineEnd);
+    const lines = text.split(this.#header.lineEnd);
     const last = lines.pop()!;
     this.#rest = [...this.#parse(lines, true), last].join('\n');
   }
@@ -74,7 +72,7 @@ export class CsvReader {
   /** Takes the rows of these lines. Returns the lines of a last row whose quote is still open. */
   #parse(marked: readonly string[], isEnded: boolean): string[] {
     const lines = marked.map((line) => line.replace(FILE_MARKS, ''));
-    const { delimiter, line: headerLine } = this.header;
+    const { delimiter, line: headerLine } = this.#header;
     this.#line += lines.splice(0, headerLine + 1 - this.#line).length;
     // csv-parse takes several times as long, and adds nothing where there is no quote.
     if (!lines.some((line) => line.includes('"'))) {
@@ -103,7 +101,7 @@ export class CsvReader {
 
   #takeRow(cells: readonly string[], height: number, isEnded: boolean): void {
     if (cells.some((cell) => cell !== '')) {
-      const fields = this.header.places.map((place) => cells[place]?.trim() ?? '');
+      const fields = this.#header.places.map((place) => cells[place]?.trim() ?? '');
       this.#take({ line: this.#line, cells, fields, isEnded });
     }
     this.#line += height;

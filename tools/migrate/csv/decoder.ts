@@ -1,0 +1,162 @@
+import { isAscii, isUtf8 } from 'node:buffer';
+import { TextDecoder } from 'node:util';
+import { HEAD_BYTES } from './bytes.ts';
+import { DOUBLE_BYTE, LATIN } from './encodings.ts';
+import { FileError } from './file-error.ts';
+import type { Header } from './form.ts';
+import { cellsOf } from './quotes.ts';
+import { hasTotalWord } from './report-lines.ts';
+
+const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
+const FOREIGN = /\P{ASCII}/u;
+/** Bytes that an encoding has no letter for turn into these. */
+const UNDECODED = /[\ufffd\u0080-\u009f\p{Co}]/u;
+/** Accounts, days, amounts and sides have no other characters. */
+const PLAIN_FIELD =
+  /^[\p{ASCII}\p{Sc}\p{Zs}\uff01-\uff5e’−–—čłéè年月日년월일원元圆円人民币借贷貸方平]*$/u;
+/** In text that was read as Latin-1, this bar may be the second byte of a letter. */
+const DOUBTFUL_BAR = /[\u0081-\u00fe]\|/;
+
+/** An encoding that has this many faults more than the best one is no longer tried. */
+const LEAD_MAX = 1_000;
+
+interface Candidate {
+  readonly decoder: TextDecoder;
+  /** The lines so far that made no sense in this encoding. */
+  faults: number;
+  /** It has had a letter for all bytes so far. */
+  isPossible: boolean;
+}
+
+/**
+ * Turns a file's bytes into text. The header may leave several encodings open, and the first name
+ * with an accent may come after a million rows, so each piece is read in the one that fits best.
+ */
+export class Decoder {
+  readonly #path: string;
+  readonly #header: Header;
+  /** The numbers of cells that the rows so far have had. */
+  readonly #widths: ReadonlySet<number>;
+  /** The best comes first. */
+  readonly #candidates: Candidate[];
+  #rest: Buffer = Buffer.alloc(0);
+
+  constructor(path: string, header: Header, widths: ReadonlySet<number>) {
+    this.#path = path;
+    this.#header = header;
+    this.#widths = widths;
+    this.#candidates = header.encodings.map((name) => {
+      return { decoder: new TextDecoder(name), faults: 0, isPossible: true };
+    });
+  }
+
+  /** The encoding in use, if it was chosen among several. */
+  get guess(): string | null {
+    const { encoding } = this.#candidates[0]!.decoder;
+    return this.#candidates.length > 1 && encoding !== 'utf-8' ? encoding : null;
+  }
+
+  /** Gives the text of the next bytes, which begins in `line`. Null ends the file. */
+  decode(piece: Buffer | null, line: number): string {
+    const { decoder } = this.#candidates[0]!;
+    if (this.#candidates.length === 1 && !DOUBLE_BYTE.includes(decoder.encoding))
+      return piece === null ? decoder.decode() : decoder.decode(piece, { stream: true });
+    const bytes = this.#wholeLines(piece);
+    if (isAscii(bytes) || (decoder.encoding === 'utf-8' && isUtf8(bytes))) return bytes.toString();
+    const raw = bytes.toString('latin1');
+    const hasDoubts =
+      this.#header.delimiter === '|' &&
+      DOUBTFUL_BAR.test(raw) &&
+      this.#candidates.some((one) => barsIn(one.decoder.decode(bytes)) !== barsIn(raw));
+    const widths = hasDoubts ? this.#plainWidths(this.#linesOf(raw)) : null;
+    const text = decoder.decode(bytes);
+    if (widths === null && (this.#candidates.length === 1 || this.#faultsOf(text, null) === 0))
+      return text;
+    const texts = new Map(this.#candidates.map((one) => [one, one.decoder.decode(bytes)]));
+    for (const [candidate, own] of texts) {
+      candidate.faults += this.#faultsOf(own, widths, candidate);
+      if (own.includes('\ufffd')) candidate.isPossible = false;
+    }
+    const [best, ...others] = this.#candidates.sort((a, b) => a.faults - b.faults);
+    const behind = this.#candidates.findIndex(({ faults }) => faults > best!.faults + LEAD_MAX);
+    // One more stays, so that the choice is still known to be a guess.
+    if (behind > 0) this.#candidates.splice(Math.max(2, behind));
+    if (widths !== null) {
+      const rivals = others.filter(({ isPossible }) => isPossible).map((one) => texts.get(one)!);
+      this.#checkBars([raw, texts.get(best!)!, ...rivals], widths, line);
+    }
+    return texts.get(best!)!;
+  }
+
+  /** No letter of these encodings has the byte of a line end in it. */
+  #wholeLines(piece: Buffer | null): Buffer {
+    const bytes = piece === null ? this.#rest : Buffer.concat([this.#rest, piece]);
+    const ended = Math.max(bytes.lastIndexOf(LINE_FEED), bytes.lastIndexOf(CARRIAGE_RETURN)) + 1;
+    const end = piece === null || bytes.length - ended > HEAD_BYTES ? bytes.length : ended;
+    this.#rest = bytes.subarray(end);
+    return bytes.subarray(0, end);
+  }
+
+  #faultsOf(text: string, widths: ReadonlySet<number> | null, of = this.#candidates[0]!): number {
+    const isLatin = LATIN.includes(of.decoder.encoding);
+    const isPlain = (field = '') => PLAIN_FIELD.test(field) || hasTotalWord(field);
+    let faults = 0;
+    for (const line of this.#linesOf(text)) {
+      if (!FOREIGN.test(line)) continue;
+      const cells = this.#cellsOf(line);
+      if (UNDECODED.test(line) || (isLatin && /\P{ASCII}{4}/u.test(line))) faults += 1;
+      // What is read counts for more than names, which may as well be garbled.
+      if (!this.#header.places.every((place) => isPlain(cells[place]))) faults += 2;
+      if (widths !== null && !widths.has(cells.length)) faults += 2;
+    }
+    return faults;
+  }
+
+  /** Gives the widths of the rows that all encodings cut alike, or else those that a row may have. */
+  #plainWidths(raw: readonly string[]): ReadonlySet<number> {
+    const { cells, places } = this.#header;
+    const plain = raw.filter((line) => !DOUBTFUL_BAR.test(line)).map((line) => this.#cellsOf(line));
+    const rows = plain.filter((row) => row.length > 1 && /^\d+$/.test(row[places[0]!] ?? ''));
+    const widths = new Set([...this.#widths, ...rows.map(({ length }) => length)]);
+    if (widths.size > 0) return widths;
+    // Rows may end in a bar where the header does not.
+    const mayBeWider = cells.at(-1) !== '' && raw.some((line) => line.trimEnd().endsWith('|'));
+    return new Set(mayBeWider ? [cells.length, cells.length + 1] : [cells.length]);
+  }
+
+  /** Takes the text as bytes, in the chosen encoding, and in those that are possible too. */
+  #checkBars(texts: readonly string[], widths: ReadonlySet<number>, first: number): void {
+    const [raw, chosen, ...rivals] = texts.map((text) => this.#linesOf(text));
+    for (const [i, line] of raw!.entries()) {
+      if (!DOUBTFUL_BAR.test(line) || first + i <= this.#header.line) continue;
+      const cells = this.#cellsOf(chosen![i]!);
+      if (cells.length === 1 || hasTotalWord(cells[this.#header.places[0]!] ?? '')) continue;
+      const others = rivals.map((lines) => this.#cellsOf(lines[i]!).length);
+      if (others.some((width) => width !== cells.length && widths.has(width))) {
+        const problem = 'a bar in this line may be a part of a letter: give --encoding';
+        throw new FileError(this.#path, first + i, problem);
+      }
+      if (cells.length < this.#cellsOf(line).length && cells.length < Math.min(...widths)) {
+        const { encoding } = this.#candidates[0]!.decoder;
+        const problem = `read as ${encoding}, a letter takes the bar behind it, and a field is missing`;
+        const todo = 'complete a name that is cut inside a letter, or give the right --encoding';
+        throw new FileError(this.#path, first + i, `${problem}: ${todo}`);
+      }
+    }
+  }
+
+  #linesOf(text: string): string[] {
+    return text.split(this.#header.lineEnd);
+  }
+
+  #cellsOf(line: string): string[] {
+    return cellsOf(line, this.#header.delimiter, true);
+  }
+}
+
+function barsIn(text: string): number {
+  let bars = 0;
+  for (let at = text.indexOf('|'); at >= 0; at = text.indexOf('|', at + 1)) bars += 1;
+  return bars;
+}

@@ -1,0 +1,114 @@
+import { Decoder } from './decoder.ts';
+import { FileError, shown } from './file-error.ts';
+import type { Form, Header, Row } from './form.ts';
+import { findHeader } from './header.ts';
+import { CsvReader } from './reader.ts';
+import { kindOf, type LineKind } from './report-lines.ts';
+import { Widths } from './widths.ts';
+
+/** So many lines that are left out of a file are named. Further ones are counted. */
+const NAMED_MAX = 100;
+const LEFT_OUT_AS = {
+  sum: 'the sum of the rows above it',
+  total: 'a total',
+  count: 'a count of rows',
+  header: 'a repeated header',
+  rule: 'a ruled line',
+  text: 'a text without an amount',
+} as const satisfies Partial<Record<LineKind, string>>;
+
+/** The command that reads a table. */
+export interface Taker {
+  row(row: Row): void;
+  /**
+   * Gets each total. One without a plain label may be a row that has lost its key: the taker must
+   * refuse the file unless its amount is the sum of rows above it.
+   */
+  total(row: Row, isLabelled: boolean): void;
+}
+
+/**
+ * Reads the table in a report or an export. It hands on the rows, and leaves out what stands around
+ * and between them. Throws `FileError` for the first fault, so rows count only after `end`.
+ */
+export class Table {
+  readonly header: Header;
+  readonly #path: string;
+  readonly #form: Form;
+  readonly #taker: Taker;
+  readonly #widths: Widths;
+  readonly #decoder: Decoder;
+  readonly #reader: CsvReader;
+  readonly #notes: string[] = [];
+  readonly #unnamed = new Map<string, number>();
+
+  /** The encoding and the header are found in `head`. It must be given to `write` as well. */
+  constructor(path: string, head: Buffer, form: Form, taker: Taker) {
+    this.header = findHeader(path, head, form);
+    this.#path = path;
+    this.#form = form;
+    this.#taker = taker;
+    this.#widths = new Widths(path, this.header, form);
+    this.#decoder = new Decoder(path, this.header, this.#widths.seen);
+    this.#reader = new CsvReader(path, this.header, form, this.#decoder, (row) => {
+      try {
+        this.#take(row);
+      } catch (error) {
+        throw this.#withEncoding(error, row);
+      }
+    });
+  }
+
+  write(bytes: Buffer): void {
+    this.#reader.write(bytes);
+  }
+
+  /** Gives a note for the user on everything that was left out. */
+  end(): string[] {
+    this.#reader.end();
+    this.#widths.check();
+    const { line, titles } = this.header;
+    const above = titles === 1 ? 'the line' : `the ${titles} lines`;
+    return [
+      ...(titles > 0 ? [`${this.#path}:${line}: left out ${above} above this header`] : []),
+      ...this.#notes,
+      ...[...this.#unnamed].map(
+        ([what, count]) => `${this.#path}: left out ${count} more lines, each as ${what}`,
+      ),
+    ];
+  }
+
+  #take(row: Row): void {
+    const hasKey = /^\d+$/.test(row.fields[0]!);
+    // A spreadsheet that has read the file with another delimiter saves empty rows like this.
+    if (!hasKey && row.cells.every((cell) => /^[\s,;"]*$/.test(cell))) return;
+    const kind = hasKey ? 'row' : this.#kindOf(row);
+    if (kind === 'row') {
+      this.#widths.add(row);
+      this.#taker.row(row);
+      return;
+    }
+    if (kind === 'total' || kind === 'sum') this.#taker.total(row, kind === 'total');
+    const what = LEFT_OUT_AS[kind];
+    if (this.#notes.length >= NAMED_MAX) {
+      this.#unnamed.set(what, (this.#unnamed.get(what) ?? 0) + 1);
+      return;
+    }
+    const text = shown(row.cells.join(this.header.delimiter));
+    this.#notes.push(`${this.#path}:${row.line}: left out as ${what}: ${text}`);
+  }
+
+  #kindOf(row: Row): LineKind {
+    const widthMax = Math.max(this.header.cells.length, ...this.#widths.seen);
+    return kindOf(row, this.header, this.#form, widthMax);
+  }
+
+  #withEncoding(error: unknown, { line, fields }: Row): unknown {
+    const { guess } = this.#decoder;
+    const isOfRow =
+      error instanceof FileError && error.message.startsWith(`${this.#path}:${line}:`);
+    if (isOfRow && guess !== null && fields.some((field) => /\P{ASCII}/u.test(field)))
+      error.message += `; the file was read as ${guess}: if that is wrong, give --encoding`;
+    return error;
+  }
+}
