@@ -11,7 +11,7 @@ export {
 export { footprintOf } from './cost/footprint.ts';
 export { measure } from './cost/measure.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
-export { type Closed, closeDay } from './days/close.ts';
+export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export type { ClosedDay } from './diary/diary.ts';
@@ -23,5 +23,6 @@ export { correct } from './loans/correct.ts';
 export { chargeFee, draw } from './loans/draw.ts';
 export { Loan } from './loans/loan.ts';
 export { openLoan } from './loans/open.ts';
+export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
 export { repay } from './loans/repay.ts';
 export { type Standing, standingOf } from './loans/standing.ts';

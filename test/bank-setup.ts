@@ -32,17 +32,22 @@ export async function startBanks() {
     return units.every((unit) => unit.ruleVersion === ruleVersion);
   });
   let ledgers = 10_000;
-  return { client, newBank: (terms: object[] = [TERMS]) => newBank(client, ++ledgers, terms) };
+  return {
+    client,
+    newBank: (terms: object[] = [TERMS], fields = {}) =>
+      newBank(client, ++ledgers, { terms, ...fields }),
+  };
 }
 
-async function newBank(client: EvenkeelClient, ledger: number, terms: object[]) {
+export async function newBank(client: EvenkeelClient, ledger: number, fields: object = {}) {
   const file = {
     name: `bank-${ledger}`,
     ledger,
     scale: 2,
     timeZone: 'America/Argentina/Buenos_Aires',
     firstDay: '2024-01-01',
-    terms,
+    terms: [TERMS],
+    ...fields,
   };
   const { institution } = await openInstitution(client, parseCharter(file));
   const close = (day: number, withMissed = true) =>

@@ -33,14 +33,14 @@ export function isAmbiguousZone(timeZone: string): boolean {
   return /^(?!UTC|GMT|WET|CET|EET)[a-z]{3}$/i.test(timeZone);
 }
 
+/** Making a format takes far longer than using one. */
+const FORMATS = new Map<string, Intl.DateTimeFormat>();
+
 /** The calendar shows this date in the time zone. Throws RangeError if there is no such zone. */
 export function dateIn(timeZone: string, nowMs: number): Day {
-  const format = new Intl.DateTimeFormat('en-US', {
-    timeZone,
-    year: 'numeric',
-    month: 'numeric',
-    day: 'numeric',
-  });
+  const options = { timeZone, year: 'numeric', month: 'numeric', day: 'numeric' } as const;
+  const format = FORMATS.get(timeZone) ?? new Intl.DateTimeFormat('en-US', options);
+  FORMATS.set(timeZone, format);
   const parts = format.formatToParts(nowMs);
   const part = (name: string) => Number(parts.find(({ type }) => type === name)!.value);
   return Date.UTC(part('year'), part('month') - 1, part('day')) / DAY_MS;

@@ -8,6 +8,7 @@ export type BankErrorCode =
   | 'day_not_closed'
   | 'day_not_next'
   | 'day_in_future'
+  | 'day_stale'
   | 'totals_differ'
   | 'loan_unknown'
   | 'loan_differs'

@@ -1,17 +1,18 @@
 import type { TrialBalance } from '../../client/index.ts';
-import { debitBalance } from '../basics/chart.ts';
-import { type Day, dateIn, daysFrom, formatDay } from '../basics/dates.ts';
+import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosedDay } from '../diary/diary.ts';
-import { balanceEntry, closedEntry, cutEntry } from '../diary/entries.ts';
-import { assertClusterFits, type Institution } from '../institution/institution.ts';
+import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
+import { isRehearsed, MS_NS } from '../institution/calendar.ts';
+import type { Institution } from '../institution/institution.ts';
+import { cutsOfDates, type Dates, type DayCut, sealUnits } from './cuts.ts';
 
 export interface Closing {
   readonly day: Day;
-  /** Dates before the day that are not closed are closed too, and share its cut. */
+  /** Dates before the day that are not closed are closed too. */
   readonly withMissed: boolean;
-  /** The clock only refuses days in the future. */
+  /** This clock says which dates may be closed. Where a day ends, the units' clocks decide. */
   readonly nowMs: number;
 }
 
@@ -22,114 +23,175 @@ export interface Closed {
   readonly isNew: boolean;
 }
 
+/** Hears how many events since the first midnight were read. */
+type Tell = (events: number) => void;
+
 const INSTITUTIONS_AT_ONCE = 32;
-/** All missed dates are entered in one chain. */
+/** Missed dates that share a cut are entered in one chain. */
 export const MISSED_DATES_MAX = 1_000;
 
 /**
- * Closes a business day of institutions of one cluster by one cut, while bookings go on. If the day
- * is refused for one of them, none is closed.
+ * Closes a business day of institutions of one cluster, while bookings go on. A date that has ended
+ * is cut at its midnight, and any other now. If the day is refused for one institution, none is closed.
  */
 export async function closeDay(
   institutions: readonly Institution[],
   closing: Closing,
+  tell?: Tell,
 ): Promise<Closed[]> {
-  const won = new Set<Institution>();
-  // Whoever else closes an earlier date meanwhile leaves the later ones to a newer cut.
-  for (
-    let open = await openDays(institutions, closing);
-    open.size > 0;
-    open = await stillOpen([...open.keys()], closing.day)
-  ) {
-    // The cut is taken after the day before was seen closed, so cuts ascend with their days.
-    const balance = await takeCut([...open.keys()]);
-    await inParallel([...open], INSTITUTIONS_AT_ONCE, async ([institution, first]) => {
-      await institution.fixOpening(first);
-      if ((await enter(institution, first, closing.day, balance)) === 'created')
-        won.add(institution);
-    });
-  }
+  const due: Dates[] = [];
+  await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
+    const first = await institution.today();
+    await assertNext(institution, first, closing);
+    if (closing.day >= first) due.push({ institution, first, last: closing.day });
+  });
+  const won = due.length === 0 ? [] : await closeDates(due, await sealFor(due), tell);
+  const winners = new Set(won.filter(({ isNew }) => isNew).map(({ institution }) => institution));
   return Promise.all(
     institutions.map(async (institution) => ({
       institution,
       closed: await institution.diary.closed(closing.day),
-      isNew: won.has(institution),
+      isNew: winners.has(institution),
     })),
   );
 }
 
-/** Gives the open day of each institution that has yet to close the day. */
-async function openDays(
+/**
+ * Closes every date that has ended in its institution's zone, and gives the last of each. If there is
+ * none, it only reads. An institution whose dates are refused does not hold up the others.
+ */
+export async function closeEndedDays(
   institutions: readonly Institution[],
-  { day, withMissed, nowMs }: Closing,
-): Promise<Map<Institution, Day>> {
-  const open = new Map<Institution, Day>();
+  nowMs: number,
+  tell?: Tell,
+): Promise<{ closed: Closed[]; refusals: Map<Institution, BankError> }> {
+  const due: Dates[] = [];
+  const refusals = new Map<Institution, BankError>();
   await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    const today = await institution.today();
-    const { ledger, timeZone, firstDay } = institution;
-    const [asked, next] = [formatDay(day), `${formatDay(today)} for ${ledger.currency}`];
-    if (day > dateIn(timeZone, nowMs))
-      throw new BankError(
-        'day_in_future',
-        `day: ${asked} has not begun in ${timeZone}; the next to close is ${next}`,
-      );
-    if (day < Math.max(firstDay, today - 1) || day > today + (withMissed ? MISSED_DATES_MAX : 0)) {
-      const advice =
-        day > today && !withMissed ? ', or close the dates between too (--with-missed)' : '';
-      throw new BankError(
-        'day_not_next',
-        `day: ${asked} is not the next to close; take ${next}${advice}`,
-      );
+    const first = await institution.today();
+    const last = dateIn(institution.timeZone, nowMs) - 1;
+    if (last < first) return;
+    try {
+      await assertNext(institution, first, { day: last, withMissed: true, nowMs });
+      due.push({ institution, first, last });
+    } catch (error) {
+      if (!(error instanceof BankError)) throw error;
+      refusals.set(institution, error);
     }
-    if (day >= today) open.set(institution, today);
   });
-  return open;
+  if (due.length === 0) return { closed: [], refusals };
+  const balance = await sealFor(due);
+  // This machine's clock may be ahead of a unit's, in which the date has yet to end.
+  const sealedMs = Math.min(...balance.cuts.map(({ timestamp }) => Number(timestamp / MS_NS)));
+  const ended = due
+    .map((one) => ({
+      ...one,
+      last: Math.min(one.last, dateIn(one.institution.timeZone, sealedMs) - 1),
+    }))
+    .filter(({ first, last }) => last >= first);
+  return { closed: ended.length === 0 ? [] : await closeDates(ended, balance, tell), refusals };
 }
 
-/** Others may have closed later days too by now, which is no fault of this call. */
-async function stillOpen(
-  institutions: readonly Institution[],
-  day: Day,
-): Promise<Map<Institution, Day>> {
-  const open = new Map<Institution, Day>();
-  await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    const today = await institution.today();
-    if (day >= today) open.set(institution, today);
-  });
-  return open;
-}
-
-async function takeCut(institutions: readonly Institution[]): Promise<TrialBalance> {
-  const { client, ledger, units } = institutions[0]!;
-  await assertClusterFits(client, units);
-  const balance = await client.trialBalance(
-    0,
-    institutions.length === 1 ? { ledger: ledger.number } : {},
+async function assertNext(
+  institution: Institution,
+  open: Day,
+  { day, withMissed, nowMs }: Closing,
+): Promise<void> {
+  const { client, ledger, timeZone, firstDay } = institution;
+  const [asked, next] = [formatDay(day), `${formatDay(open)} for ${ledger.currency}`];
+  const date = dateIn(timeZone, nowMs);
+  if (day > date)
+    throw new BankError(
+      'day_in_future',
+      `day: ${asked} has not begun in ${timeZone}; the next to close is ${next}`,
+    );
+  if (day < Math.max(firstDay, open - 1) || day > open + (withMissed ? MISSED_DATES_MAX : 0)) {
+    const between = withMissed
+      ? `, or a date up to ${MISSED_DATES_MAX} days later with --with-missed`
+      : ', or close the dates between too (--with-missed)';
+    throw new BankError(
+      'day_not_next',
+      `day: ${asked} is not the next to close; take ${next}${day > open ? between : ''}`,
+    );
+  }
+  // A scheduler must not charge today's borrowers for a first day that was copied from an example.
+  if (open !== firstDay || day === open || day < date - 1 || !isRehearsed(institution, open))
+    return;
+  const { transfers } = await client.accountTransfers(institution.own('granted'), { limit: 1 });
+  if (transfers.length === 0) return;
+  throw new BankError(
+    'day_stale',
+    `the loans of ${ledger.currency} count from its first day ${formatDay(open)}, long before it was opened, and would be charged for all days since; correct firstDay with 'evenkeel bank open', or if it is right, close that date by itself`,
   );
-  if (balance.wrong.length > 0)
-    throw new BankError(
-      'refused',
-      `the books do not balance, so no day is closed: ${balance.wrong[0]}`,
-    );
-  if (balance.cuts.length < units.length)
-    throw new BankError(
-      'release_too_old',
-      'a server is too old to keep business days; upgrade all of them first',
-    );
-  return balance;
 }
 
-function enter(
-  { diary, ledger }: Institution,
-  first: Day,
-  last: Day,
-  { epoch, cuts, ledgers }: TrialBalance,
-) {
-  const codes = ledgers.find((one) => one.ledger === ledger.number)?.codes ?? [];
-  return diary.enter(first, 'the close', [
-    closedEntry(first, first, epoch),
-    ...cuts.map((cut) => cutEntry(first, cut)),
-    ...codes.map((sums) => balanceEntry(first, { code: sums.code, balance: debitBalance(sums) })),
-    ...daysFrom(first + 1, last).map((day) => closedEntry(day, first, epoch)),
-  ]);
+function sealFor(due: readonly Dates[]): Promise<TrialBalance> {
+  return sealUnits(due.map(({ institution }) => institution));
+}
+
+async function closeDates(
+  due: readonly Dates[],
+  balance: TrialBalance,
+  tell: Tell | undefined,
+): Promise<Closed[]> {
+  await inParallel(due, INSTITUTIONS_AT_ONCE, (one) => one.institution.fixOpening(one.first));
+  const cuts = await cutsOfDates(due, balance, tell);
+  const closed: Closed[] = [];
+  await inParallel([...due.entries()], INSTITUTIONS_AT_ONCE, async ([i, { institution, last }]) => {
+    const isNew = await enter(institution, cuts[i]!, balance.epoch);
+    closed[i] = { institution, closed: await institution.diary.closed(last), isNew };
+  });
+  return closed;
+}
+
+/**
+ * Enters the dates in order, and gives true if this call has closed the last. Others may close some
+ * meanwhile. Each round finds one date more closed or throws, so there are no more rounds than dates.
+ */
+async function enter(
+  institution: Institution,
+  days: readonly DayCut[],
+  epoch: number,
+): Promise<boolean> {
+  const { diary, firstDay } = institution;
+  for (let left = days; ; ) {
+    const { day } = left[0]!;
+    const before = day > firstDay ? await diary.closed(day - 1) : null;
+    const { entries, count } = chainOf(left, before, epoch);
+    const isNew = (await diary.enter(day, 'the close', entries)) === 'created';
+    const open = isNew ? day + count : await institution.today();
+    if (open <= day)
+      throw new BankError(
+        'refused',
+        `another entry in the diary of ${institution.ledger.currency} has the id of the close of ${formatDay(day)}; find the program that booked it`,
+      );
+    left = left.slice(open - day);
+    if (left.length === 0) return isNew;
+  }
+}
+
+/** Gives the entries of the first date, and of those after it that have no time of their own. */
+function chainOf(
+  days: readonly DayCut[],
+  before: ClosedDay | null,
+  epoch: number,
+): { entries: Entry[]; count: number } {
+  const { day, cuts, balances } = days[0]!;
+  // Cuts ascend with their days, also where an earlier day was cut after this one's midnight.
+  const shared = before !== null && !isLater(cuts, before.cuts) ? before : null;
+  const end = days.findIndex((one, i) => i > 0 && isLater(one.cuts, shared?.cuts ?? cuts));
+  const [first, ...others] = days
+    .slice(0, end < 0 ? days.length : end)
+    .map((one) => closedEntry(one.day, shared?.cutDay ?? day, shared?.epoch ?? epoch));
+  const own =
+    shared === null
+      ? [...cuts.map((cut) => cutEntry(day, cut)), ...balances.map((one) => balanceEntry(day, one))]
+      : [];
+  return { entries: [first!, ...own, ...others], count: 1 + others.length };
+}
+
+/** True if some unit is cut later, and none earlier. Both list the units in order. */
+function isLater(cuts: readonly Cut[], than: readonly Cut[]): boolean {
+  const gaps = cuts.map(({ timestamp }, i) => timestamp - than[i]!.timestamp);
+  return gaps.some((gap) => gap > 0n) && gaps.every((gap) => gap >= 0n);
 }

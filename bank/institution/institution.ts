@@ -7,7 +7,7 @@ import {
   unitOfAccount,
 } from '../../client/index.ts';
 import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
-import { type Day, formatDay } from '../basics/dates.ts';
+import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { Diary } from '../diary/diary.ts';
 import { openingEntry, SET_UP_PAGE } from '../diary/entries.ts';
@@ -28,6 +28,7 @@ export class Institution {
   readonly ledger: Ledger;
   readonly diary: Diary;
   readonly #units: Topology['units'];
+  readonly #openedMs: number;
   #setUp: SetUp;
   /** The newest closed day that `today` has seen. */
   #lastClosed: Day | null = null;
@@ -62,6 +63,7 @@ export class Institution {
     this.ledger = ledger;
     this.diary = new Diary(client, ledger.number);
     this.#units = units;
+    this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
     this.#setUp = setUpOf(setUp);
   }
 
@@ -76,6 +78,11 @@ export class Institution {
 
   get timeZone(): string {
     return this.#setUp.timeZone;
+  }
+
+  /** The institution was opened on this date, by the ledger's clock. */
+  get openedOn(): Day {
+    return dateIn(this.timeZone, this.#openedMs);
   }
 
   get units(): number[] {

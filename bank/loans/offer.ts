@@ -1,12 +1,14 @@
-import { formatAmount, type NewTransfer, type Transfer } from '../../client/index.ts';
+import { formatAmount, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
+import { assertCurrent } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { afterCharges, chargesDue, chargeThrough } from './charge.ts';
 import { assertOrder, type Order } from './draw.ts';
 import type { Loan, LoanBalances } from './loan.ts';
+import { findOrder } from './order-day.ts';
 import { bookInTurn, nextTurn } from './turn.ts';
 import { unchargedOf } from './uncharged.ts';
 
@@ -27,6 +29,11 @@ type Sequel = (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer
 
 /** A chain is made anew this often if others change the loan between its read and its booking. */
 const TRIES_MAX = 64;
+/**
+ * Borrowers repay around the clock, so they may do so for this long after a midnight that is not closed
+ * yet. That day's interest then comes with the next charge.
+ */
+const GRACE_MS = 3_600_000;
 
 /** This transfer begins a chain with the caller's id, and says what the borrower has offered. */
 export function offerOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
@@ -66,9 +73,13 @@ async function tryOffer(
     loan.unreserved(),
   ]);
   const { today, terms } = present;
-  const [isRepeat, [read]] = await Promise.all([isBooked(loan, offer), unchargedOf([loan], today)]);
+  const [booked, [read]] = await Promise.all([
+    findOrder(loan, offer.id),
+    unchargedOf([loan], today),
+  ]);
   // The ledger says whether it is the same order, and books nothing either way.
-  if (isRepeat) return bookInTurn(loan, what, turn, [offer]);
+  if (booked !== undefined) return bookInTurn(loan, what, turn, [offer]);
+  assertCurrent(institution, today, what, offer.code === TransferCode.repayment ? GRACE_MS : 0);
   const uncharged = read!;
   if (uncharged.charged.through >= today) return false;
   const charges = chargesDue(uncharged, today - 1, terms);
@@ -96,21 +107,6 @@ async function tryOffer(
   const transfers = await chainFor(owed);
   if (transfers instanceof BankError) return refuse(transfers, owed);
   return bookInTurn(loan, what, turn, transfers);
-}
-
-async function isBooked({ institution: { client } }: Loan, offer: NewTransfer): Promise<boolean> {
-  const { id, debitAccountId, creditAccountId, code } = offer;
-  const isOffer = (row: Transfer) =>
-    row.id === id &&
-    row.debitAccountId === debitAccountId &&
-    row.creditAccountId === creditAccountId;
-  const [found] = await client.lookupTransfers([id]);
-  if (found === undefined) return false;
-  // A borrower in another unit may have used the same id, and a look-up gives only one of them.
-  return (
-    isOffer(found) ||
-    (await Array.fromAsync(client.statement(creditAccountId, { code }))).some(isOffer)
-  );
 }
 
 /** Gives the refusal of transfers that take more than there is on the current account. */

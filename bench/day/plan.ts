@@ -1,5 +1,6 @@
 import { partsOf } from '../../bank/basics/dates.ts';
 import { type Day, formatDay, type Institution, Loan, parseCharter } from '../../bank/index.ts';
+import { BACKDATED_DAYS_MAX } from '../../bank/institution/calendar.ts';
 
 /** The loans and their due days follow from these numbers, so each thread can work them out. */
 export interface Plan {
@@ -19,9 +20,9 @@ const MARGIN_STEP = 500;
 /** The institution opens on this date of a month, so no round reaches it. */
 const FIRST_DATE = 1;
 
-/** Ids are derived from days, so the days are as recent as they can be, like those of a real bank. */
+/** Ids are derived from days, so the days are as recent as those of a rehearsal can be. */
 export function charterOf(days: number, today: Day) {
-  const latest = today - days;
+  const latest = today - days - BACKDATED_DAYS_MAX;
   const from = formatDay(latest - partsOf(latest).date + FIRST_DATE);
   return parseCharter({
     name: 'minibank-CNY',

@@ -7,6 +7,7 @@ import {
   parseCharter,
   type Terms,
 } from '../../bank/index.ts';
+import { BACKDATED_DAYS_MAX, isRehearsed } from '../../bank/institution/calendar.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readJsonFile } from '../../server/node/text/text-file.ts';
@@ -56,7 +57,9 @@ async function open(
     charter,
   );
   const status = isNew ? 'created' : 'exists';
-  const today = formatDay(await institution.today());
+  const open = await institution.today();
+  const today = formatDay(open);
+  const isRehearsal = isRehearsed(institution, open);
   const shown = (terms: Terms) => ({
     ...terms,
     from: formatDay(terms.from),
@@ -66,12 +69,18 @@ async function open(
   const lateTerms = opened.lateTerms.map(shown);
   if (flags.json) {
     const changes = { corrected, addedTerms, lateTerms, unlistedTerms };
-    console.log(toJson({ ...namesOf(institution), status, ...changes, today, ok: true }));
+    console.log(
+      toJson({ ...namesOf(institution), status, ...changes, today, isRehearsal, ok: true }),
+    );
     return;
   }
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  if (isRehearsal)
+    console.log(
+      `  a rehearsal: the first day is over ${BACKDATED_DAYS_MAX} days before the opening, so orders count for the open day until it is closed. For real loans, make firstDay today`,
+    );
   const opening = { firstDay: formatDay(charter.firstDay), timeZone: charter.timeZone };
   for (const field of corrected) console.log(`  corrected: ${field} is now ${opening[field]}`);
   for (const { product, from, rate } of lateTerms)

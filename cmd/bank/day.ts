@@ -2,20 +2,21 @@ import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   checkDay,
-  closeDay,
   type Day,
   firstUnworkedDay,
   formatDay,
   type Institution,
   parseDay,
 } from '../../bank/index.ts';
+import { overdueDays } from '../../bank/institution/calendar.ts';
 import { giveWayToServers } from '../../server/node/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { asList } from '../options/list.ts';
+import { closeDays } from './day-close.ts';
 import { runDays } from './day-run.ts';
 import {
   counted,
@@ -37,15 +38,18 @@ export function register(program: Command): void {
     .command('day')
     .description("close business days, book their interest, check an institution's books");
   withInstitutions(
-    withRates(day.command('close <date>'))
-      .description('end a business day by a cut over all units, then book its interest and charges')
-      .option('--with-missed', 'close earlier dates that are still open too, by the same cut')
+    withRates(day.command('close [date]'))
+      .usage('[options]\n       evenkeel day close [options] <date>')
+      .description(
+        "close a business day, then book its interest and charges (default: every date that has ended in the institution's zone)",
+      )
+      .option('--with-missed', 'with a date: close earlier dates that are still open too')
       .option('--cut-only', "leave interest and charges to 'evenkeel day run'"),
-  ).action((date: string, flags: CloseFlags) => {
-    const asked = parseDay('date', date);
+  ).action((date: string | undefined, flags: CloseFlags) => {
+    const asked = date === undefined ? undefined : parseDay('date', date);
     const rates = parseRates(flags);
     return forInstitutions(flags, async (all) => {
-      await close(all, asked, flags);
+      await closeDays(all, asked, flags);
       if (!flags.cutOnly) await runDays(all, rates, flags);
     });
   });
@@ -82,26 +86,6 @@ function forInstitutions(
   return withClient(flags, async (client) => use(await institutionsOf(client, flags)));
 }
 
-async function close(all: readonly Institution[], day: Day, flags: CloseFlags): Promise<void> {
-  const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
-  for (const { institution, closed, isNew } of await closeDay(all, closing)) {
-    const { epoch, cuts, balances, enteredTimestamp } = closed;
-    console.log(
-      flags.json
-        ? toJson({
-            ...namesOf(institution),
-            day: formatDay(day),
-            status: isNew ? 'created' : 'exists',
-            epoch,
-            cuts: cuts.map(({ unit, timestamp }) => ({ unitId: unit, timestamp })),
-            balances,
-            ok: true,
-          })
-        : `${institution.ledger.currency} ${formatDay(day)}: ${isNew ? 'closed' : 'was closed already'} at ${timeText(enteredTimestamp)}, by the cut of epoch ${epoch}`,
-    );
-  }
-}
-
 async function status(all: readonly Institution[], flags: InstitutionsFlags): Promise<void> {
   const found = new Map<Institution, Awaited<ReturnType<typeof statusOf>>>();
   await inParallel(all, LEDGERS_AT_ONCE, async (one) => void found.set(one, await statusOf(one)));
@@ -110,13 +94,21 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
     flags.json
       ? rows.map(toJson).join('\n')
       : table([
-          ['institution', 'time zone', 'open day', 'last closed', 'days that lack work'],
-          ...rows.map(({ institution, timeZone, today, lastClosed, unworkedDays }) => [
+          [
+            'institution',
+            'time zone',
+            'open day',
+            'last closed',
+            'days that lack work',
+            'days overdue',
+          ],
+          ...rows.map(({ institution, timeZone, today, lastClosed, unworkedDays, overdueDays }) => [
             institution,
             timeZone,
             today,
             lastClosed ?? 'none',
             `${unworkedDays}`,
+            `${overdueDays}`,
           ]),
         ]),
   );
@@ -133,6 +125,7 @@ async function statusOf(institution: Institution) {
     today: formatDay(open),
     lastClosed: open > firstDay ? formatDay(open - 1) : null,
     unworkedDays: open - unworked,
+    overdueDays: overdueDays(institution, open, Date.now()),
   };
 }
 

@@ -2,7 +2,11 @@ import { type Command, Option } from 'commander';
 import {
   chargeFee,
   correct,
+  type Day,
+  dayOfOpening,
+  dayOfOrder,
   draw,
+  formatDay,
   Loan,
   openLoan,
   parseDay,
@@ -141,19 +145,26 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
     const limit = parseAmount(flags.limit, institution.ledger, '--limit');
-    const { loan, isNew } = await openLoan(institution, { party, limit, ...pricing }).catch(
-      (error: unknown) => {
-        if (!(error instanceof ClientError)) throw error;
-        const hint = `repeat this command as 'evenkeel loan open ${party}'`;
-        throw new FailedError(error.message, { hint, cause: error });
-      },
-    );
+    const failed = (error: unknown): never => {
+      if (!(error instanceof ClientError)) throw error;
+      const hint = `repeat this command as 'evenkeel loan open ${party}'`;
+      throw new FailedError(error.message, { hint, cause: error });
+    };
+    const { loan, isNew } = await openLoan(institution, { party, limit, ...pricing }).catch(failed);
+    const day = formatDay(await dayOfOpening(loan).catch(failed));
     const status = isNew ? 'created' : 'exists';
     const currentAccountId = loan.account('current');
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), borrower: party, currentAccountId, status, ok: true })
-        : `borrower ${party}: ${status}, with the current account ${formatId(currentAccountId)}`,
+        ? toJson({
+            ...namesOf(institution),
+            borrower: party,
+            currentAccountId,
+            status,
+            day,
+            ok: true,
+          })
+        : `borrower ${party}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
     );
   });
 }
@@ -164,14 +175,14 @@ function bookCorrection(borrower: string, flags: CorrectFlags): Promise<void> {
     throw new MisuseError('correct takes --draw or --repay, with an amount');
   const kind = flags.draw === undefined ? 'repayment' : 'draw';
   const day = parseDay('--day', flags.day);
-  return book('correction', { borrower, amount }, flags, (loan, order) =>
+  return book('correction', { borrower, amount, day }, flags, (loan, order) =>
     correct(loan, { ...order, kind, day }),
   );
 }
 
 function book(
   what: string,
-  args: { readonly borrower: string; readonly amount: string },
+  args: { readonly borrower: string; readonly amount: string; readonly day?: Day },
   flags: OrderFlags,
   booking: Booking,
 ): Promise<void> {
@@ -180,22 +191,32 @@ function book(
     const { institution, party } = loan;
     const amount = parseAmount(args.amount, institution.ledger);
     const order = { id: orderId, amount, paysIn: flags.payIn === true };
-    const paid = await booking(loan, order).catch((error: unknown) => {
-      // A read follows the booking of some orders, so any failure of the client may come after it.
+    const failed = (error: unknown): never => {
+      // Reads follow the booking, so any failure of the client may come after it.
       if (!(error instanceof ClientError)) throw error;
       const hint = `repeat this command with --id ${formatId(orderId)}`;
       throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
-    });
+    };
+    const paid = await booking(loan, order).catch(failed);
+    const day = formatDay(args.day ?? (await dayOfOrder(loan, orderId).catch(failed)));
     if (flags.json) {
       console.log(
-        toJson({ id: orderId, ...namesOf(institution), borrower: party, amount, paid, ok: true }),
+        toJson({
+          id: orderId,
+          ...namesOf(institution),
+          borrower: party,
+          amount,
+          day,
+          paid,
+          ok: true,
+        }),
       );
       return;
     }
     const lines = Object.entries(paid ?? {}).map(
       ([debt, part]) => `${moneyText(institution, part)} of ${debt} paid`,
     );
-    const head = `${what} ${formatId(orderId)}: booked, ${moneyText(institution, amount)}`;
+    const head = `${what} ${formatId(orderId)}: booked, ${moneyText(institution, amount)}; counts for ${day}`;
     console.log([head, ...lines].join('\n  '));
   });
 }

@@ -1,4 +1,5 @@
 import { BankError, type Day, formatDay, Institution } from '../../bank/index.ts';
+import { lastMomentOf } from '../../bank/institution/calendar.ts';
 import {
   type Account,
   AccountFlag,
@@ -40,12 +41,14 @@ export async function statementOn(
   const units = isSpread(account) ? institution.units : [institution.unitOf(account.id)];
   const spans = new Map<number, Span>();
   for (const unit of units) {
-    const to = isOpen ? NEVER : await institution.diary.cutOf(day, unit);
+    const to = isOpen
+      ? (lastMomentOf(institution, day) ?? NEVER)
+      : await institution.diary.cutOf(day, unit);
     spans.set(unit, { from: (await institution.startOf(day, unit)) + 1n, to });
   }
   const from = [...spans.values()].reduce((a, b) => (b.from < a ? b.from : a), NEVER);
   const to = [...spans.values()].reduce((a, b) => (b.to > a ? b.to : a), 0n);
-  const range = isOpen ? { from } : { from, to };
+  const range = to === NEVER ? { from } : { from, to };
 
   async function* rows(): AsyncGenerator<AccountTransfer, void, undefined> {
     // A date that was missed shares its cut with the day before, and so has no transfers.

@@ -1,0 +1,144 @@
+import type { EvenkeelClient, LedgerEvent, TrialBalance } from '../../client/index.ts';
+import { debitBalance } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
+import type { ClosingBalance, Cut } from '../diary/entries.ts';
+import { lastMomentOf } from '../institution/calendar.ts';
+import { assertClusterFits, type Institution } from '../institution/institution.ts';
+
+// A trial balance seals all units, so nothing more can be booked before its cut. A day that ended
+// earlier is cut at its midnight, and its balances are those of the trial balance less what the
+// units have booked since.
+
+/** An institution is to close these dates, both included. */
+export interface Dates {
+  readonly institution: Institution;
+  readonly first: Day;
+  readonly last: Day;
+}
+
+export interface DayCut {
+  readonly day: Day;
+  readonly cuts: readonly Cut[];
+  readonly balances: readonly ClosingBalance[];
+}
+
+/** Posted debits less posted credits, by account code. */
+type Sums = Map<number, bigint>;
+
+/** `since` has what was booked after this day's cut, up to the next day's or the trial balance's. */
+interface Period extends Pick<DayCut, 'day' | 'cuts'> {
+  readonly since: Sums;
+}
+
+const UNITS_AT_ONCE = 8;
+/** The units' clearing accounts have this code. They hold what is on its way between units. */
+const CLEARING = 0;
+
+/** Seals all units once, and gives the sums of the institutions' ledgers. */
+export async function sealUnits(institutions: readonly Institution[]): Promise<TrialBalance> {
+  const { client, ledger, units } = institutions[0]!;
+  await assertClusterFits(client, units);
+  const balance = await client.trialBalance(
+    0,
+    institutions.length === 1 ? { ledger: ledger.number } : {},
+  );
+  if (balance.wrong.length > 0)
+    throw new BankError(
+      'refused',
+      `the books do not balance, so no day is closed: ${balance.wrong[0]}`,
+    );
+  if (balance.cuts.length < units.length)
+    throw new BankError(
+      'release_too_old',
+      'a server is too old to keep business days; upgrade all of them first',
+    );
+  return balance;
+}
+
+/** Gives the cut of each date, in the order of `all`. `tell` hears how many events were read. */
+export async function cutsOfDates(
+  all: readonly Dates[],
+  balance: TrialBalance,
+  tell: (events: number) => void = () => {},
+): Promise<DayCut[][]> {
+  const sums = all.map(({ institution }) => sumsOf(institution, balance));
+  const periods = all.map((dates) => periodsOf(dates, balance.cuts));
+  const byLedger = new Map(
+    all.map(({ institution }, i) => [institution.ledger.number, periods[i]!]),
+  );
+  // Where nothing was ever posted there is nothing to take back, however long ago the dates ended.
+  for (const { ledger, codes } of balance.ledgers)
+    if (codes.every(({ debitsPosted }) => debitsPosted === 0n)) byLedger.delete(ledger);
+  let events = 0;
+  await inParallel([...balance.cuts.entries()], UNITS_AT_ONCE, async ([i, cut]) => {
+    const starts = [...byLedger.values()].map(([first]) => first!.cuts[i]!.timestamp);
+    const after = starts.reduce(earlier, cut.timestamp);
+    for await (const batch of eventsUpTo(all[0]!.institution.client, after, cut)) {
+      for (const event of batch) addEvent(byLedger, i, event);
+      events += batch.length;
+      tell(events);
+    }
+  });
+  return periods.map((ofOne, i) => rolledBack(sums[i]!, ofOne));
+}
+
+function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {
+  const codes = ledgers.find((one) => one.ledger === ledger.number)?.codes;
+  if (codes !== undefined) return new Map(codes.map((one) => [one.code, debitBalance(one)]));
+  throw new BankError(
+    'refused',
+    `the trial balance lacks ${ledger.currency}; take a caller who is reader and writer of that whole ledger`,
+  );
+}
+
+function periodsOf({ institution, first, last }: Dates, sealed: readonly Cut[]): Period[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => {
+    const end = lastMomentOf(institution, first + i);
+    const cuts = sealed.map(({ unit, timestamp }) => ({
+      unit,
+      timestamp: earlier(timestamp, end ?? timestamp),
+    }));
+    return { day: first + i, cuts, since: new Map() };
+  });
+}
+
+async function* eventsUpTo(
+  client: EvenkeelClient,
+  after: bigint,
+  { unit, timestamp }: Cut,
+): AsyncGenerator<readonly LedgerEvent[]> {
+  if (after >= timestamp) return;
+  for await (const { events, isCaughtUp } of client.watchBatches({ unit, after })) {
+    const within = events.filter((event) => event.timestamp <= timestamp);
+    yield within;
+    if (isCaughtUp || within.length < events.length) return;
+  }
+}
+
+/** `i` is the place of the event's unit among the cuts. An event has only that unit's accounts. */
+function addEvent(byLedger: ReadonlyMap<number, Period[]>, i: number, event: LedgerEvent): void {
+  if (event.kind !== 'transfer' && event.kind !== 'posted') return;
+  const { ledger, amount } = event.transfer;
+  const period = byLedger.get(ledger)?.findLast(({ cuts }) => cuts[i]!.timestamp < event.timestamp);
+  if (period === undefined) return;
+  add(period.since, event.debitAccount?.code ?? CLEARING, amount);
+  add(period.since, event.creditAccount?.code ?? CLEARING, -amount);
+}
+
+function rolledBack(sums: Sums, periods: readonly Period[]): DayCut[] {
+  const days = periods.toReversed().map(({ day, cuts, since }) => {
+    for (const [code, amount] of since) add(sums, code, -amount);
+    return { day, cuts, balances: [...sums].map(([code, balance]) => ({ code, balance })) };
+  });
+  return days.reverse();
+}
+
+function add(sums: Sums, code: number, amount: bigint): void {
+  sums.set(code, (sums.get(code) ?? 0n) + amount);
+}
+
+function earlier(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
+}

@@ -1,0 +1,55 @@
+import {
+  type Closed,
+  closeDay,
+  closeEndedDays,
+  type Day,
+  formatDay,
+  type Institution,
+} from '../../bank/index.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { exitWith } from '../exit-with.ts';
+import { type InstitutionsFlags, namesOf } from './institutions.ts';
+
+/** Closes the day, or without one every date that has ended, and prints a line for each institution. */
+export async function closeDays(
+  all: readonly Institution[],
+  day: Day | undefined,
+  flags: InstitutionsFlags & { readonly withMissed?: true },
+): Promise<void> {
+  const json = flags.json === true;
+  const progress = new Progress({ plain: true });
+  const tell = (events: number) => progress.update(`closing: ${events} events since midnight`);
+  if (day !== undefined) {
+    const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
+    for (const closed of await closeDay(all, closing, tell)) console.log(lineOf(closed, json));
+    return;
+  }
+  const { closed, refusals } = await closeEndedDays(all, Date.now(), tell);
+  const byInstitution = new Map(closed.map((one) => [one.institution, one]));
+  for (const institution of all) {
+    const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];
+    const name = institution.ledger.currency;
+    if (done !== undefined) console.log(lineOf(done, json));
+    else if (refusal !== undefined) exitWith(refusal, json);
+    else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
+    else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
+  }
+}
+
+function lineOf({ institution, closed, isNew }: Closed, json: boolean): string {
+  const { epoch, cuts, balances, enteredTimestamp } = closed;
+  const day = formatDay(closed.day);
+  if (json)
+    return toJson({
+      ...namesOf(institution),
+      day,
+      status: isNew ? 'created' : 'exists',
+      epoch,
+      cuts: cuts.map(({ unit, timestamp }) => ({ unitId: unit, timestamp })),
+      balances,
+      ok: true,
+    });
+  const end = cuts.reduce((last, { timestamp }) => (timestamp > last ? timestamp : last), 0n);
+  return `${institution.ledger.currency} ${day}: ${isNew ? 'closed' : 'was closed already'} at ${timeText(enteredTimestamp)}, with all that was booked up to ${timeText(end)}`;
+}
