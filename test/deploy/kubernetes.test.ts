@@ -104,6 +104,16 @@ describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot)
     await add('joining', 'zone-b');
     await expect.poll(() => nodeOf('joining-0'), POLL).toMatch(/^b/);
   });
+
+  test('admits the job that closes days as restricted, outside the budget', async () => {
+    await kubectl(
+      `apply --validate=strict --warnings-as-errors --kustomize=${MANIFESTS}/day-close`,
+    );
+    await kubectl('create job now --from=cronjob/evenkeel-day-close');
+    const labels = () =>
+      kubectl('get pods -l job-name=now -o jsonpath={.items[*].metadata.labels}');
+    await expect.poll(labels, POLL).toContain('"app.kubernetes.io/component":"day-close"');
+  });
 });
 
 const field = (object: string, path: string) => kubectl(`get ${object} -o jsonpath={${path}}`);

@@ -1,5 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -185,14 +192,15 @@ async function replaceThirdDisk(
   expect(await journal(first!)).not.toContain('"level":"error"');
 }
 
-test('systemd finds no fault in the unit', ({ skip }) => {
+test('systemd finds no fault in the units', ({ skip }) => {
+  const folder = dirname(fileURLToPath(SYSTEMD_UNIT));
   const { error, status, stdout, stderr } = spawnSync(
     'systemd-analyze',
-    ['verify', fileURLToPath(SYSTEMD_UNIT)],
+    ['verify', ...readdirSync(folder).map((name) => join(folder, name))],
     { encoding: 'utf8' },
   );
   skip(error !== undefined, 'the command systemd-analyze is missing');
   // A setting that systemd doesn't know is only a warning, beside those about the machine's own units.
-  expect(stdout + stderr).not.toContain('evenkeel.service');
+  expect(stdout + stderr).not.toMatch(/evenkeel[\w-]*\.(service|timer)/);
   expect(status).toBe(0);
 });
