@@ -2140,7 +2140,8 @@ export const Cluster: GenService<{
    * Sums over all accounts of all units at one consistent cut: what one unit shows as received, the other shows as sent.
    * UNAVAILABLE if any unit does not answer: there is no part of a trial balance. INVALID_ARGUMENT: there is no such epoch
    * yet; NOT_FOUND (`epoch_gone`): it is no longer kept. FAILED_PRECONDITION (`release_too_old`) until all servers run a
-   * release that can take one.
+   * release that can take one. Operators and auditors get all ledgers. Other callers get the ledgers in which they are
+   * reader and writer of all codes, and one new epoch a second from each server (else RESOURCE_EXHAUSTED).
    *
    * @generated from rpc evenkeel.v1.Cluster.GetTrialBalance
    */

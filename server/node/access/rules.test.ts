@@ -40,7 +40,7 @@ const TABLE = `
   Cluster/SetKeepers           .      .     .      .      x        .       .             .
   Cluster/Survive              .      .     .      .      x        .       .             .
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .
-  Cluster/GetTrialBalance      .      .     .      .      x        x       .             .
+  Cluster/GetTrialBalance      .      .     .      x      x        x       .             .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x
   Audit/GetAuditKeys           .      .     .      .      .        x       x             x
   Audit/Seal                   .      .     .      .      .        x       .             .

@@ -53,7 +53,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     setKeepers: ['operator'],
     survive: ['operator'],
     listOpenCrossings: ['operator'],
-    getTrialBalance: ['operator', 'auditor'],
+    getTrialBalance: ['operator', 'auditor', 'writer'],
   }),
   ...rows(Audit, {
     getCheckpoint: ['auditor', 'server'],

@@ -2,15 +2,13 @@ import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { TrialBalanceDone } from '../../core/gateway/api.ts';
 import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
 import { asyncHandlers, methodHandler } from './method-handler.ts';
 import { openCrossingsPage } from './open-crossings.ts';
 import type { ServiceDeps } from './register.ts';
-import { trialBalanceMessage } from './trial-balance.ts';
-import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
+import { trialBalanceHandler } from './trial-balance.ts';
 
 export function clusterHandlers(deps: ServiceDeps) {
   const { gateway, ledgers, access, topology, onDefect } = deps;
@@ -58,16 +56,7 @@ export function clusterHandlers(deps: ServiceDeps) {
         );
       },
     ),
-    GetTrialBalance: methodHandler(method.getTrialBalance, onDefect, (request, reply) => {
-      const { epoch, limit, pageToken, ledger } = request;
-      const query = trialBalanceQuery(epoch, limit, pageToken, ledger);
-      const done: TrialBalanceDone = (error, whole) =>
-        reply(error, () => {
-          const { balance, nextPageToken } = trialBalancePage(whole!, query);
-          return { ...trialBalanceMessage(balance), nextPageToken };
-        });
-      return gateway.trialBalance(query.epoch, done, ledger);
-    }),
+    GetTrialBalance: trialBalanceHandler(deps),
     AddServer: change(method.addServer, ({ server, certName }) => {
       const { id = 0, zone = '', address = '', peerAddress = '' } = server ?? {};
       // Only this server's view has all addresses: the registry lacks those of the first servers.

@@ -1,7 +1,86 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { handleUnaryCall } from '@grpc/grpc-js';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
-import type { GetTrialBalanceResponseSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import {
+  Cluster,
+  type GetTrialBalanceResponseSchema,
+} from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { ALL_LEDGERS } from '../../core/access/grant.ts';
+import type { Rights } from '../../core/access/rights.ts';
 import { bytesOf } from '../../core/codec/values.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { TrialBalanceDone } from '../../core/gateway/api.ts';
+import { refusal } from '../access/refusals.ts';
+import { methodHandler } from './method-handler.ts';
+import type { ServiceDeps } from './register.ts';
+import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
+
+/**
+ * Each new trial balance seals all units and drops their oldest epoch, which others may be reading.
+ * So a caller that is neither operator nor auditor gets one at most this often from a server.
+ */
+const NEW_EPOCH_MS = 1_000;
+
+/** Operators and auditors see all ledgers. Others see those that they may read and write whole. */
+export function trialBalanceHandler({
+  gateway,
+  onDefect,
+}: ServiceDeps): handleUnaryCall<Buffer, Buffer> {
+  /** Only names with a grant come in here. */
+  const sealedMs = new Map<string, number>();
+  const takeTurn = (name: string) => {
+    const nowMs = performance.now();
+    if (nowMs - (sealedMs.get(name) ?? -NEW_EPOCH_MS) < NEW_EPOCH_MS) {
+      const text = `overloaded: ${name} may take one new trial balance a second; try again`;
+      throw new EvenkeelError('overloaded', text, { nothingDone: true });
+    }
+    sealedMs.set(name, nowMs);
+  };
+  return methodHandler(Cluster.method.getTrialBalance, onDefect, (request, reply, caller) => {
+    const { epoch, limit, pageToken, ledger } = request;
+    const query = trialBalanceQuery(epoch, limit, pageToken, ledger);
+    const rights = caller.rights();
+    const seesAll = rights.roles.has('operator') || rights.roles.has('auditor');
+    if (!seesAll) {
+      const asked = ledger === 0 ? rights.grants.map((grant) => grant.ledger) : [ledger];
+      if (!asked.some((one) => keeps(rights, one))) throw denied(caller.name, ledger);
+      if (query.epoch === 0) takeTurn(caller.name);
+    }
+    const done: TrialBalanceDone = (error, whole) =>
+      reply(error, () => {
+        const shown = seesAll ? whole! : keptBy(rights, whole!);
+        const { balance, nextPageToken } = trialBalancePage(shown, query);
+        return { ...trialBalanceMessage(balance), nextPageToken };
+      });
+    return gateway.trialBalance(query.epoch, done, ledger);
+  });
+}
+
+/** True for a reader and writer of all codes of the ledger. */
+function keeps({ grants }: Rights, ledger: number): boolean {
+  const whole = grants.filter(
+    (grant) => grant.codes.length === 0 && [ledger, ALL_LEDGERS].includes(grant.ledger),
+  );
+  return ['reader', 'writer'].every((role) => whole.some((grant) => grant.role === role));
+}
+
+function keptBy(rights: Rights, balance: TrialBalance): TrialBalance {
+  return {
+    ...balance,
+    ledgers: balance.ledgers.filter(({ ledger }) => keeps(rights, ledger)),
+    // These lines have amounts of any ledger.
+    wrong:
+      balance.wrong.length === 0 ? [] : ["an operator's trial balance tells what does not add up"],
+  };
+}
+
+function denied(name: string, ledger: number): EvenkeelError {
+  const which = ledger === 0 ? 'a ledger' : `ledger ${ledger}`;
+  return refusal(
+    'permission_denied',
+    `${name} may not take a trial balance: ask an administrator for the roles reader and writer in all codes of ${which}, or for operator or auditor`,
+  );
+}
 
 export function trialBalanceMessage({
   epoch,
