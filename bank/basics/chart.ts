@@ -61,6 +61,11 @@ export const TransferCode = {
 
 /** This keeps the bank's ids apart from the small numbers that people give their own accounts. */
 const MARK = 0xba4bn;
+/**
+ * A writer of another ledger can take the usual ids. The accounts then get spare ones with this mark,
+ * which have 32 bits that it can't guess in place of the ledger.
+ */
+const SPARE_MARK = 0xba4cn;
 
 function lowHalf(ledger: number, code: number): bigint {
   return (BigInt(ledger) << 32n) | (MARK << 16n) | BigInt(code);
@@ -72,6 +77,28 @@ export function ownAccountId(ledger: number, code: number): bigint {
 
 export function borrowerAccountId(ledger: number, party: bigint, code: number): bigint {
   return (party << 64n) | lowHalf(ledger, code);
+}
+
+export function spareAccountId(usualId: bigint, key: number): bigint {
+  const lowest = (BigInt(key) << 32n) | (SPARE_MARK << 16n) | BigInt.asUintN(16, usualId);
+  return ((usualId >> 64n) << 64n) | lowest;
+}
+
+/** True if an account of this ledger with this id is the bank's account with this code. */
+export function hasBankId(id: bigint, ledger: number, code: number): boolean {
+  return (
+    BigInt.asUintN(64, id) === lowHalf(ledger, code) ||
+    BigInt.asUintN(32, id) === ((SPARE_MARK << 16n) | BigInt(code))
+  );
+}
+
+export function hasOwnId(id: bigint, ledger: number, code: number): boolean {
+  return id === spreadAccountId(BigInt.asUintN(64, id)) && hasBankId(id, ledger, code);
+}
+
+/** A borrower's accounts differ only in the code at the end of their ids, and so do the institution's. */
+export function siblingId(id: bigint, code: number): bigint {
+  return ((id >> 16n) << 16n) | BigInt(code);
 }
 
 /** Posted debits count as positive, so this is what a borrower owes on an account. */

@@ -1,7 +1,38 @@
 import { hash } from 'node:crypto';
-import { chain, type EvenkeelClient, isChainDone, type NewTransfer } from '../../client/index.ts';
+import {
+  AccountFlag,
+  chain,
+  type EvenkeelClient,
+  isChainDone,
+  type NewTransfer,
+  type TransferResult,
+} from '../../client/index.ts';
 import { DAY_MS, type Day } from './dates.ts';
-import { refused } from './error.ts';
+import { BankError, refused } from './error.ts';
+
+// What may be booked once only gets an id that follows from its name, so the ledger books it once,
+// whoever tries. Ids are shared by all ledgers, and a writer of another one can compute these too.
+// Where it has taken them, everybody goes on to ids that also follow from the institution's secret.
+// An id that is taken or burnt stays so, hence all runners end at the same one.
+
+export interface Books {
+  readonly client: EvenkeelClient;
+  /** Only readers of the institution's ledger know this. It is null before the ledger has one. */
+  readonly secret: bigint | null;
+}
+
+export interface Once {
+  readonly day: Day;
+  readonly name: string;
+  /** The transfer is in this account's statement, whoever has booked it. */
+  readonly account: bigint;
+}
+
+/** Says who has booked a thing: this call, or another one with the same or with other content. */
+export type Booked = 'created' | 'exists' | 'differs';
+
+/** So many ids are tried without the secret, and as many with it. */
+export const ATTEMPTS_MAX = 64;
 
 /**
  * The id has 48 bits of the day's milliseconds, so that it sorts among the ids of its time, and then
@@ -16,30 +47,65 @@ export function isDerivedFrom(id: bigint, day: Day): boolean {
   return id >> 80n === BigInt(day * DAY_MS);
 }
 
-/** Says who has booked a thing: this call, or another one with the same or with other content. */
-export type Booked = 'created' | 'exists' | 'differs';
-
-/**
- * Books a chain that may be booked once only, whoever tries and however often. Its first id follows
- * from `day` and `name`; the others must be new ones. A refusal for a passing reason burns an id for
- * everybody, so all go on to the same next one.
- */
+/** Books a chain once only. Its first id is derived; the others must be new ones. */
 export async function bookOnce(
-  client: EvenkeelClient,
-  { day, name }: { readonly day: Day; readonly name: string },
+  books: Books,
+  once: Once,
   first: Omit<NewTransfer, 'id'>,
   others: readonly NewTransfer[] = [],
 ): Promise<Booked> {
-  // Each refusal burns one id and ends its call, so there is always a next one that is free.
-  for (let attempt = 0; ; attempt += 1) {
-    const head = { ...first, id: derivedId(day, name, attempt) };
-    const results =
-      others.length === 0
-        ? [await client.transfer(head)]
-        : await client.createTransfers(chain([head, ...others]));
-    const { status } = results[0]!;
-    if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
-    if (status.startsWith('exists_with_different_')) return 'differs';
-    if (status !== 'id_already_failed') throw refused(name, results);
+  const results = await sendOnce(books, once, [{ ...first, id: 0n }, ...others], 0);
+  const { status } = results[0]!;
+  if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
+  if (status.startsWith('exists_with_different_')) return 'differs';
+  throw refused(once.name, results);
+}
+
+/** Sends a chain whose member `at` gets the first derived id that is neither burnt nor a stranger's. */
+export async function sendOnce(
+  { client, secret }: Books,
+  { day, name, account }: Once,
+  transfers: readonly NewTransfer[],
+  at: number,
+): Promise<readonly TransferResult[]> {
+  const member = transfers[at]!;
+  for (const source of secret === null ? [name] : [name, `${secret}/${name}`]) {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+      const id = derivedId(day, source, attempt);
+      const results =
+        transfers.length === 1
+          ? [await client.transfer({ ...member, id })]
+          : await client.createTransfers(chain(transfers.with(at, { ...member, id })));
+      const { status } = results[at]!;
+      if (status === 'id_already_failed') {
+        if (attempt === 0) await assertOpen(client, name, member);
+      } else if (!status.startsWith('exists_with_') || (await hasRow(client, account, id))) {
+        return results;
+      } else break;
+    }
   }
+  throw new BankError(
+    'ids_taken',
+    `all ids for ${name} are taken; find the writer of this ledger that has used them`,
+  );
+}
+
+/** Each try on a closed account would burn one more id, until none is left for when it opens again. */
+async function assertOpen(
+  client: EvenkeelClient,
+  name: string,
+  { debitAccountId, creditAccountId }: NewTransfer,
+): Promise<void> {
+  const accounts = await client.lookupAccounts([debitAccountId, creditAccountId]);
+  const closed = accounts.find(({ flags }) => (flags & AccountFlag.closed) !== 0);
+  if (closed === undefined) return;
+  const side = closed.id === debitAccountId ? 'debit' : 'credit';
+  throw refused(name, [{ status: `${side}_account_already_closed` }]);
+}
+
+/** A look-up would not do: it gives one transfer with the id, which may be another unit's. */
+async function hasRow(client: EvenkeelClient, account: bigint, id: bigint): Promise<boolean> {
+  for await (const row of client.statement(account, { reversed: true }))
+    if (row.id === id) return true;
+  return false;
 }

@@ -15,6 +15,7 @@ export type BankErrorCode =
   | 'over_limit'
   | 'insufficient_funds'
   | 'id_used'
+  | 'ids_taken'
   | 'release_too_old'
   | 'nothing_measured'
   | 'refused';

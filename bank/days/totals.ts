@@ -1,5 +1,5 @@
 import { formatAmount, type Transfer } from '../../client/index.ts';
-import { BorrowerCode, borrowerAccountId, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, hasBankId, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
@@ -57,10 +57,9 @@ export class DayInterest {
       const isOfDay =
         row.bookedTimestamp > (await institution.startOf(day, unit)) &&
         row.bookedTimestamp <= (await diary.cutOf(day, unit));
-      const party = accountId >> 64n;
-      const principal = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal);
-      if (!isOfDay || accountId !== principal) continue;
-      const loan = await Loan.load(institution, party);
+      if (!isOfDay || !hasBankId(accountId, institution.ledger.number, BorrowerCode.principal))
+        continue;
+      const loan = await Loan.load(institution, accountId >> 64n);
       const { contract } = loan;
       const { amount, countsFrom } = movementOf(loan, row, day);
       const parts = amount * costOfDays(this.#terms, contract, countsFrom, day - 1);
@@ -126,8 +125,12 @@ async function bookTotal(
   const accounts = [institution.own('accrued'), institution.own('interestIncome')];
   if (amount < 0n) accounts.reverse();
   const booked = await bookOnce(
-    institution.client,
-    { day, name: `the total of product ${product} of ledger ${ledger}` },
+    institution,
+    {
+      day,
+      name: `the total of product ${product} of ledger ${ledger}`,
+      account: institution.own('interestIncome'),
+    },
     {
       debitAccountId: accounts[0]!,
       creditAccountId: accounts[1]!,

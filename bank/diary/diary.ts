@@ -1,7 +1,7 @@
 import type { EvenkeelClient, Transfer } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { type Booked, bookOnce } from '../basics/derived-id.ts';
+import { type Booked, type Books, bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import {
   balancesOf,
@@ -26,41 +26,48 @@ export interface ClosedDay {
   readonly enteredTimestamp: bigint;
 }
 
+/** Gives a page's entries in the order of booking. */
+export async function readPage(
+  client: EvenkeelClient,
+  ledger: number,
+  page: Day,
+): Promise<Transfer[]> {
+  const query = { ledger, userData64: pageKey(ledger, page) };
+  const found = await Array.fromAsync(client.queryTransfers(query));
+  // Any transfer may have such user data by chance.
+  return found.filter(({ debitAccountId }) => hasOwnId(debitAccountId, ledger, OwnCode.diary));
+}
+
 /** Reads and writes what an institution keeps beside money. */
 export class Diary {
-  readonly #client: EvenkeelClient;
+  readonly accountId: bigint;
+  readonly #books: Books;
   readonly #ledger: number;
   /** A closed day never changes, so each is read once. */
   readonly #closed = new Map<Day, Promise<ClosedDay>>();
 
-  constructor(client: EvenkeelClient, ledger: number) {
-    this.#client = client;
+  constructor(books: Books, ledger: number, accountId: bigint) {
+    this.accountId = accountId;
+    this.#books = books;
     this.#ledger = ledger;
   }
 
   /** Enters all of these or none, and only once for a `day` and `name`. */
   enter(day: Day, name: string, entries: readonly Entry[]): Promise<Booked> {
-    const [first, ...others] = entries.map((entry) => transferOf(this.#ledger, entry));
-    return bookOnce(
-      this.#client,
-      { day, name: `${name} of ledger ${this.#ledger}` },
-      first!,
-      others,
-    );
+    const { accountId: account } = this;
+    const [first, ...others] = entries.map((entry) => transferOf(this.#ledger, account, entry));
+    const once = { day, name: `${name} of ledger ${this.#ledger}`, account };
+    return bookOnce(this.#books, once, first!, others);
   }
 
-  /** Gives a page's entries in the order of booking. */
-  async page(page: Day): Promise<Transfer[]> {
-    const query = { ledger: this.#ledger, userData64: pageKey(this.#ledger, page) };
-    const found = await Array.fromAsync(this.#client.queryTransfers(query));
-    // Any transfer may have such user data by chance.
-    return found.filter(({ debitAccountId }) => debitAccountId === this.#accountId);
+  page(page: Day): Promise<Transfer[]> {
+    return readPage(this.#books.client, this.#ledger, page);
   }
 
   /** Gives the day of the newest entry with this code, or null if there is none. */
   async newest(code: typeof TransferCode.closed | typeof TransferCode.worked): Promise<Day | null> {
     const query = { code, side: 'debits', reversed: true, limit: 1 } as const;
-    const [entry] = await Array.fromAsync(this.#client.statement(this.#accountId, query));
+    const [entry] = await Array.fromAsync(this.#books.client.statement(this.accountId, query));
     return entry?.userData32 ?? null;
   }
 
@@ -88,10 +95,6 @@ export class Diary {
       else low = middle + 1;
     }
     return low;
-  }
-
-  get #accountId(): bigint {
-    return ownAccountId(this.#ledger, OwnCode.diary);
   }
 
   async #read(day: Day): Promise<ClosedDay> {

@@ -1,5 +1,5 @@
 import { id, type NewTransfer, type Transfer } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, ROUNDINGS, type Terms } from '../interest/terms.ts';
@@ -40,12 +40,12 @@ export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);
 }
 
-export function transferOf(ledger: number, { page, ...entry }: Entry): NewTransfer {
+export function transferOf(ledger: number, diary: bigint, { page, ...entry }: Entry): NewTransfer {
   return {
     ...entry,
     id: id(),
-    debitAccountId: ownAccountId(ledger, OwnCode.diary),
-    creditAccountId: ownAccountId(ledger, OwnCode.diaryContra),
+    debitAccountId: diary,
+    creditAccountId: siblingId(diary, OwnCode.diaryContra),
     amount: 0n,
     ledger,
     userData64: pageKey(ledger, page),

@@ -6,10 +6,10 @@ import {
   type Transfer,
   unitOfAccount,
 } from '../../client/index.ts';
-import { OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { Diary } from '../diary/diary.ts';
+import { Diary, readPage } from '../diary/diary.ts';
 import { openingEntry, SET_UP_PAGE } from '../diary/entries.ts';
 import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
 import type { Terms } from '../interest/terms.ts';
@@ -27,6 +27,8 @@ export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
   readonly diary: Diary;
+  /** This is the random id of an entry of the opening, which only readers of the ledger see. */
+  readonly secret: bigint;
   readonly #units: Topology['units'];
   readonly #openedMs: number;
   #setUp: SetUp;
@@ -40,7 +42,7 @@ export class Institution {
     ledger: Ledger,
     units: Topology['units'],
   ): Promise<Institution | null> {
-    const page = await new Diary(client, ledger.number).page(SET_UP_PAGE);
+    const page = await readPage(client, ledger.number, SET_UP_PAGE);
     return page.length === 0 ? null : new Institution(client, ledger, units, page);
   }
 
@@ -61,7 +63,8 @@ export class Institution {
   ) {
     this.client = client;
     this.ledger = ledger;
-    this.diary = new Diary(client, ledger.number);
+    this.secret = setUp.find(({ code }) => code === TransferCode.timeZone)!.id;
+    this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId);
     this.#units = units;
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
     this.#setUp = setUpOf(setUp);
@@ -95,7 +98,7 @@ export class Institution {
   }
 
   own(account: keyof typeof OwnCode): bigint {
-    return ownAccountId(this.ledger.number, OwnCode[account]);
+    return siblingId(this.diary.accountId, OwnCode[account]);
   }
 
   async today(): Promise<Day> {

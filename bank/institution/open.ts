@@ -1,13 +1,12 @@
-import { AccountFlag, chain, type EvenkeelClient, isChainDone } from '../../client/index.ts';
-import { OwnCode, ownAccountId } from '../basics/chart.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
 import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
-import { BankError, refused } from '../basics/error.ts';
-import { Diary } from '../diary/diary.ts';
+import { BankError } from '../basics/error.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
 import type { SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
+import { enterOpening } from './own-accounts.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -31,7 +30,7 @@ const TRIES_MAX = 64;
  * no closed day rests on. The same charter again changes nothing, and completes a call that broke off.
  */
 export async function openInstitution(client: EvenkeelClient, charter: Charter): Promise<Opened> {
-  const { ledger, firstDay, timeZone } = charter;
+  const { ledger, timeZone } = charter;
   const { units } = await client.topology();
   await assertClusterFits(
     client,
@@ -51,24 +50,11 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
   if (institution === null) {
-    await createOwnAccounts(client, ledger.number);
-    const opening = [openingEntry(firstDay, false), ...timeZoneEntries(timeZone)];
-    isNew = (await new Diary(client, ledger.number).enter(0, 'the opening', opening)) === 'created';
+    isNew = await enterOpening(client, charter, units);
     institution = (await Institution.find(client, ledger, units))!;
   }
   const corrected = await correctOpening(institution, charter);
   return { institution, isNew, corrected, ...(await addTerms(institution, charter.terms)) };
-}
-
-async function createOwnAccounts(client: EvenkeelClient, ledger: number): Promise<void> {
-  const accounts = Object.values(OwnCode).map((code) => ({
-    id: ownAccountId(ledger, code),
-    ledger,
-    code,
-    flags: AccountFlag.spread,
-  }));
-  const results = await client.createAccounts(chain(accounts));
-  if (!isChainDone(results)) throw refused("the institution's own accounts", results);
 }
 
 async function correctOpening(

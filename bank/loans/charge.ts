@@ -42,9 +42,13 @@ export async function chargeThrough(
       amount < 0n ? 0n : amount,
     );
     const refund = amount < 0n ? refundOf(loan, -amount) : [];
-    const once = { day: first, name: `the charge of account ${loan.account('principal')}` };
+    const once = {
+      day: first,
+      name: `the charge of account ${loan.account('principal')}`,
+      account: loan.account('interestDue'),
+    };
     const booked = await bookOnce(
-      institution.client,
+      institution,
       once,
       { ...charge, ...userDataOf(first, next) },
       refund,

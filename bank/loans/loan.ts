@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import {
   type Account,
   AccountFlag,
@@ -9,7 +10,15 @@ import {
   type NewTransfer,
   TransferFlag,
 } from '../../client/index.ts';
-import { BorrowerCode, borrowerAccountId, debitBalance, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  borrowerAccountId,
+  debitBalance,
+  hasBankId,
+  siblingId,
+  spareAccountId,
+  TransferCode,
+} from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { GUARD_PRODUCT } from '../diary/entries.ts';
@@ -48,37 +57,53 @@ export function needsGuard({ margin, dueDate }: Pricing): boolean {
   return margin < 0 || dueDate > 28;
 }
 
+/** Gives the usual id of a borrower's principal, and the spare one. One borrower's tells no other's. */
+export function principalIdsOf({ ledger, secret }: Institution, party: bigint): [bigint, bigint] {
+  const usual = borrowerAccountId(ledger.number, party, BorrowerCode.principal);
+  const key = hash(
+    'sha256',
+    `${secret}/the accounts of borrower ${party}`,
+    'buffer',
+  ).readUInt32BE();
+  return [usual, spareAccountId(usual, key)];
+}
+
 /** A borrower's credit with one institution. A party has at most one there. */
 export class Loan {
   readonly institution: Institution;
   readonly party: bigint;
+  readonly #principalId: bigint;
   readonly #stored: Contract;
   readonly #isOnFormerFirstDay: boolean;
 
   static async load(institution: Institution, party: bigint): Promise<Loan> {
-    const accountId = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal);
-    const [account] = await institution.client.lookupAccounts([accountId]);
-    const loan = account && Loan.of(institution, account);
-    if (loan) return loan;
+    const loan = await Loan.find(institution, party);
+    if (loan !== null) return loan;
     throw new BankError(
       'loan_unknown',
       `borrower: ${formatId(party)} has no loan with ${institution.ledger.currency}; 'evenkeel loan open' makes one`,
     );
   }
 
+  static async find(institution: Institution, party: bigint): Promise<Loan | null> {
+    const accounts = await institution.client.lookupAccounts(principalIdsOf(institution, party));
+    return accounts.map((account) => Loan.of(institution, account)).find(Boolean) ?? null;
+  }
+
   /** Gives null for an account that is not the principal of a loan. */
   static of(institution: Institution, account: Account): Loan | null {
-    const party = account.id >> 64n;
-    if (account.id !== borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal))
-      return null;
-    const { userData32, userData64, userData128 } = account;
+    const { number: ledger } = institution.ledger;
+    const isPrincipal = account.ledger === ledger && account.code === BorrowerCode.principal;
+    if (!isPrincipal || !hasBankId(account.id, ledger, account.code)) return null;
+    const { id: principalId, userData32, userData64, userData128 } = account;
     const contract = {
       product: userData32 === GUARD_PRODUCT ? Number(userData64 >> 32n) : userData32,
       margin: Number(BigInt.asIntN(32, userData64)),
       firstDay: Number(BigInt.asUintN(32, userData128)),
       dueDate: Number(BigInt.asUintN(8, userData128 >> 32n)),
     };
-    return new Loan(institution, party, contract, (userData128 & ON_FORMER_FIRST_DAY) !== 0n);
+    const isOnFormerFirstDay = (userData128 & ON_FORMER_FIRST_DAY) !== 0n;
+    return new Loan(institution, principalId >> 64n, contract, principalId, isOnFormerFirstDay);
   }
 
   static userDataOf(contract: Contract, isOnFormerFirstDay = false) {
@@ -98,11 +123,13 @@ export class Loan {
     institution: Institution,
     party: bigint,
     contract: Contract,
+    principalId = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal),
     isOnFormerFirstDay = institution.formerFirstDays.includes(contract.firstDay) &&
       institution.hasClosed(contract.firstDay - 1),
   ) {
     this.institution = institution;
     this.party = party;
+    this.#principalId = principalId;
     this.#stored = contract;
     this.#isOnFormerFirstDay = isOnFormerFirstDay;
   }
@@ -124,7 +151,7 @@ export class Loan {
   }
 
   account(name: keyof typeof BorrowerCode): bigint {
-    return borrowerAccountId(this.institution.ledger.number, this.party, BorrowerCode[name]);
+    return siblingId(this.#principalId, BorrowerCode[name]);
   }
 
   get unit(): number {

@@ -1,13 +1,14 @@
-import { chain, formatId, isChainDone, type NewAccount } from '../../client/index.ts';
+import { formatId, type NewAccount } from '../../client/index.ts';
 import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
-import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { BankError } from '../basics/error.ts';
 import { guardEntry } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
-import { assertAmount, Loan, needsGuard } from './loan.ts';
+import { assertAmount, type Contract, Loan, needsGuard, principalIdsOf } from './loan.ts';
 
 export interface NewLoan extends Pricing {
   readonly party: bigint;
@@ -34,11 +35,10 @@ export async function openLoan(
       `product: ${product} has no terms on ${formatDay(present.today)}; add some with 'evenkeel bank open'`,
     );
   if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
-  const loan = await createAccounts(
-    new Loan(institution, party, { product, margin, dueDate, firstDay: present.today }),
-  );
+  const contract = { product, margin, dueDate, firstDay: present.today };
+  const loan = await createAccounts(institution, party, contract);
   const { once, granting } = grantOf(loan, limit);
-  const booked = await bookOnce(institution.client, once, granting);
+  const booked = await bookOnce(institution, once, granting);
   if (booked === 'differs') throw differs(party, 'limit');
   return { loan, isNew: booked === 'created' };
 }
@@ -67,6 +67,7 @@ export function grantOf(loan: Loan, limit: bigint) {
   const once = {
     day: loan.openedOn,
     name: `the limit of account ${loan.account('undrawn')}`,
+    account: loan.account('undrawn'),
   };
   return { once, granting };
 }
@@ -82,18 +83,28 @@ function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
 }
 
 /** Gives the loan as the books have it, which may be from an earlier day. */
-async function createAccounts(loan: Loan): Promise<Loan> {
-  const { institution, party, contract } = loan;
-  const results = await institution.client.createAccounts(chain(accountsOf(loan)));
-  if (isChainDone(results)) return loan;
-  if (!reasonOf(results).startsWith('exists_with_different_user_data'))
-    throw refused("the borrower's accounts", results);
-  const known = await Loan.load(institution, party);
-  const field = (['product', 'margin', 'dueDate'] as const).find(
-    (one) => known.contract[one] !== contract[one],
+async function createAccounts(
+  institution: Institution,
+  party: bigint,
+  contract: Contract,
+): Promise<Loan> {
+  for (const [i, principalId] of principalIdsOf(institution, party).entries()) {
+    const loan = new Loan(institution, party, contract, principalId);
+    const [what, isSpare] = ["the borrower's accounts", i > 0];
+    if (await createUnlessTaken(institution.client, what, accountsOf(loan), { isSpare }))
+      return loan;
+    const known = await Loan.find(institution, party);
+    if (known === null) continue;
+    const field = (['product', 'margin', 'dueDate'] as const).find(
+      (one) => known.contract[one] !== contract[one],
+    );
+    if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
+    return known;
+  }
+  throw new BankError(
+    'ids_taken',
+    `borrower: the ids of the accounts of ${formatId(party)} are taken; take another party`,
   );
-  if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
-  return known;
 }
 
 function differs(party: bigint, field: string): BankError {

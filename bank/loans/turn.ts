@@ -1,6 +1,6 @@
-import { chain, type NewTransfer } from '../../client/index.ts';
+import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
-import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
+import { isDerivedFrom, sendOnce } from '../basics/derived-id.ts';
 import { isWithinLimits, type Loan } from './loan.ts';
 
 // Repayments and corrections are worked out from what they have read, and each changes what the
@@ -31,13 +31,8 @@ export async function bookInTurn(
   const { institution } = loan;
   const account = loan.account('undrawn');
   const mark = loan.transfer(TransferCode.turn, institution.own('granted'), account, 0n);
-  // A refusal for a passing reason burns an id for everybody, so all go on to the same next one.
-  for (let attempt = 0; ; attempt += 1) {
-    const id = derivedId(loan.openedOn, `turn ${turn} of account ${account}`, attempt);
-    const transfers = [first!, { ...mark, id, userData32: turn }, ...others];
-    const results = await institution.client.createTransfers(chain(transfers));
-    const { status } = results[1]!;
-    if (status.startsWith('exists')) return false;
-    if (status !== 'id_already_failed') return isWithinLimits(what, first!.id, results);
-  }
+  const once = { day: loan.openedOn, name: `turn ${turn} of account ${account}`, account };
+  const transfers = [first!, { ...mark, userData32: turn }, ...others];
+  const results = await sendOnce(institution, once, transfers, 1);
+  return !results[1]!.status.startsWith('exists') && isWithinLimits(what, first!.id, results);
 }

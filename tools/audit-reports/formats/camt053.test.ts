@@ -113,8 +113,8 @@ describe('a bundle as camt.053', () => {
     const [current, other, corrections] = [add(2n), add(3n), own('corrections')];
     const diary = { debit: own('diary'), credit: own('diaryContra') };
     const first = parseDay('day', '2025-03-01');
-    const enter = (entry: Parameters<typeof transferOf>[1]) =>
-      books.transfer({ ...transferOf(1, entry), ...diary });
+    const enter = (entry: Parameters<typeof transferOf>[2]) =>
+      books.transfer({ ...transferOf(1, 0n, entry), ...diary });
     const book = (debit = other, code = 7) =>
       books.transfer({ id: 9n, debit, credit: current, amount: 1n, code, userData32: first + 1 });
     enter(openingEntry(first, false));

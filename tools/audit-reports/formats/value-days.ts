@@ -1,4 +1,4 @@
-import { OwnCode, ownAccountId, TransferCode } from '../../../bank/basics/chart.ts';
+import { hasOwnId, OwnCode, TransferCode } from '../../../bank/basics/chart.ts';
 import type { Day } from '../../../bank/basics/dates.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
@@ -38,7 +38,7 @@ export class ValueDays {
     const { ledger, code, userData32 } = fieldsOf(leg);
     const booked = this.#closedDayOf(ledger, leg);
     const account = BACKDATED.get(code);
-    if (account === undefined || !passes(leg, ownAccountId(ledger, account))) return booked;
+    if (account === undefined || !passes(leg, ledger, account)) return booked;
     // The day that a correction names may be a first day that was corrected since.
     return Math.min(Math.max(userData32, this.#firstDays.get(ledger) ?? 0), booked ?? DAY_MAX);
   }
@@ -48,7 +48,7 @@ export class ValueDays {
     if (code !== TransferCode.opening && code !== TransferCode.cut) return;
     const { words, body } = leg;
     const debitAccountId = u128At(words, body + TransferWord.debitAccountId);
-    if (debitAccountId !== ownAccountId(ledger, OwnCode.diary)) return;
+    if (!hasOwnId(debitAccountId, ledger, OwnCode.diary)) return;
     if (code === TransferCode.opening) {
       this.#firstDays.set(ledger, userData32);
       return;
@@ -80,8 +80,8 @@ function fieldsOf({ words, body }: UnitTransfers) {
   };
 }
 
-function passes({ words, body }: UnitTransfers, accountId: bigint): boolean {
-  return [TransferWord.debitAccountId, TransferWord.creditAccountId].some(
-    (at) => u128At(words, body + at) === accountId,
+function passes({ words, body }: UnitTransfers, ledger: number, code: number): boolean {
+  return [TransferWord.debitAccountId, TransferWord.creditAccountId].some((at) =>
+    hasOwnId(u128At(words, body + at), ledger, code),
   );
 }

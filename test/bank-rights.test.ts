@@ -1,0 +1,253 @@
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import { BorrowerCode, borrowerAccountId, OwnCode, ownAccountId } from '../bank/basics/chart.ts';
+import { ATTEMPTS_MAX, derivedId } from '../bank/basics/derived-id.ts';
+import {
+  checkDay,
+  closeDay,
+  correct,
+  dayOfOrder,
+  draw,
+  Institution,
+  Loan,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  repay,
+  workDays,
+} from '../bank/index.ts';
+import { AccountFlag, EvenkeelClient, id, pending, TransferFlag, voidOf } from '../client/index.ts';
+import { institutionsOf } from '../cmd/bank/institutions.ts';
+import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
+import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { issueClient } from '../server/node/tls/issue.ts';
+import { chargesOf, FIRST, newBank, refusal } from './bank-setup.ts';
+
+const EUR = 978;
+const cluster = await GuardedCluster.start(1);
+const clients: EvenkeelClient[] = [];
+afterAll(async () => {
+  for (const client of clients) client.close();
+  await cluster.remove();
+});
+
+type Role = Parameters<typeof cluster.grant>[1];
+
+async function clientOf(name: string, roles: Role[], limits = {}) {
+  for (const role of roles) await cluster.grant(`cert:${name}`, role, limits);
+  const pair = cluster.pki.writePair(name, issueClient(cluster.pki.ca, name));
+  const tls = { ...pair, caFile: cluster.pki.caFile };
+  clients.push(new EvenkeelClient({ addresses: cluster.addresses, tls }));
+  return clients.at(-1)!;
+}
+
+const operator = await clientOf('operator', ['operator', 'reader', 'writer']);
+const cards = await clientOf('cards', ['writer'], { ledgers: [EUR] });
+const pairs = await Promise.all(
+  [1, 2].map(async (unit) => {
+    const party = await cards.partyIn(unit);
+    const [debitAccountId, creditAccountId] = [(party << 64n) | 1n, (party << 64n) | 2n];
+    const flags = AccountFlag.debitsMustNotExceedCredits;
+    await cards.createAccounts(
+      [debitAccountId, creditAccountId].map((id) => ({ id, ledger: EUR, code: 1, flags })),
+    );
+    return { debitAccountId, creditAccountId, ledger: EUR, code: 1 };
+  }),
+);
+
+/** The cards' service books a name's first id in all units, or burns more of its ids than anybody tries. */
+async function spoil(how: 'takes' | 'burns', name: string, day = FIRST) {
+  const [length, amount, status] =
+    how === 'takes' ? [1, 0n, 'created'] : [2 * ATTEMPTS_MAX, 1n, 'exceeds_credits'];
+  for (const pair of pairs) {
+    const transfers = Array.from({ length }, (_, i) => ({
+      ...pair,
+      id: derivedId(day, name, i),
+      amount,
+    }));
+    expect(await cards.createTransfers(transfers)).toMatchObject(Array(length).fill({ status }));
+  }
+}
+
+async function takeAccount(id: bigint, flags = 0) {
+  const results = await cards.createAccounts([
+    { id, ledger: EUR, code: BorrowerCode.principal, flags },
+  ]);
+  expect(results).toMatchObject([{ status: 'created' }]);
+}
+
+/** Gives the institution as a caller sees it who is reader and writer of its ledger alone. */
+async function asOwn({ ledger }: Institution) {
+  const limits = { ledgers: [ledger.number] };
+  return Institution.load(
+    await clientOf(`own-${ledger.number}`, ['reader', 'writer'], limits),
+    ledger,
+  );
+}
+
+const PRICING = { product: 1, margin: 0, dueDate: 2, limit: 5_000_00n };
+const close = (institution: Institution, day: number) =>
+  closeDay([institution], { day: FIRST + day, withMissed: false, nowMs: Date.now() });
+let ledgers = 7_000;
+
+describe('a writer of another ledger', () => {
+  it.each(['takes', 'burns'] as const)(
+    'that %s ids blocks nothing, and nothing is booked twice',
+    async (how) => {
+      const ledger = ++ledgers;
+      for (const name of ['the opening', 'terms after 0', 'the opening after 1'])
+        await spoil(how, `${name} of ledger ${ledger}`, 0);
+      const { institution: seenWhole } = await newBank(operator, ledger);
+      const institution = await asOwn(seenWhole);
+      const [principal, undrawn] = [BorrowerCode.principal, BorrowerCode.undrawn].map((code) =>
+        borrowerAccountId(ledger, 8n, code),
+      );
+      for (const name of [
+        `the close of ledger ${ledger}`,
+        `the work of ledger ${ledger}`,
+        `the total of product 1 of ledger ${ledger}`,
+        `the limit of account ${undrawn}`,
+        `turn 0 of account ${undrawn}`,
+        `the charge of account ${principal}`,
+      ])
+        await spoil(how, name);
+
+      const both = [institution, seenWhole];
+      const opened = await Promise.all(both.map((one) => openLoan(one, { ...PRICING, party: 8n })));
+      expect(await refusal(openLoan(institution, { ...PRICING, party: 8n, limit: 1n }))).toBe(
+        'loan_differs',
+      );
+      const { loan } = opened[0]!;
+      await draw(loan, { id: id(), amount: 1_000_00n });
+      const closed = (await Promise.all(both.map((one) => close(one, 0)))).flat();
+      expect([opened, closed].map((all) => all.filter(({ isNew }) => isNew).length)).toEqual([
+        1, 1,
+      ]);
+      await Promise.all(both.map((one) => Array.fromAsync(workDays(one))));
+      expect(await repay(loan, { id: id(), amount: 11_00n })).toMatchObject({ interest: 1_00n });
+      expect([await chargesOf(loan), (await loan.balances()).undrawn]).toEqual([
+        [1_00n],
+        4_010_00n,
+      ]);
+      await close(institution, 1);
+      expect((await checkDay(institution, FIRST + 1)).wrong).toEqual([]);
+    },
+  );
+
+  it.each(['principal', 'undrawn'] as const)(
+    "that has a borrower's id for %s leaves her a loan",
+    async (name) => {
+      const { institution: seenWhole, close, work, wrong } = await newBank(operator, ++ledgers);
+      await takeAccount(borrowerAccountId(ledgers, 8n, BorrowerCode[name]));
+      expect(await refusal(Loan.load(seenWhole, 8n))).toBe('loan_unknown');
+      const both = [await asOwn(seenWhole), seenWhole];
+      const opened = await Promise.all(both.map((one) => openLoan(one, { ...PRICING, party: 8n })));
+      expect(opened.filter(({ isNew }) => isNew)).toHaveLength(1);
+      const loan = await Loan.load(both[0]!, 8n);
+      await draw(loan, { id: id(), amount: 1_000_00n });
+      await close(0);
+      await correct(loan, { id: id(), kind: 'draw', amount: 1_000_00n, day: FIRST });
+      await close(1);
+      expect((await work()).map(({ totals }) => totals[0]!.amount)).toEqual([1_00n, 3_00n]);
+      await close(2);
+      expect(await wrong()).toEqual([]);
+    },
+  );
+
+  it("that has the id of an institution's own account leaves it one diary", async () => {
+    const ledger = ++ledgers;
+    await takeAccount(ownAccountId(ledger, OwnCode.cash), AccountFlag.spread);
+    const banks = await Promise.all([1, 2, 3].map(() => newBank(operator, ledger)));
+    expect(new Set(banks.map(({ institution }) => institution.own('cash'))).size).toBe(1);
+    const { file, lend, close } = banks[0]!;
+    expect(await openInstitution(operator, parseCharter(file))).toMatchObject({
+      isNew: false,
+      addedTerms: 0,
+    });
+    const loan = await lend(1_000_00n);
+    await close(0);
+    expect(await repay(loan, { id: id(), amount: 2_00n, paysIn: true })).toMatchObject({
+      interest: 1_00n,
+    });
+  });
+
+  it("that has an order's id in another unit does not hide the order's day", async () => {
+    const institution = await asOwn((await newBank(operator, ++ledgers)).institution);
+    for (const unit of [1, 2]) {
+      const { loan } = await openLoan(institution, {
+        ...PRICING,
+        party: await cards.partyIn(unit),
+      });
+      const order = { id: id(), amount: 1n };
+      await cards.transfer({ ...pairs[2 - unit]!, id: order.id, amount: 0n });
+      await draw(loan, order);
+      expect(await dayOfOrder(loan, order.id)).toBe(FIRST);
+    }
+  });
+});
+
+it('a closed account burns one id, however often its charge is tried', async () => {
+  const { institution, lend, close } = await newBank(operator, ++ledgers);
+  const loan = await lend(1_000_00n);
+  const closing = pending(
+    loan.transfer(77, loan.account('interestDue'), institution.own('cash'), 0n),
+  );
+  await operator.transfer({ ...closing, flags: closing.flags! | TransferFlag.closingDebit });
+  await close(0);
+  for (const _ of [1, 2, 3])
+    expect(await refusal(repay(loan, { id: id(), amount: 1_00n }))).toBe('refused');
+  await operator.transfer(voidOf(closing, { id: id() }));
+  await repay(loan, { id: id(), amount: 1_00n });
+  const second = derivedId(FIRST, `the charge of account ${loan.account('principal')}`, 1);
+  expect(await operator.lookupTransfers([second])).toMatchObject([{ amount: 1_00n }]);
+});
+
+it("a close whose id is on another entry of the institution's diary ends after one seal", async () => {
+  const { institution, close } = await newBank(operator, ++ledgers);
+  await institution.diary.enter(FIRST, 'the close', [
+    { code: 77, page: FIRST, userData32: 0, userData128: 0n },
+  ]);
+  const sealing = vi.spyOn(operator, 'trialBalance');
+  expect([await refusal(close(0)), sealing.mock.calls.length]).toEqual(['refused', 1]);
+  sealing.mockRestore();
+});
+
+describe('rights for one ledger', () => {
+  it('let a reader find its institution and check its days', async () => {
+    const { lend, close } = await newBank(operator, ++ledgers);
+    await lend(1_000_00n);
+    await close(0);
+    const reader = await clientOf('reader', ['reader'], { ledgers: [ledgers] });
+    const found = await institutionsOf(reader, { all: true } as never);
+    expect(found.map(({ ledger }) => ledger.number)).toEqual([ledgers]);
+    expect(await checkDay(found[0]!, FIRST)).toMatchObject({ loans: 1, wrong: [] });
+  });
+
+  it('show no other ledger in a trial balance, and none to a caller that is limited further', async () => {
+    const { client } = await asOwn((await newBank(operator, ++ledgers)).institution);
+    const { epoch, ledgers: shown } = await client.trialBalance();
+    expect(shown.map(({ ledger }) => ledger)).toEqual([ledgers]);
+    const codes = [{ first: 1, last: 9_999 }];
+    const someCodes = await clientOf('some-codes', ['reader', 'writer'], {
+      ledgers: [ledgers],
+      codes,
+    });
+    const asked = [
+      client.trialBalance(epoch, { ledger: EUR }),
+      cards.trialBalance(),
+      someCodes.trialBalance(epoch, { ledger: ledgers }),
+    ];
+    expect(await Promise.all(asked.map(refusal))).toEqual(Array(3).fill('permission_denied'));
+  });
+
+  it('give one new epoch a second', async () => {
+    await asOwn((await newBank(operator, ++ledgers)).institution);
+    const user = await cluster.as(`cert:own-${ledgers}`);
+    await user.call(Cluster.method.listLedgers, {});
+    const stopped = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+    const ask = () => user.call(Cluster.method.getTrialBalance, {}).then(() => 'done', String);
+    const [first, second] = [ask(), ask()];
+    const refused = await second;
+    stopped.mockRestore();
+    expect([await first, refused]).toEqual(['done', expect.stringContaining('a second')]);
+  });
+});
