@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { OwnCode, ownAccountId } from '../../bank/basics/chart.ts';
+import { dateIn, formatDay } from '../../bank/basics/dates.ts';
 import { formatId } from '../../client/index.ts';
 import { startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
@@ -44,7 +45,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   await Promise.all([ok('loan draw 7 1000 --id 99'), ok('loan draw 7 1000 --id 99')]);
   const [closed, , worked] = await ok('day close 2024-01-02 --with-missed');
   expect([closed, worked]).toMatchObject([{ status: 'created' }, { interest: '100' }]);
-  await ok('loan fee 7 5');
+  expect(await ok('loan fee 7 5')).toMatchObject([{ day: '2024-01-03' }]);
   expect(await ok('loan repay 7 107 --pay-in')).toMatchObject([
     { paid: { fees: '500', interest: '200', principal: '10000' } },
   ]);
@@ -84,6 +85,22 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
     [`balance ${cash} --day 2024-01-04`]: '1 day_not_closed',
   };
   expect(await Promise.all(Object.keys(refusals).map(refusal))).toEqual(Object.values(refusals));
+
+  // It is about noon in this zone, so no date ends during the test.
+  const hours = 12 - new Date().getUTCHours();
+  const timeZone = `Etc/GMT${hours > 0 ? '-' : '+'}${Math.abs(hours)}`;
+  const ago = (days: number) => formatDay(dateIn(timeZone, Date.now()) - days);
+  const terms = [{ ...CHARTER.terms[0], from: ago(3) }];
+  const real = { ...CHARTER, name: 'real', ledger: 7002, timeZone, firstDay: ago(3), terms };
+  writeFileSync(file, JSON.stringify(real));
+  await done('bank', 'open', file);
+  const inReal = (line: string) => ok(`${line} --institution real`);
+  expect(await inReal('loan open 7 --product 1 --limit 5,000')).toMatchObject([{ day: ago(0) }]);
+  expect(await inReal('loan draw 7 1000')).toMatchObject([{ day: ago(0) }]);
+  expect(await refusal('loan repay 7 1 --institution real')).toBe('1 day_stale');
+  const free = { interest: '0' };
+  expect(await inReal('day close')).toMatchObject([{ day: ago(1) }, free, free, free]);
+  expect(await inReal('day close')).toMatchObject([{ day: null, ok: true }]);
   await cluster.stop();
 });
 
