@@ -66,6 +66,7 @@ it('finds no fault before the first start, and makes no file', async () => {
   const before = readdirSync(pki.folder, { recursive: true });
   const report = await doctor();
   expect(report).not.toMatch(/^fail/m);
+  expect(report).toMatch(/^(ok|warn) encryption: .*dm-crypt/m);
   expect(report).toContain('ok ports: this server does not run, and its ports are free');
   expect(report).toContain(`warn servers: server 2: nobody listens at ${address(1)}`);
   expect(readdirSync(pki.folder, { recursive: true })).toEqual(before);

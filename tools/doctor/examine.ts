@@ -4,6 +4,7 @@ import { visit } from '../../server/node/process/visit.ts';
 import { clockFindings } from './clocks.ts';
 import { checkCredentials } from './credentials.ts';
 import { diskFindings, restoredFindings } from './disk.ts';
+import { encryptionFinding } from './encryption.ts';
 import { exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
 import { type Finding, fail, reasonOf, warn } from './finding.ts';
@@ -28,6 +29,7 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     ...fileFindings(config, source[0]),
     ...diskFindings(config),
     ...restoredFindings(config, keys),
+    encryptionFinding(config.dataDir),
     openFilesFinding(config, openFilesMax()),
   ];
   if (config.tls !== undefined && tls === null) {

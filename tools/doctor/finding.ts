@@ -5,6 +5,7 @@ export type Check =
   | 'names'
   | 'files'
   | 'disk'
+  | 'encryption'
   | 'open_files'
   | 'ports'
   | 'exposure'
