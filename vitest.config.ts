@@ -16,6 +16,7 @@ const SLOW = [
   'server/node/**/*.test.ts',
   'cmd/{access,cert,replay,servers}/*.test.ts',
   'scripts/*.test.ts',
+  'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
   'test/{backup,bank*,client-*,server-bundle}.test.ts',
   'test/mutants/test-runs.test.ts',

@@ -1,6 +1,7 @@
 import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
 import { ERROR_PREFIX, exitWith } from './exit-with.ts';
+import { checkLocalPaths } from './local-paths.ts';
 
 /** Adds one subcommand. */
 export type Register = (program: Command) => void;
@@ -30,6 +31,7 @@ export function programOf(commands: readonly Register[], json: boolean): Command
       },
     })
     .configureHelp({ optionDescription })
+    .hook('preAction', (_, command) => checkLocalPaths(command))
     .exitOverride();
   for (const register of commands) register(program);
   return program;

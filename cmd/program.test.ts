@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import type { Command } from 'commander';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MAIN } from '../package/files.ts';
 import { programOf } from './command-line.ts';
@@ -90,3 +91,27 @@ it.each(['nothing', 'status --nothing', 'account create 1', 'account show', 'tra
     expect(process.exitCode).toBe(2);
   },
 );
+
+/** Parses a line, and runs nothing. */
+async function parseOnly(line: string): Promise<unknown> {
+  const program = await createProgram(true);
+  const disarm = (command: Command): void => {
+    if (command.commands.length === 0) command.action(() => {});
+    for (const below of command.commands) disarm(below);
+  };
+  disarm(program);
+  return program.parseAsync(line.split(' '), { from: 'user' });
+}
+
+it.each([
+  'audit export PATH',
+  'audit prove balance 7 PATH',
+  'restore backup --into PATH',
+  'init PATH',
+  'up --data PATH',
+  'drill swarm --keep PATH',
+])('%s takes a folder, and no address', async (line) => {
+  await parseOnly(line.replace('PATH', './s3:/bucket/x'));
+  for (const address of ['s3://bucket/x', 'ann@vault:/x'])
+    await expect(parseOnly(line.replace('PATH', address))).rejects.toThrow(/looks like an address/);
+});

@@ -1,4 +1,8 @@
+import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { Source } from '../../tools/feed/target.ts';
 import { prepareTarget } from './targets.ts';
 
 const prepare = async (address: string, gather = '5m') => prepareTarget(address, { gather });
@@ -20,6 +24,12 @@ test.each([
     code: 'unknown_target',
     message: expect.stringMatching(/^this address names no kind of target/),
   });
+});
+
+test('a place on a volume that is missing is not made', async () => {
+  const address = join(tmpdir(), randomUUID(), 'lake');
+  const source = { clusterId: 'ours', feedName: 'evenkeel', after: 0n } as Source;
+  await expect((await prepare(address))(source)).rejects.toMatchObject({ code: 'unknown_target' });
 });
 
 test('events gather for a day at most', async () => {

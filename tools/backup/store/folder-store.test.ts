@@ -35,3 +35,12 @@ test("a backup's files are its owner's alone, and those for readers are as the u
   const modes = ['backup', 'backup/file', 'lake/file'].map(modeOf);
   expect(modes).toEqual([0o700, 0o600, modeOf('usual')]);
 });
+
+test('a folder that vanishes between two writes is not made anew', async () => {
+  const root = tempFolder();
+  const store = new FolderStore(join(root, 'volume/place'));
+  await store.put('a', Buffer.of());
+  rmSync(join(root, 'volume'), { recursive: true });
+  await expect(store.put('b', Buffer.of())).rejects.toMatchObject({ code: 'store_failed' });
+  expect(readdirSync(root)).toEqual([]);
+});

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { link, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { syncPath } from '../../../server/node/files/sync-path.ts';
 import { type SharedStore, storeFailed } from './store.ts';
@@ -21,6 +21,8 @@ export class FolderStore implements SharedStore {
   readonly #root: string;
   readonly #drafts: string | null;
   readonly #folderMode: number;
+  /** The first file was written to this file system. */
+  #device: number | null = null;
 
   constructor(folder: string, readers?: Readers) {
     this.name = folder;
@@ -29,12 +31,12 @@ export class FolderStore implements SharedStore {
     this.#folderMode = readers === undefined ? 0o700 : 0o777;
   }
 
-  async list(): Promise<string[]> {
+  async list(folder = ''): Promise<string[]> {
     try {
-      return await this.#filesIn(this.#root);
+      return await this.#filesIn(join(this.#root, folder));
     } catch (error) {
       if (isMissing(error)) return [];
-      throw storeFailed(`${this.name} can't be listed`, error, ADVICE);
+      throw storeFailed(`${join(this.name, folder)} can't be listed`, error, ADVICE);
     }
   }
 
@@ -95,8 +97,12 @@ export class FolderStore implements SharedStore {
     const ending = `${randomUUID()}.tmp`;
     const draft = this.#drafts === null ? `${file}.${ending}` : join(this.#drafts, ending);
     try {
+      // Once a volume is unmounted, the rest of the files would go to the disk beneath it.
+      if (this.#device !== null && this.#device !== (await stat(this.#root)).dev)
+        throw new Error('the folder is on another file system than before');
       for (const folder of new Set([dirname(draft), dirname(file)]))
         await makeFolder(folder, this.#folderMode);
+      this.#device ??= (await stat(this.#root)).dev;
       await writeFile(draft, bytes, { mode: this.#folderMode & 0o666, flush: true });
       await giveName(draft, file);
       syncPath(dirname(file));

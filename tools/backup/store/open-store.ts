@@ -1,23 +1,36 @@
-import { EvenkeelError } from '../../../server/core/error.ts';
+import { existsSync } from 'node:fs';
+import { dirname, isAbsolute } from 'node:path';
 import { FolderStore, type Readers } from './folder-store.ts';
-import type { SharedStore } from './store.ts';
+import { whyNotLocal } from './local-path.ts';
+import { badStore, type SharedStore } from './store.ts';
 
-const S3_URL = /^s3:\/\/([^/]+)\/?(.*?)\/*$/;
-const ANY_URL = /^[a-z][a-z0-9+.-]+:\/\//i;
+const S3_URL = /^s3:\/\/([^/@]+)(?:\/(.*?))?\/*$/;
+const BUCKET_FORM = 'A bucket is written s3://BUCKET/PREFIX';
 
-/** `place` is a folder, or s3://BUCKET/PREFIX. Throws `bad_store` for any other URL. */
+/** `place` is a folder, or s3://BUCKET/PREFIX. Throws `bad_store` for any other address. */
 export async function openStore(
   place: string,
   signal: AbortSignal,
   readers?: Readers,
 ): Promise<SharedStore> {
-  const [, bucket, prefix] = S3_URL.exec(place) ?? [];
+  const [, bucket, prefix = ''] = S3_URL.exec(place) ?? [];
   if (bucket !== undefined) {
     // The client is large, and no other command needs it.
     const { S3Store } = await import('./s3-store.ts');
-    return new S3Store(bucket, prefix!, signal);
+    const { s3Settings } = await import('./s3-settings.ts');
+    return new S3Store(bucket, prefix, await s3Settings(), signal);
   }
-  if (place !== '' && !ANY_URL.test(place)) return new FolderStore(place, readers);
-  const text = `bad_store: '${place}' is no place for a backup; name a folder, or s3://BUCKET/PREFIX`;
-  throw new EvenkeelError('bad_store', text);
+  const why = place === '' ? 'the place is empty; name a folder' : whyNotLocal(place);
+  if (why !== null) throw badStore(`${why}. ${BUCKET_FORM}`);
+  return new FolderStore(place, readers);
+}
+
+/**
+ * Throws `bad_store` if the folder above a place is missing, as it is when a volume is not mounted.
+ * A writer would make it on the wrong disk.
+ */
+export function assertParentExists(place: string): void {
+  if (!isAbsolute(place) || existsSync(dirname(place))) return;
+  const what = `${dirname(place)} does not exist, so a volume may be missing`;
+  throw badStore(`${what}; mount it, or make that folder first`);
 }

@@ -1,87 +1,78 @@
 import { hash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
   ListObjectsV2Command,
   NoSuchKey,
   PutObjectCommand,
-  paginateListObjectsV2,
   S3Client,
   S3ServiceException,
 } from '@aws-sdk/client-s3';
+import type { S3Settings } from './s3-settings.ts';
 import { type SharedStore, storeFailed } from './store.ts';
 
-const CONNECT_MS_MAX = 10_000;
-const SILENCE_MS_MAX = 60_000;
-const TRIES = 5;
+/**
+ * The client's own tries end with an answer's headers, and are over within seconds. A restore that
+ * fails begins anew, so a whole download is repeated after each of these pauses.
+ */
+const DOWNLOAD_PAUSES_MS = [100, 1_000, 5_000, 25_000];
 const PRECONDITION_FAILED = 412;
 const ADVICE =
   'see that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
+/** Other settings are to blame for these errors. */
+const ADVICE_BY_ERROR: Readonly<Record<string, string>> = {
+  InvalidObjectState: 'a lifecycle rule has archived it: restore the object in the bucket first',
+  SecondLevelDomainForbidden: 'set AWS_S3_ADDRESSING_STYLE=virtual',
+  AccessDenied: `${ADVICE}. If its policy demands encryption, set AWS_S3_SSE`,
+};
 
-/** Keeps files in a bucket. Address and credentials are found as all of AWS's tools find them. */
+/** Keeps files in a bucket. */
 export class S3Store implements SharedStore {
   readonly name: string;
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #options: { readonly abortSignal: AbortSignal };
   readonly #client: S3Client;
+  readonly #putHeaders: S3Settings['put'];
 
-  constructor(bucket: string, prefix: string, signal: AbortSignal) {
+  constructor(bucket: string, prefix: string, settings: S3Settings, signal: AbortSignal) {
     this.#bucket = bucket;
     this.#prefix = prefix === '' ? '' : `${prefix}/`;
     this.name = `s3://${bucket}/${prefix}`;
     this.#options = { abortSignal: signal };
-    const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION } = process.env;
-    const isOtherStore = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL);
-    this.#client = new S3Client({
-      // Stores other than Amazon's seldom have regions, or a host name for each bucket.
-      ...(isOtherStore && { forcePathStyle: true, region: AWS_REGION || 'us-east-1' }),
-      // Many of them don't know the newer checksums either. A cut's manifest has its own.
-      requestChecksumCalculation: isOtherStore ? 'WHEN_REQUIRED' : 'WHEN_SUPPORTED',
-      maxAttempts: TRIES,
-      requestHandler: { connectionTimeout: CONNECT_MS_MAX, socketTimeout: SILENCE_MS_MAX },
-    });
+    this.#client = new S3Client(settings.client);
+    this.#putHeaders = settings.put;
   }
 
-  async list(): Promise<string[]> {
-    const asked = { Bucket: this.#bucket, Prefix: this.#prefix };
-    const paths: string[] = [];
-    try {
-      const pages = paginateListObjectsV2({ client: this.#client }, asked, this.#options);
-      for await (const { Contents = [] } of pages) {
-        paths.push(...Contents.map(({ Key }) => Key!.slice(this.#prefix.length)));
-      }
-    } catch (error) {
-      throw storeFailed(`${this.name} can't be listed`, error, ADVICE);
-    }
+  async list(folder = ''): Promise<string[]> {
+    const keys = await this.#keys(folder, {});
     // Consoles make an empty object of a folder's name.
-    return paths.filter((path) => path !== '' && !path.endsWith('/'));
-  }
-
-  async get(path: string): Promise<Buffer | null> {
-    try {
-      const command = new GetObjectCommand(this.#objectAt(path));
-      const { Body } = await this.#client.send(command, this.#options);
-      return Buffer.from(await Body!.transformToByteArray());
-    } catch (error) {
-      if (error instanceof NoSuchKey) return null;
-      throw storeFailed(`${path} can't be read from ${this.name}`, error, ADVICE);
-    }
+    return keys.filter((key) => !key.endsWith('/')).map((key) => key.slice(this.#prefix.length));
   }
 
   async names(folder: string): Promise<string[]> {
-    const Prefix = `${this.#prefix}${folder}/`;
-    try {
-      const command = new ListObjectsV2Command({ Bucket: this.#bucket, Prefix, Delimiter: '/' });
-      const { Contents = [], CommonPrefixes = [] } = await this.#client.send(
-        command,
-        this.#options,
-      );
-      return [...Contents.map(({ Key }) => Key!), ...CommonPrefixes.map((one) => one.Prefix!)]
-        .map((key) => key.slice(Prefix.length).replace(/\/$/, ''))
-        .filter((name) => name !== '');
-    } catch (error) {
-      throw storeFailed(`${folder} can't be listed in ${this.name}`, error, ADVICE);
+    const { length } = this.#prefixOf(folder);
+    const keys = await this.#keys(folder, { Delimiter: '/' });
+    return keys.map((key) => key.slice(length).replace(/\/$/, '')).filter((name) => name !== '');
+  }
+
+  async get(path: string): Promise<Buffer | null> {
+    const { abortSignal: signal } = this.#options;
+    for (let tried = 0; ; tried += 1) {
+      try {
+        const command = new GetObjectCommand(this.#objectAt(path));
+        const { Body } = await this.#client.send(command, this.#options);
+        return Buffer.from(await Body!.transformToByteArray());
+      } catch (error) {
+        if (error instanceof NoSuchKey) return null;
+        const pauseMs = DOWNLOAD_PAUSES_MS[tried];
+        const isRefused = statusOf(error) >= 300 && statusOf(error) < 500;
+        if (pauseMs === undefined || isRefused || signal.aborted)
+          throw failed(`${path} can't be read from ${this.name}`, error);
+        // After an abort the next try fails at once.
+        await sleep(pauseMs, null, { signal }).catch(() => {});
+      }
     }
   }
 
@@ -98,7 +89,7 @@ export class S3Store implements SharedStore {
       await this.#client.send(new DeleteObjectCommand(this.#objectAt(path)), this.#options);
     } catch (error) {
       if (error instanceof Error && error.name === 'NoSuchKey') return;
-      throw storeFailed(`${path} can't be removed from ${this.name}`, error, ADVICE);
+      throw failed(`${path} can't be removed from ${this.name}`, error);
     }
   }
 
@@ -106,22 +97,59 @@ export class S3Store implements SharedStore {
     this.#client.destroy();
   }
 
+  /** Reads a listing to its end. Any page may be short, or even empty. */
+  async #keys(folder: string, grouping: { Delimiter?: '/' }): Promise<string[]> {
+    const asked = { Bucket: this.#bucket, Prefix: this.#prefixOf(folder), ...grouping };
+    const keys = new Set<string>();
+    const tokens = new Set<string>();
+    try {
+      for (let ContinuationToken: string | undefined; ; ) {
+        const command = new ListObjectsV2Command({ ...asked, ContinuationToken });
+        const page = await this.#client.send(command, this.#options);
+        for (const { Key } of page.Contents ?? []) keys.add(Key!);
+        for (const { Prefix } of page.CommonPrefixes ?? []) keys.add(Prefix!);
+        ContinuationToken = page.NextContinuationToken;
+        if (!(page.IsTruncated ?? ContinuationToken)) return [...keys];
+        if (!ContinuationToken || tokens.has(ContinuationToken))
+          throw new Error(
+            'the store has cut the listing short, and gives no new token for the rest',
+          );
+        tokens.add(ContinuationToken);
+      }
+    } catch (error) {
+      throw failed(`s3://${this.#bucket}/${asked.Prefix} can't be listed`, error);
+    }
+  }
+
   /** Gives false if the condition is not met. */
   async #put(path: string, Body: Uint8Array, condition: { IfNoneMatch?: '*' }): Promise<boolean> {
     // The store refuses what does not arrive as it was sent. Buckets with object lock insist on that.
     const ContentMD5 = hash('md5', Body, 'base64');
     try {
-      const put = { ...this.#objectAt(path), ...condition, Body, ContentMD5 };
+      const put = { ...this.#objectAt(path), ...this.#putHeaders, ...condition, Body, ContentMD5 };
       await this.#client.send(new PutObjectCommand(put), this.#options);
       return true;
     } catch (error) {
-      const status = error instanceof S3ServiceException ? error.$metadata.httpStatusCode : 0;
-      if (status === PRECONDITION_FAILED && condition.IfNoneMatch !== undefined) return false;
-      throw storeFailed(`${path} can't be written to ${this.name}`, error, ADVICE);
+      if (statusOf(error) === PRECONDITION_FAILED && condition.IfNoneMatch !== undefined)
+        return false;
+      throw failed(`${path} can't be written to ${this.name}`, error);
     }
+  }
+
+  #prefixOf(folder: string): string {
+    return folder === '' ? this.#prefix : `${this.#prefix}${folder}/`;
   }
 
   #objectAt(path: string) {
     return { Bucket: this.#bucket, Key: `${this.#prefix}${path}` };
   }
+}
+
+/** Gives 0 if the store has not answered with an error. */
+function statusOf(error: unknown): number {
+  return error instanceof S3ServiceException ? (error.$metadata.httpStatusCode ?? 0) : 0;
+}
+
+function failed(what: string, error: unknown): Error {
+  return storeFailed(what, error, ADVICE_BY_ERROR[(error as Error).name] ?? ADVICE);
 }

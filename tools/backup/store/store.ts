@@ -7,8 +7,10 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 export interface Store {
   /** People know the place by this name. */
   readonly name: string;
-  /** Lists the paths of all files. A place that is not there yet has none. */
-  list(): Promise<string[]>;
+  /** Lists the paths of all files, or of all below a folder. A place that is not there has none. */
+  list(folder?: string): Promise<string[]>;
+  /** Gives the names of all files and folders right within a folder. The place itself is ''. */
+  names(folder: string): Promise<string[]>;
   /** Gives null if there is no such file. */
   get(path: string): Promise<Buffer | null>;
   /** The file is durable when this resolves, and nobody ever sees a part of it. */
@@ -16,14 +18,19 @@ export interface Store {
   close(): void;
 }
 
+/** Reading a cut takes no more than this. */
+export type Files = Pick<Store, 'get'>;
+
 /** A place that several writers share, and that others read meanwhile. Backups need none of this. */
 export interface SharedStore extends Store {
-  /** Gives the names of files and folders right within a folder: all, or at least the first 1,000. */
-  names(folder: string): Promise<string[]>;
   /** Does as `put` if there is no such file, and else gives false. Of two at once only one wins. */
   create(path: string, bytes: Uint8Array): Promise<boolean>;
   /** A file that is not there is no failure. */
   remove(path: string): Promise<void>;
+}
+
+export function badStore(text: string): EvenkeelError {
+  return new EvenkeelError('bad_store', `bad_store: ${text}`);
 }
 
 export function storeFailed(what: string, cause: unknown, todo: string): EvenkeelError {

@@ -1,4 +1,5 @@
-import { openStore } from '../../backup/store/open-store.ts';
+import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
+import type { SharedStore } from '../../backup/store/store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
 import type { OpenTarget, Run } from '../target.ts';
 import { filesOf } from './files.ts';
@@ -28,7 +29,7 @@ const FINAL: Readonly<Record<string, FeedErrorCode>> = {
 export function parquetTarget(place: string, { gatherMs }: { gatherMs: number }): OpenTarget {
   return async (source) => {
     const closing = new AbortController();
-    const store = await openStore(place, closing.signal, { drafts: draftsOf(source.feedName) });
+    const store = await storeAt(place, source.feedName, closing.signal);
     const close = async () => {
       closing.abort();
       store.close();
@@ -47,6 +48,17 @@ export function parquetTarget(place: string, { gatherMs }: { gatherMs: number })
       throw named(error);
     }
   };
+}
+
+async function storeAt(place: string, feedName: string, signal: AbortSignal): Promise<SharedStore> {
+  try {
+    assertParentExists(place);
+    return await openStore(place, signal, { drafts: draftsOf(feedName) });
+  } catch (error) {
+    const { code, message } = error as Error & { code?: string };
+    if (code !== 'bad_store') throw error;
+    throw new FeedError('unknown_target', message.replace(/^bad_store: /, ''), { cause: error });
+  }
 }
 
 /** Turns a failure of the store that will last into a `FeedError`. */
