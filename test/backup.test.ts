@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
@@ -12,7 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EvenkeelClient, id, TransferFlag } from '../client/index.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
@@ -43,6 +45,7 @@ import { addCut } from '../tools/backup/add-cut.ts';
 import { Chain } from '../tools/backup/chain.ts';
 import { fingerprintOf } from '../tools/backup/cut.ts';
 import { type CutPoint, listCuts } from '../tools/backup/cuts.ts';
+import { identitiesOf, type Recipients, recipientsOf } from '../tools/backup/keys.ts';
 import { restore } from '../tools/backup/restore/restore.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { BookedUnit, EVER, UNITS, worldAfter } from './random-world.ts';
@@ -81,6 +84,7 @@ function backUp(
   folder: string,
   pieces: (request: BackupRequest) => Iterable<BundlePart>,
   policy: Uint8Array | null = null,
+  recipients?: Recipients,
 ) {
   async function* ask(request: BackupRequest) {
     for (const piece of pieces(request)) yield await Promise.resolve(piece);
@@ -89,6 +93,7 @@ function backUp(
     store: new FolderStore(folder),
     ask,
     policy,
+    recipients,
     recordsPerSecondMax: Infinity,
     onProgress: () => {},
   });
@@ -311,18 +316,19 @@ describe(`a restored cluster (seed ${seed})`, () => {
   });
 });
 
+const cutFolders = () => readdirSync(copy).sort();
+const filesIn = (folder: string) =>
+  readdirSync(join(copy, folder), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+const codeOf = (work: Promise<unknown>) =>
+  work.then(
+    () => 'taken',
+    (error: { code: string }) => error.code,
+  );
+
 describe('a backup', () => {
-  const cutFolders = () => readdirSync(copy).sort();
-  const filesIn = (folder: string) =>
-    readdirSync(join(copy, folder), { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map((entry) => join(entry.parentPath, entry.name));
   const verify = async (point: CutPoint = null) => (await open(copy, point)).verify(() => {});
-  const codeOf = (work: Promise<unknown>) =>
-    work.then(
-      () => 'taken',
-      (error: { code: string }) => error.code,
-    );
   beforeEach(() => cpSync(sound, copy, { recursive: true }));
 
   it('gets each record once, however often it is run', async () => {
@@ -402,9 +408,23 @@ describe('a backup', () => {
     expect(await codeOf(verify({ epoch: 1 }))).toBe('taken');
   });
 
-  it('is not added to once a file of an earlier cut is lost', async () => {
-    rmSync(join(copy, cutFolders()[0]!, 'unit-2/block-1.zst'));
-    await expect(backUp(copy, () => [])).rejects.toThrow(/backup_cut_short.*unit-2.block-1/);
+  it('is not added to once a file of its last cut is lost, or all of its first', async () => {
+    const [first, last] = [cutFolders()[0]!, cutFolders().at(-1)!];
+    rmSync(join(copy, last, 'unit-2/crossings.zst'));
+    await expect(backUp(copy, () => [])).rejects.toThrow(/backup_cut_short.*unit-2.crossings/);
+    for (const file of filesIn(first)) rmSync(file);
+    await expect(backUp(copy, () => [])).rejects.toThrow(/backup_cut_short.*from epoch 1,/);
+  });
+
+  it('is added to without reading its older cuts, or listing all their files', async () => {
+    rmSync(join(copy, cutFolders().at(-1)!), { recursive: true });
+    const [first, last] = [cutFolders()[0]!, cutFolders().at(-1)!];
+    const get = vi.spyOn(FolderStore.prototype, 'get');
+    const list = vi.spyOn(FolderStore.prototype, 'list');
+    onTestFinished(() => void vi.restoreAllMocks());
+    await backUp(copy, (request) => piecesOf(request, epochs.length));
+    expect(new Set(get.mock.calls.map(([path]) => path.split('/')[0]))).toEqual(new Set([last]));
+    expect(list.mock.calls).toEqual([[last], [first]]);
   });
 
   it('gets nothing of a cut that its policy refuses', async () => {
@@ -454,5 +474,116 @@ describe('a backup', () => {
     mkdirSync(into);
     writeFileSync(join(into, 'thesis.txt'), '');
     expect(await codeOf(backUp(into, () => []))).toBe('backup_foreign');
+  });
+});
+
+describe('an encrypted backup', async () => {
+  const newPair = async () => {
+    const secret = await generateX25519Identity();
+    return { secret, key: await identityToRecipient(secret) };
+  };
+  const [ann, bob, eve] = [await newPair(), await newPair(), await newPair()];
+  type Pair = typeof ann;
+  const to = (pairs: readonly Pair[]) =>
+    recipientsOf(pairs.map(({ key }) => ({ key, source: '' })));
+  const add = async (epoch: number, ...pairs: Pair[]) =>
+    backUp(copy, (request) => piecesOf(request, epoch), null, await to(pairs));
+  const openBy = async ({ secret }: Pair) => {
+    const identities = await identitiesOf([{ key: secret, source: '' }]);
+    return Chain.open(new FolderStore(copy), null, Buffer.from(logs.policy), identities);
+  };
+  const verifyBy = async (pair: Pair) => (await openBy(pair)).verify(() => {});
+
+  it('grows without a secret key, and each recipient restores the same books', async () => {
+    await add(1, ann, bob);
+    expect((await add(epochs.length, ann, bob)).about.fromEpoch).toBe(1);
+    await verifyBy(ann);
+    await restored(await openBy(bob));
+    for (const { unit, books } of units) {
+      const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
+      const all = { source: { kind: 'all' }, ...EVER } as const;
+      expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
+      reader.close();
+    }
+  });
+
+  it('shows no more than its index, and names the key that is needed', async () => {
+    const { about } = await add(1, ann);
+    const [index, ...others] = filesIn('').filter(
+      (file) => !readFileSync(file, 'latin1').startsWith('age-encryption.org/v1\n'),
+    );
+    expect(others).toEqual([]);
+    expect(JSON.parse(readFileSync(index!, 'utf8'))).toEqual({
+      format: 2,
+      cluster: about.cluster,
+      epoch: 1,
+      units: about.units.map(({ size, root }) => ({ size, root })),
+      readers: [ann.key],
+      files: filesIn('')
+        .slice(1)
+        .map(() => expect.stringMatching(/^[\w./-]+\.age$/)),
+    });
+    const refusal = new RegExp(`^backup_encrypted: .*${ann.key}`);
+    await expect(open(copy)).rejects.toThrow(refusal);
+    await expect(openBy(eve)).rejects.toThrow(refusal);
+  });
+
+  it('takes no cut in the clear, even if its only run broke off', async () => {
+    const brokenOff = (request: BackupRequest) => [...piecesOf(request, 1)].slice(0, -2);
+    await codeOf(backUp(copy, brokenOff, null, await to([ann])));
+    const inTheClear = () => codeOf(backUp(copy, (request) => piecesOf(request, 2)));
+    expect(await inTheClear()).toBe('backup_encrypted');
+    await add(1, ann);
+    expect(await inTheClear()).toBe('backup_encrypted');
+    // Release 0.2.0 refuses a place in which no name has this form.
+    expect(cutFolders().filter((name) => /-epochs-\d+-\d+-[0-9a-f]+$/.test(name))).toEqual([]);
+  });
+
+  it('is not begun behind cuts in the clear', async () => {
+    await backUp(copy, (request) => piecesOf(request, 1));
+    expect(await codeOf(add(2, ann))).toBe('other_recipients');
+  });
+
+  it('changes its recipients only while one key can decrypt all cuts', async () => {
+    await add(1, ann, bob);
+    expect((await add(2, bob, eve)).readers).toEqual([bob.key]);
+    expect(await codeOf(add(3, ann, eve))).toBe('other_recipients');
+    const codes = [ann, bob, eve].map((pair) => codeOf(verifyBy(pair)));
+    expect(await Promise.all(codes)).toEqual(['backup_encrypted', 'taken', 'backup_encrypted']);
+  });
+
+  it('is refused if any file is short, missing, or replaced by another to the same key', async () => {
+    await add(1, ann);
+    const other = await (await to([ann])).encrypt(Buffer.from('{}'));
+    for (const file of filesIn('')) {
+      const bytes = readFileSync(file);
+      for (const damaged of [bytes.subarray(0, -9), other]) {
+        writeFileSync(file, damaged);
+        expect(await codeOf(verifyBy(ann)), file).toBe('backup_changed');
+      }
+      rmSync(file);
+      expect(await codeOf(verifyBy(ann)), file).toBe('backup_cut_short');
+      if (file.endsWith('.age')) expect(await codeOf(add(2, ann)), file).toBe('backup_cut_short');
+      writeFileSync(file, bytes);
+    }
+  });
+
+  it('is neither verified nor added to with an index of another log', async () => {
+    const { about } = await add(1, ann);
+    const file = join(copy, cutFolders()[0]!, 'index.json');
+    const [one, other] = about.units;
+    writeFileSync(file, readFileSync(file, 'utf8').replace(one!.root, other!.root));
+    expect(await codeOf(verifyBy(ann))).toBe('backup_changed');
+    expect(await codeOf(add(2, ann))).toBe('backup_changed');
+  });
+
+  it('becomes a plain backup by the program age', async ({ skip }) => {
+    skip(spawnSync('age', ['--version']).status !== 0, '`age` is not on the PATH');
+    await add(1, ann, bob);
+    for (const file of filesIn('').filter((path) => path.endsWith('.age')))
+      execFileSync('age', ['-d', '-i', '-', '-o', file.slice(0, -4), file], { input: bob.secret });
+    const folder = join(copy, cutFolders()[0]!);
+    renameSync(folder, folder.replace(/-encrypted$/, ''));
+    await (await open(copy)).verify(() => {});
   });
 });

@@ -8,8 +8,9 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
+import type { IdentityFlags } from './key-flags.ts';
 
-export interface BackupFlags {
+export interface BackupFlags extends IdentityFlags {
   readonly to?: string;
   readonly policy?: string;
   readonly json?: true;
@@ -29,8 +30,12 @@ export function withTo(command: Command, what: string): Command {
   );
 }
 
+/**
+ * A time means its first instant, or going back behind a mistake at 04:07:30 with `--to 04:07Z`
+ * could bring the mistake along. A day includes all its cuts.
+ */
 export function pointOf({ to }: BackupFlags): CutPoint {
-  return to === undefined ? null : parsePoint('--to', to, 'end');
+  return to === undefined ? null : parsePoint('--to', to, to.includes('T') ? 'start' : 'end');
 }
 
 export function policyOf({ policy }: BackupFlags): Uint8Array | null {

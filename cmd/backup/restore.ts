@@ -20,6 +20,7 @@ import {
   withTo,
 } from './backup-flags.ts';
 import { localFounding, machinesFounding } from './foundings.ts';
+import { identitiesIn, identityOption } from './key-flags.ts';
 
 const EXAMPLE = `
 
@@ -44,6 +45,7 @@ export function register(program: Command): void {
   withTo(command, 'restore')
     .option('--into <dir>', 'a new or empty folder for the cluster', 'evenkeel-data')
     .addOption(policyOption())
+    .addOption(identityOption())
     .option(
       '--server <place>',
       "as for 'init', once for each server (without: a folder for 'up')",
@@ -68,7 +70,7 @@ async function run(place: string, flags: Flags): Promise<void> {
   if (into === '') throw new MisuseError('--into takes the name of a folder');
   assertUnused(into);
   const { chain, founding } = await onBackup(place, `restoring into ${into}`, async (work) => {
-    const chain = await Chain.open(work.store, point, policy);
+    const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags));
     const { about } = chain.last;
     if (policy === null) work.progress.note(NO_POLICY);
     const founding =

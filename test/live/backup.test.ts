@@ -7,6 +7,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadCount, openLoad } from '../../bench/runner/load.ts';
 import { until } from '../../live/until.ts';
@@ -80,7 +81,7 @@ test('a backup and a restore that are killed leave nothing that passes for whole
   expect(up).toMatchObject({ code: 1, stderr: expect.stringContaining('folder_in_use') });
 }, 240_000);
 
-test('a guarded cluster comes back from a bucket on new machines, and auditors tie both together', async ({
+test('a guarded cluster comes back from an encrypted backup in a bucket on new machines, and auditors tie both together', async ({
   skip,
 }) => {
   skip(!HAS_S3_SERVER, "SeaweedFS's `weed` is not on the PATH");
@@ -100,14 +101,18 @@ test('a guarded cluster comes back from a bucket on new machines, and auditors t
     return servers;
   };
 
+  const [secret, identity] = [await generateX25519Identity(), join(root, 'identity.txt')];
+  writeFileSync(identity, secret);
+  const backup = `backup ${place} --recipient ${await identityToRecipient(secret)}`;
+
   await evenkeel(`init ${former} ${layout}`);
   const servers = await start(former);
-  expect(await errorOf(`backup ${place}`, inFormer)).toBe('permission_denied');
+  expect(await errorOf(backup, inFormer)).toBe('permission_denied');
   for (const role of ['writer', 'reader', 'auditor'])
     await evenkeel(`access grant cert:admin ${role}`, inFormer);
   for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`, inFormer);
   await evenkeel('transfer 1 2 10.00 --ledger EUR', inFormer);
-  await evenkeel(`backup ${place}`, inFormer);
+  await evenkeel(backup, inFormer);
   for (const name of MACHINES)
     appendFileSync(join(former, name, 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
   await evenkeel('audit rotate-keys', inFormer);
@@ -115,10 +120,11 @@ test('a guarded cluster comes back from a bucket on new machines, and auditors t
   const formerPolicy = join(root, 'former-policy.txt');
   writeFileSync(formerPolicy, await evenkeel('audit policy', inFormer));
   const { time } = JSON.parse(
-    await evenkeel(`backup ${place} --policy ${formerPolicy} --json`, inFormer),
+    await evenkeel(`${backup} --policy ${formerPolicy} --json`, inFormer),
   );
   await evenkeel('transfer 1 2 99.00 --ledger EUR', inFormer);
-  await evenkeel(`backup ${place}`, inFormer);
+  await evenkeel(backup, inFormer);
+  expect(await errorOf(`backup ${place}`, inFormer)).toBe('backup_encrypted');
   for (const server of servers) server.signal('SIGKILL');
   await Promise.all(servers.map(({ ended }) => ended));
   rmSync(former, { recursive: true });
@@ -126,8 +132,9 @@ test('a guarded cluster comes back from a bucket on new machines, and auditors t
   const wrongSecret = { ...s3, AWS_SECRET_ACCESS_KEY: 'another one' };
   expect(await errorOf(`backup ${place} --verify`, wrongSecret)).toBe('store_failed');
   expect(await errorOf('backup s3://backups/other --verify', s3)).toBe('backup_foreign');
+  await evenkeel(`backup ${place} --verify --identity ${identity}`, s3);
   await evenkeel(
-    `restore ${place} --to ${time} --policy ${formerPolicy} --into ${restored} ${layout}`,
+    `restore ${place} --to ${time} --identity ${identity} --policy ${formerPolicy} --into ${restored} ${layout}`,
     s3,
   );
   await serve(join(restored, 'a-1')).says('stderr', /restored_books_missing/, 30_000);
@@ -138,7 +145,7 @@ test('a guarded cluster comes back from a bucket on new machines, and auditors t
   // The grants have come back too, or none of these commands would be allowed.
   expect(await evenkeel('balance 2', inRestored)).toContain('12.34');
   await evenkeel('transfer 1 2 1.00 --ledger EUR', inRestored);
-  expect(await errorOf(`backup ${place}`, inRestored)).toBe('backup_foreign');
+  expect(await errorOf(backup, inRestored)).toBe('backup_foreign');
   await evenkeel(`backup ${place}-2`, inRestored);
   const [policy, bundle] = [join(root, 'policy.txt'), join(root, 'bundle')];
   const since = `--since ${join(restored, 'former-checkpoint')}`;

@@ -5,9 +5,12 @@ import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import { type BackupRequest, CUT_FILE_BYTES_MAX, CutFile } from '../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
-import { Cut, filesOf, fingerprintOf, getFile, parseAbout, verifyRoots } from './cut.ts';
-import { chainTo, cutsAmong, type ListedCut, newFolderOf } from './cuts.ts';
-import { cutShort, PUT_BACK } from './errors.ts';
+import { Cut, fingerprintOf, parseAbout, verifyRoots } from './cut.ts';
+import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from './cut-index.ts';
+import { newFolderOf } from './cuts.ts';
+import { cutShort } from './errors.ts';
+import type { Recipients } from './keys.ts';
+import { lastCut } from './last-cut.ts';
 import type { Store } from './store/store.ts';
 import { RecordsCheck } from './unit-records.ts';
 
@@ -17,6 +20,8 @@ export interface AddCutOptions {
   readonly ask: (request: BackupRequest) => AsyncIterable<BundlePart>;
   /** The keys that must have signed the cut, if the user has named any. */
   readonly policy: Uint8Array | null;
+  /** The cut is encrypted to these keys. A backup has such cuts only, or none. */
+  readonly recipients?: Recipients | undefined;
   /** A server makes a piece only when the last one was taken, so this spares it too. */
   readonly recordsPerSecondMax: number;
   readonly onProgress: (done: number, total: number) => void;
@@ -27,19 +32,20 @@ export interface AddedCut {
   /** The cut has so many records, in so many stored bytes. */
   readonly records: number;
   readonly bytes: number;
+  /** These recipients can decrypt this cut and all before it. A restore needs one of them. */
+  readonly readers: readonly string[];
 }
 
-const MANIFESTS_AT_ONCE = 16;
 /** A server must never reach a path outside of its cut. */
 const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
 
 /**
- * Adds a cut with all that is new since the last whole one. The cut counts only once its manifest
+ * Adds a cut with all that is new since the last whole one. The cut counts only once its last file
  * is there, and that is written when everything else is stored and checked.
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
-  const { store, ask, policy, recordsPerSecondMax, onProgress } = options;
-  const before = await lastFinishedCut(store);
+  const { store, ask, policy, recipients, recordsPerSecondMax, onProgress } = options;
+  const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   const files = wholeFiles(
     ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0 }),
   );
@@ -56,17 +62,21 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
     };
     const about = parseAbout('the new cut', texts.about);
     await verifyRoots('the new cut', about, texts, policy);
-    const folder = newFolderOf(about);
+    const folder = newFolderOf(about, recipients !== undefined);
     const hasher = new Hasher();
     const checks = about.units.map((_, i) => new RecordsCheck(hasher, i + 1, about, before));
     const records = about.units.reduce((sum, { size, fromSize }) => sum + size - fromSize, 0);
     const fingerprints = new Map<string, string>();
     const startMs = performance.now();
     let [done, bytes] = [0, 0];
-    const put = async (path: string, content: Uint8Array) => {
-      fingerprints.set(path, fingerprintOf(content));
+    const write = async (path: string, content: Uint8Array) => {
       bytes += content.length;
       await store.put(`${folder}/${path}`, content);
+    };
+    const put = async (path: string, content: Uint8Array) => {
+      fingerprints.set(path, fingerprintOf(content));
+      if (recipients === undefined) await write(path, content);
+      else await write(`${path}${ENCRYPTED_ENDING}`, await recipients.encrypt(content));
     };
     for (const name of ['about', 'checkpoint', 'policy'] as const)
       await put(CutFile[name], texts[name]);
@@ -77,7 +87,8 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
         for (const check of checks) check.finish();
         await cut.verifyManifest(texts.policy, policy);
         await put(path, content);
-        return { about, records, bytes };
+        if (recipients !== undefined) await write(INDEX_FILE, encodeIndex(cut, readers));
+        return { about, records, bytes, readers };
       }
       const [, unit, block] = UNIT_FILE.exec(path) ?? [];
       const check = checks[Number(unit) - 1];
@@ -92,24 +103,6 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   } finally {
     await files.return();
   }
-}
-
-/** A new cut is of no use behind a gap, so every file of the chain up to the last one must be there. */
-async function lastFinishedCut(store: Store): Promise<CutAbout | null> {
-  const paths = new Set(await store.list());
-  const cuts = cutsAmong(store, paths);
-  const last = cuts.findLast(({ isFinished }) => isFinished);
-  if (last === undefined) return null;
-  const assertThere = async ({ folder }: ListedCut) => {
-    const files = filesOf(await getFile(store, `${folder}/${CutFile.manifest}`));
-    const lost = [...files.keys()].find((path) => !paths.has(`${folder}/${path}`));
-    if (lost !== undefined) throw cutShort(`${folder}/${lost} is missing`, PUT_BACK);
-  };
-  const chain = chainTo(cuts, last);
-  while (chain.length > 0) await Promise.all(chain.splice(0, MANIFESTS_AT_ONCE).map(assertThere));
-  const cut = await Cut.read(store, last);
-  await cut.verify(null);
-  return cut.about;
 }
 
 /** Joins the pieces of each file, which come one after the other. */

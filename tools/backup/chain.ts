@@ -3,33 +3,46 @@ import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import type { Block } from '../../ledger/backup/block.ts';
 import { CutFile, decodeCrossings } from '../../ledger/backup/cut.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
-import { Cut } from './cut.ts';
+import { Cut, getFile } from './cut.ts';
+import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { type CutPoint, chainTo, chooseCut, listCuts } from './cuts.ts';
+import { decrypting } from './decrypting.ts';
 import { changed } from './errors.ts';
-import type { Store } from './store/store.ts';
+import type { Identities } from './keys.ts';
+import type { Files, Store } from './store/store.ts';
 import { blocksOf } from './unit-records.ts';
 import { unpack } from './unpack.ts';
 
 /** The cuts of a backup that lead from the beginning of the books to one of them. */
 export class Chain {
   readonly last: Cut;
+  readonly isEncrypted: boolean;
   readonly #store: Store;
+  /** Gives the files of the store as the server has sent them. */
+  readonly #files: Files;
   readonly #cuts: readonly Cut[];
   readonly #hasher = new Hasher();
 
   /**
    * Reads the small files of all these cuts, and checks their signatures. Throws `no_cut`,
-   * `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign` and `store_failed`.
+   * `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign`, `backup_encrypted`
+   * and `store_failed`.
    *
    * Only the last checkpoint must satisfy `policy`: its roots cover all records, and a policy of
    * today does not name servers that have left. What no root covers rests on each cut's manifest.
    */
-  static async open(store: Store, point: CutPoint, policy: Uint8Array | null): Promise<Chain> {
+  static async open(
+    store: Store,
+    point: CutPoint,
+    policy: Uint8Array | null,
+    identities?: Identities,
+  ): Promise<Chain> {
     const listed = await listCuts(store);
+    const chosen = chooseCut(store, listed, point);
+    const finished = listed.filter(({ isFinished }) => isFinished);
+    const files = chosen.isEncrypted ? decrypting(store, chosen.folder, identities) : store;
     const cuts: Cut[] = [];
-    for (const one of chainTo(listed, chooseCut(store, listed, point))) {
-      cuts.push(await Cut.read(store, one));
-    }
+    for (const one of chainTo(finished, chosen)) cuts.push(await Cut.read(files, one));
     const last = cuts.at(-1)!;
     await last.verify(policy);
     for (const cut of cuts.slice(0, -1)) {
@@ -37,11 +50,13 @@ export class Chain {
         throw changed(`${cut.folder} is of another cluster`);
       await cut.verifyManifest(last.texts.policy, policy);
     }
-    return new Chain(store, cuts);
+    return new Chain(store, files, cuts, chosen.isEncrypted);
   }
 
-  private constructor(store: Store, cuts: readonly Cut[]) {
+  private constructor(store: Store, files: Files, cuts: readonly Cut[], isEncrypted: boolean) {
+    this.isEncrypted = isEncrypted;
     this.#store = store;
+    this.#files = files;
     this.#cuts = cuts;
     this.last = cuts.at(-1)!;
   }
@@ -62,7 +77,7 @@ export class Chain {
 
   /** Yields a unit's blocks, and throws as soon as they are not what was signed. */
   blocksOf(unit: number): AsyncGenerator<Block> {
-    return blocksOf(this.#store, this.#cuts, unit, this.#hasher);
+    return blocksOf(this.#files, this.#cuts, unit, this.#hasher);
   }
 
   /** Gives what each unit knew of crossings at the last cut. */
@@ -70,14 +85,17 @@ export class Chain {
     const all: CrossingRows[] = [];
     for (const unit of this.units) {
       const path = CutFile.crossings(unit);
-      all.push(decodeCrossings(unpack(path, await cut.get(this.#store, path))));
+      all.push(decodeCrossings(unpack(path, await cut.get(this.#files, path))));
     }
     return all;
   }
 
   /** Reads and checks every file of every cut. */
   async verify(onProgress: (done: number, total: number) => void): Promise<void> {
-    for (const cut of this.#cuts) await this.crossings(cut);
+    for (const cut of this.#cuts) {
+      await this.crossings(cut);
+      if (this.isEncrypted) await this.#verifyIndex(cut);
+    }
     let done = 0;
     for (const unit of this.units) {
       for await (const { records } of this.blocksOf(unit)) {
@@ -85,5 +103,12 @@ export class Chain {
         onProgress(done, this.records);
       }
     }
+  }
+
+  /** A restore does not use the index, but the next run does. */
+  async #verifyIndex(cut: Cut): Promise<void> {
+    const bytes = await getFile(this.#store, `${cut.folder}/${INDEX_FILE}`);
+    if (bytes.equals(encodeIndex(cut, parseIndex(cut.folder, bytes).readers))) return;
+    throw changed(`${cut.folder}/${INDEX_FILE} does not agree with its cut`);
   }
 }

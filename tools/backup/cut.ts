@@ -15,9 +15,9 @@ import { parseJson } from '../../server/core/json-text.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
 import { bundleName, originOf } from '../../server/node/audit/signing/keys.ts';
-import { type ListedCut, nameOf } from './cuts.ts';
+import { type NamedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
-import type { Store } from './store/store.ts';
+import type { Files } from './store/store.ts';
 
 /** This leaves room for as many units, ledgers and grants as a cluster can have. */
 const ABOUT_VALUES_MAX = 2_000_000;
@@ -58,7 +58,7 @@ export class Cut {
   /** Maps each path in the cut to its fingerprint. */
   readonly files: ReadonlyMap<string, string>;
 
-  static async read(store: Store, { folder }: ListedCut): Promise<Cut> {
+  static async read(store: Files, { folder }: NamedCut): Promise<Cut> {
     const get = (path: string) => getFile(store, `${folder}/${path}`);
     return new Cut(folder, {
       manifest: await get(CutFile.manifest),
@@ -88,7 +88,7 @@ export class Cut {
   }
 
   /** Reads a file, and checks it against the manifest. */
-  async get(store: Store, path: string): Promise<Buffer> {
+  async get(store: Files, path: string): Promise<Buffer> {
     const bytes = await getFile(store, `${this.folder}/${path}`);
     this.check(path, fingerprintOf(bytes));
     return bytes;
@@ -161,7 +161,7 @@ export function filesOf(manifest: Uint8Array): Map<string, string> {
   );
 }
 
-export async function getFile(store: Store, path: string): Promise<Buffer> {
+export async function getFile(store: Files, path: string): Promise<Buffer> {
   const bytes = await store.get(path);
   if (bytes === null) throw cutShort(`${path} is missing`);
   return bytes;

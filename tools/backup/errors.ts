@@ -16,6 +16,14 @@ export function foreign(what: string, todo: string): EvenkeelError {
   return new EvenkeelError('backup_foreign', `backup_foreign: ${what}; ${todo}`);
 }
 
+export function encrypted(what: string, todo: string): EvenkeelError {
+  return new EvenkeelError('backup_encrypted', `backup_encrypted: ${what}; ${todo}`);
+}
+
+export function otherRecipients(what: string, todo: string): EvenkeelError {
+  return new EvenkeelError('other_recipients', `other_recipients: ${what}; ${todo}`);
+}
+
 export function restoreFailed(what: string, cause: unknown): EvenkeelError {
   const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into names a folder with room that this user may write, and check the backup with 'evenkeel backup --verify'`;
   return new EvenkeelError('restore_failed', text, { cause });

@@ -5,9 +5,10 @@ import { type Block, decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile } from '../../ledger/backup/cut.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import { bytesOf64, type Cut } from './cut.ts';
+import type { CutEnd } from './cut-index.ts';
 import { nameOf } from './cuts.ts';
 import { changed } from './errors.ts';
-import type { Store } from './store/store.ts';
+import type { Files } from './store/store.ts';
 import { unpack } from './unpack.ts';
 
 /** Holds the blocks of one unit in one cut against the roots of its audit log at both ends. */
@@ -17,7 +18,7 @@ export class RecordsCheck {
   readonly #frontier: Frontier;
 
   /** `before` is the cut from which this one goes on. Throws `backup_changed` if it doesn't. */
-  constructor(hasher: Hasher, unit: number, about: CutAbout, before: CutAbout | null) {
+  constructor(hasher: Hasher, unit: number, about: CutAbout, before: CutEnd | null) {
     this.#name = `unit ${unit} of ${nameOf(about)}`;
     this.#end = about.units[unit - 1]!;
     const { saltKey, fromSize, frontier } = this.#end;
@@ -49,7 +50,7 @@ export class RecordsCheck {
  * but only the end shows that all are what was signed: nothing made of them counts before.
  */
 export async function* blocksOf(
-  store: Store,
+  store: Files,
   chain: readonly Cut[],
   unit: number,
   hasher: Hasher,

@@ -1,0 +1,70 @@
+import { Option } from 'commander';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import {
+  type GivenKey,
+  type Identities,
+  identitiesOf,
+  type Recipients,
+  recipientsOf,
+} from '../../tools/backup/keys.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
+
+export interface RecipientFlags {
+  readonly recipient?: readonly string[];
+  readonly recipientsFile?: readonly string[];
+}
+
+export interface IdentityFlags {
+  readonly identity?: readonly string[];
+}
+
+/** Gathers the values of an option that may be given several times, or not at all. */
+const repeated = (flags: string, description: string): Option =>
+  new Option(flags, `${description}; may be given again`).argParser<readonly string[]>(
+    (value, values) => addValue(value, values ?? []),
+  );
+
+export const identityOption = (): Option =>
+  repeated('--identity <file>', "secret keys of an encrypted backup, as 'age-keygen' writes them");
+
+export const recipientOptions = (): Option[] => [
+  repeated('--recipient <key>', 'encrypt to this public key of age, age1...'),
+  repeated('--recipients-file <file>', 'encrypt to the public keys in this file, one a line'),
+];
+
+export async function recipientsIn(flags: RecipientFlags): Promise<Recipients | undefined> {
+  const { recipient = [], recipientsFile = [] } = flags;
+  if (recipient.length + recipientsFile.length === 0) return undefined;
+  return asMisuse(() =>
+    recipientsOf([
+      ...recipient.map((key, i) => ({ key, source: `--recipient number ${i + 1}` })),
+      ...recipientsFile.flatMap((file) => keysIn('--recipients-file', file)),
+    ]),
+  );
+}
+
+export async function identitiesIn({ identity }: IdentityFlags): Promise<Identities | undefined> {
+  if (identity === undefined) return undefined;
+  return asMisuse(() => identitiesOf(identity.flatMap((file) => keysIn('--identity', file))));
+}
+
+/** Reads a file of keys as `age` does: one a line, with comments after `#`. */
+function keysIn(flag: string, file: string): GivenKey[] {
+  // A message must not repeat a key that was typed in place of its file.
+  if (/AGE-SECRET-KEY-/i.test(file)) throw new Error(`${flag} takes a file, and no secret key`);
+  const keys = readTextFile(file)
+    .split('\n')
+    .map((line, i) => ({ key: line.trim(), source: `${flag} ${file}, line ${i + 1}` }))
+    .filter(({ key }) => key !== '' && !key.startsWith('#'));
+  if (keys.length === 0) throw new Error(`${flag} ${file} holds no key`);
+  return keys;
+}
+
+async function asMisuse<T>(read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    throw new MisuseError((error as Error).message, { cause: error });
+  }
+}

@@ -1,0 +1,32 @@
+import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
+import { changed, cutShort, encrypted } from './errors.ts';
+import { type Identities, shortKey } from './keys.ts';
+import type { Files, Store } from './store/store.ts';
+
+/**
+ * Gives the files of the encrypted cuts up to the one in `folder` under their plain names. Reading
+ * throws `backup_encrypted`, `backup_changed` and `backup_cut_short`.
+ */
+export function decrypting(store: Store, folder: string, identities?: Identities): Files {
+  const locked = async (what: string) => {
+    const index = await store.get(`${folder}/${INDEX_FILE}`);
+    const readers = index === null ? [] : parseIndex(folder, index).readers;
+    const keys = readers.map(shortKey).join(' or ');
+    return encrypted(what, `give --identity with the secret key of ${keys}`);
+  };
+  return {
+    async get(plainPath) {
+      if (identities === undefined) throw await locked(`${store.name} is encrypted`);
+      const path = `${plainPath}${ENCRYPTED_ENDING}`;
+      const bytes = await store.get(path);
+      if (bytes === null) throw cutShort(`${path} is missing`);
+      const plain = await identities.decrypt(bytes).catch((error: Error) => {
+        throw changed(`${path} can't be decrypted: ${error.message}`, error);
+      });
+      if (plain !== null) return Buffer.from(plain.buffer, plain.byteOffset, plain.length);
+      throw await locked(
+        `${path} is encrypted to none of the identities, or its header is corrupt`,
+      );
+    },
+  };
+}

@@ -1,0 +1,86 @@
+import { Cut, getFile } from './cut.ts';
+import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
+import { chainTo, cutsNamed, lastFileOf, listCuts, type NamedCut } from './cuts.ts';
+import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
+import { shortKey } from './keys.ts';
+import type { Store } from './store/store.ts';
+
+export interface LastCut {
+  /** This is null if the backup has no whole cut yet. */
+  readonly before: CutEnd | null;
+  /** These of the new cut's recipients can decrypt all earlier cuts too. */
+  readonly readers: readonly string[];
+}
+
+/**
+ * Finds the cut from which a run goes on, and refuses a run that would spoil the backup.
+ * `recipients` is empty for a run that does not encrypt.
+ *
+ * A backup may have 100,000 cuts, and the old ones may be archived. So only the last one is read,
+ * and the names of the others show whether one is missing. `Chain.verify` checks their files.
+ */
+export async function lastCut(store: Store, recipients: readonly string[]): Promise<LastCut> {
+  const cuts = cutsNamed(await store.names(''));
+  // This refuses a place that holds other files.
+  if (cuts.length === 0) await listCuts(store);
+  assertSameKind(store, cuts, recipients.length > 0);
+  for (let last = cuts.pop(); last !== undefined; last = cuts.pop()) {
+    const paths = await pathsIfFinished(store, last);
+    if (paths === null) continue;
+    await assertNoGap(store, cuts, last);
+    const { folder } = last;
+    const assertThere = (files: Iterable<string>) => {
+      const lost = [...files].find((path) => !paths.has(`${folder}/${path}`));
+      if (lost !== undefined) throw cutShort(`${folder}/${lost} is missing`, PUT_BACK);
+    };
+    if (last.isEncrypted) {
+      const index = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
+      assertThere(index.files);
+      return { before: index, readers: commonReaders(store, index.readers, recipients) };
+    }
+    const cut = await Cut.read(store, last);
+    assertThere(cut.files.keys());
+    await cut.verify(null);
+    return { before: cut.about, readers: [] };
+  }
+  return { before: null, readers: recipients };
+}
+
+/** Cuts that broke off count too, for they hold books as well. */
+function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boolean): void {
+  if (cuts.every(({ isEncrypted }) => isEncrypted === encrypts)) return;
+  if (encrypts) {
+    const what = `${store.name} holds cuts that are not encrypted`;
+    throw otherRecipients(what, 'begin the encrypted backup in a new place');
+  }
+  const what = `${store.name} is encrypted, and takes no cut in the clear`;
+  throw encrypted(what, 'give --recipient or --recipients-file');
+}
+
+/** The keys are never taken from the place: whoever may write there could add their own. */
+function commonReaders(
+  store: Store,
+  former: readonly string[],
+  recipients: readonly string[],
+): string[] {
+  const readers = recipients.filter((key) => former.includes(key));
+  if (readers.length > 0) return readers;
+  throw otherRecipients(
+    `none of the recipients can decrypt the earlier cuts in ${store.name}, so none could restore it`,
+    `keep ${former.map(shortKey).join(' or ')} among them, or begin a new backup in another place`,
+  );
+}
+
+/** Whatever removes files by their age takes the first cut first, and may leave its folder. */
+async function assertNoGap(store: Store, cuts: readonly NamedCut[], last: NamedCut): Promise<void> {
+  const present: NamedCut[] = [];
+  for (const cut of cuts) {
+    if (cut.fromEpoch > 0 || (await pathsIfFinished(store, cut)) !== null) present.push(cut);
+  }
+  chainTo(present, last);
+}
+
+async function pathsIfFinished(store: Store, cut: NamedCut): Promise<Set<string> | null> {
+  const paths = new Set(await store.list(cut.folder));
+  return paths.has(`${cut.folder}/${lastFileOf(cut)}`) ? paths : null;
+}
