@@ -7,7 +7,7 @@ export interface CodeRange {
 }
 
 export interface NewGrant {
-  /** `cert:` and a certificate's common name, `token:` and a token's subject, or `local`. */
+  /** As `whoami` gives it, such as `cert:cards`, `uri:spiffe://…`, `token:ann` or `local`. */
   readonly name: string;
   readonly role: Role;
   /** Limits a reader or writer to these ledgers, at least one. @default all */

@@ -1,4 +1,5 @@
 import { Rhythm } from '../proto/flow/rhythm.ts';
+import type { CallEnd } from './connection/call-end.ts';
 import { Connection } from './connection/connection.ts';
 import { ClientTls } from './connection/tls.ts';
 import { ClientToken } from './connection/token.ts';
@@ -67,6 +68,11 @@ export class Servers {
     if (failures < this.count || !isOfAll) return null;
     const first = this.#addresses[0]!;
     return { text: `${first}: ${this.#distrusted.get(first)}`, nothingDone: 'untrusted_server' };
+  }
+
+  /** A token that one server has no key for is refused for good only once each has had a try. */
+  mayKnowKey({ isKeyUnknown }: CallEnd, failures: number): boolean {
+    return isKeyUnknown === true && failures + 1 < this.count;
   }
 
   /** Gives the address for the next try after this many failures in a row, counted from `start`. */

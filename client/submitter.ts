@@ -364,6 +364,8 @@ export class Submitter {
       this.#failures += 1;
       servers.failed(address, `${address}: the server leaves`);
       this.#reconnect(reason, 0);
+    } else if (!this.#isRenewed && servers.mayKnowKey(end, this.#failures)) {
+      this.#failed(address, reason, end.unprocessed);
     } else if (isTurnedAway(end) && refused === undefined) {
       this.#turnedAway(stream, end, reason);
     } else if (finalError(end, address) !== null) {

@@ -256,6 +256,8 @@ export interface Topology {
         readonly serialNumber: string;
         /** The certificate ends at this time of `Date.now()`, or one on the way to its CA does. */
         readonly expiresAtMs: number;
+        /** The times of the certificate, and then of each CA on its path. Empty up to 0.2.0. */
+        readonly chain?: readonly { readonly fromMs: number; readonly untilMs: number }[];
         /** The reason why the server can't use its files as they are now. It is empty if it can. */
         readonly filesProblem: string;
       }

@@ -97,7 +97,9 @@ export class EventStream {
       isRenewed = (wasServed || !isRenewed) && end.isRenewable === true;
       if (isRenewed) continue;
       const final = finalError(end, address);
-      if (final !== null) throw final;
+      const mayGoOn =
+        servers.mayKnowKey(end, wasServed ? 0 : failures) || (end.isKeyUnknown && named.length > 1);
+      if (final !== null && !mayGoOn) throw final;
       if (!isNamed && end.servers === undefined)
         servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
       if (wasServed) {

@@ -109,21 +109,28 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s; at 0.5 s it leads no more"
       - alert: EvenkeelCertificateExpires
-        expr: evenkeel_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        # A server works out these times from the life of each certificate (docs/tls.md). Servers up to 0.2.0 give only the end.
+        expr: (evenkeel_tls_certificate_warning_timestamp_seconds or evenkeel_tls_certificate_expiry_timestamp_seconds - 30 * 86400) < time()
         labels: { severity: ticket }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} has less than 30 days left"
+          summary: "The certificate of {{ $labels.instance }}, or its CA, is overdue for renewal"
       - alert: EvenkeelCertificateLastDay
-        expr: evenkeel_tls_certificate_expiry_timestamp_seconds - time() < 86400
+        expr: (evenkeel_tls_certificate_critical_timestamp_seconds or evenkeel_tls_certificate_expiry_timestamp_seconds - 86400) < time()
         labels: { severity: page }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} has less than a day left"
+          summary: "The certificate of {{ $labels.instance }}, or its CA, is about to end"
       - alert: EvenkeelCertificateFilesRefused
         expr: evenkeel_tls_files_refused == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} can't use its certificate files: {{ $labels.problem }}"
+      - alert: EvenkeelTokenKeysFailing
+        expr: evenkeel_token_keys_failing == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} can't read the keys of {{ $labels.issuer }}, and will refuse tokens of a new key"
       - alert: EvenkeelFeedBehind
         # The feed serves this itself (tools/feed/metrics.ts), under a job whose name doesn't begin with `evenkeel`.
         expr: max by (job, cluster, feed) (evenkeel_feed_lag_seconds) > 900

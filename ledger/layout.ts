@@ -146,6 +146,8 @@ export const RuleVersion = {
    * four eyes strict (registry/access-state.ts).
    */
   strictFourEyes: 19,
+  /** Older servers take requests only for names with `cert:` or `token:` (access/grant.ts). */
+  moreNames: 19,
   /** This release can apply no newer rules. */
   last: 19,
 } as const;

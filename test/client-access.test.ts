@@ -4,6 +4,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ClientError, type ClientOptions, EvenkeelClient, id } from '../client/index.ts';
 import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { TestProvider } from '../server/node/access/testing/provider.ts';
 import { issueCa, issueClient, type Validity, validFor } from '../server/node/tls/issue.ts';
 import { DAY_MS } from '../server/node/tls/limits.ts';
 import { PAST } from '../server/node/tls/testing/test-pki.ts';
@@ -150,6 +151,24 @@ describe('token', () => {
       expect(await outcomesOf(connect({ token, retryWindowMs: Infinity }))).toEqual([
         'unauthenticated',
       ]);
+    }
+  });
+
+  it('is shown to each server before an unknown key is final', async () => {
+    const stale = await GuardedCluster.start(1);
+    onTestFinished(() => stale.remove());
+    const both = {
+      addresses: [...stale.addresses, ...addresses],
+      tls: { caFile: pki.writeCas('both', pki.ca, stale.pki.ca) },
+      retryWindowMs: Infinity,
+    };
+    const sign = () => provider.sign('ann');
+    for (const token of [sign, await sign()]) {
+      expect(await outcomesOf(connect({ ...both, token }))).toEqual(['ok']);
+    }
+    const forge = () => new TestProvider().sign('ann');
+    for (const token of [forge, await forge()]) {
+      expect(await outcomesOf(connect({ ...both, token }))).toEqual(['unauthenticated']);
     }
   });
 

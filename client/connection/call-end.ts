@@ -32,6 +32,8 @@ export interface CallEnd {
   readonly hasLapsed?: true;
   /** The caller's token or certificate was refused, and the next try may show another. */
   readonly isRenewable?: true;
+  /** No key of this server fits the token. Another server may have newer keys. */
+  readonly isKeyUnknown?: true;
   /** The server asks to wait at least this long before the next try. */
   readonly retryAfterMs?: number;
   /** Set if the server did nothing of the one request that this answers. */
@@ -75,6 +77,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     ...(REFUSALS.includes(nothingDone) && { unprocessed: true }),
     ...(Trailer.servers in trailers && { servers: parseServers(trailer(Trailer.servers)) }),
     ...(nothingDone === 'certificate_lapsed' && { hasLapsed: true }),
+    ...(Trailer.keyUnknown in trailers && { isKeyUnknown: true }),
   };
 }
 

@@ -16,7 +16,10 @@ export function register(access: Command): void {
     access
       .command(name)
       .description(description)
-      .argument('<name>', 'cert:COMMON-NAME, token:SUBJECT or local')
+      .argument(
+        '<name>',
+        "as 'access whoami' shows it: cert:cards, uri:spiffe://…, token:ann, local",
+      )
       .argument('<role>', ROLES.join(', '))
       .option('--ledger <ledger>', 'only in this one, such as 978 or EUR; repeatable', repeated);
   withConnection(

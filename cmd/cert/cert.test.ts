@@ -39,6 +39,7 @@ it('makes a CA for ten years and others for one, from five minutes ago', async (
       {
         names: ['DNS:one.bank', 'IP Address:10.0.0.1', 'IP Address:FD00:0:0:0:0:0:A:1'],
         goodFor: ['server', 'client'],
+        caller: 'cert:one.bank',
         validFrom: '2043-01-01T11:55:00Z',
         validUntil: '2044-01-01T12:00:00Z',
       },

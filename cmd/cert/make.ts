@@ -97,7 +97,7 @@ function validityOf({ days }: Flags): Validity {
 }
 
 function checkCommonName(name: string): void {
-  const problem = commonNameProblem([name]);
+  const problem = commonNameProblem(name);
   if (problem !== null) throw new MisuseError(`a certificate for ${quoted(name)} ${problem}`);
 }
 

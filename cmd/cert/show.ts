@@ -3,14 +3,13 @@ import { shortLine } from '../../server/node/text/plain-text.ts';
 import { Authorities, strangerProblem } from '../../server/node/tls/authorities.ts';
 import {
   type Chain,
-  commonNameProblem,
-  commonNamesOf,
   isFor,
   quoted,
   timeProblem,
   timeText,
   Use,
 } from '../../server/node/tls/certificate.ts';
+import { clientNameOf } from '../../server/node/tls/client-name.ts';
 import { readCertificates, readPair } from '../../server/node/tls/pem.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
@@ -62,6 +61,7 @@ function factsOf(certificate: X509Certificate) {
     subject: oneLine(certificate.subject),
     names: certificate.subjectAltName?.split(', ') ?? [],
     goodFor: rolesOf(certificate),
+    caller: callerOf(certificate),
     issuer: oneLine(certificate.issuer),
     validFrom: timeText(certificate.validFromDate.getTime()),
     validUntil: timeText(certificate.validToDate.getTime()),
@@ -70,13 +70,19 @@ function factsOf(certificate: X509Certificate) {
   };
 }
 
+/** Gives the name for grants, or null if no client can use the certificate. */
+function callerOf(certificate: X509Certificate): string | null {
+  const named = clientNameOf(certificate);
+  return !certificate.ca && isFor(certificate, Use.client) && 'name' in named ? named.name : null;
+}
+
 function rolesOf(certificate: X509Certificate): string[] {
   if (certificate.ca) return ['ca'];
   if (!isFor(certificate, Use.client)) return [];
   const hasName = /(^|, )(DNS|IP Address):[^*]/.test(certificate.subjectAltName ?? '');
   return [
     ...(hasName && isFor(certificate, Use.server) ? ['server'] : []),
-    ...(commonNameProblem(commonNamesOf(certificate)) === null ? ['client'] : []),
+    ...(callerOf(certificate) !== null ? ['client'] : []),
   ];
 }
 
@@ -85,6 +91,7 @@ function describe(facts: ReturnType<typeof factsOf>): string {
     subject: facts.subject,
     names: facts.names.join(', ') || 'none',
     'good for': facts.goodFor.join(', ') || 'nothing here: docs/tls.md says what it needs',
+    ...(facts.caller !== null && { 'as a client': facts.caller }),
     issuer: facts.issuer,
     valid: `${facts.validFrom} to ${facts.validUntil}`,
     'serial number': facts.serialNumber,

@@ -17,3 +17,15 @@ it('tells of a certificate from 30 days before its end, and of files that are re
   ]);
   expect(expiredTexts(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
 });
+
+it('tells of a short-lived certificate only in its last quarter, and of its CA apart', () => {
+  const own = { fromMs: 0, untilMs: DAY_MS / 2 };
+  const notes = (nowMs: number, caDays: number) => {
+    const chain = [own, { fromMs: -999 * DAY_MS, untilMs: caDays * DAY_MS }];
+    const tls = { plaintext: 'off', serialNumber: '01', filesProblem: '', chain };
+    return certificateNotes([{ serverId: 1, tls: { ...tls, expiresAtMs: own.untilMs } }], nowMs);
+  };
+  expect(notes(0.7 * own.untilMs, 99)).toEqual([]);
+  expect(notes(0.8 * own.untilMs, 99).join()).toContain('its certificate expires at 1970-01-01T12');
+  expect(notes(0, 9).join()).toContain('its CA expires at 1970-01-10');
+});

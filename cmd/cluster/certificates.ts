@@ -1,6 +1,6 @@
 import type { Topology } from '../../client/index.ts';
 import { timeText } from '../../server/node/tls/certificate.ts';
-import { EXPIRY_NOTICE_MS } from '../../server/node/tls/limits.ts';
+import { endingSoon } from '../../server/node/tls/expiry.ts';
 
 type Server = Pick<Topology, 'serverId' | 'tls'>;
 
@@ -18,8 +18,10 @@ export function certificateNotes(servers: readonly Server[], nowMs = Date.now())
     if (tls === undefined) return [];
     const { expiresAtMs, filesProblem, plaintext } = tls;
     const notes: string[] = [];
-    if (expiresAtMs >= nowMs && expiresAtMs - nowMs <= EXPIRY_NOTICE_MS) {
-      notes.push(`its certificate expires at ${timeText(expiresAtMs)}: put in new files`);
+    const endMs = endingSoon(tls, nowMs);
+    if (expiresAtMs >= nowMs && endMs !== null) {
+      const whose = endMs === (tls.chain?.[0]?.untilMs ?? endMs) ? 'its certificate' : 'its CA';
+      notes.push(`${whose} expires at ${timeText(endMs)}: put in new files`);
     }
     if (filesProblem !== '') notes.push(`it keeps the certificate that it has: ${filesProblem}`);
     if (plaintext === 'all')

@@ -107,6 +107,14 @@ describe('four eyes become strict', () => {
     cluster.runFor(3);
     expect(ask(cluster, grant('cert:c'))).toBe('waits');
   });
+
+  it('and names of new forms are granted only when no server is known to be older', () => {
+    const cluster = new Cluster([3]);
+    expect(() => ask(cluster, grant('dns:cards'))).toThrow('release_too_old: server 3');
+    cluster.restartAs(3, RELEASE);
+    cluster.runFor(1);
+    expect(ask(cluster, grant('dns:cards'))).toBe('done');
+  });
 });
 
 describe('units go over to newer rules', () => {

@@ -1,12 +1,13 @@
 import { checkServerIdentity } from 'node:tls';
-import { TokenKeys } from '../../server/node/access/token-keys.ts';
+import { Issuers } from '../../server/node/access/issuers.ts';
+import type { Tokens } from '../../server/node/access/tokens.ts';
 import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { certNameOf } from '../../server/node/config/servers.ts';
 import { hostAndPort } from '../../server/node/net/host-and-port.ts';
 import { openTls } from '../../server/node/process/members.ts';
 import { timeText } from '../../server/node/tls/certificate.ts';
-import { EXPIRY_NOTICE_MS } from '../../server/node/tls/limits.ts';
+import { endingSoon } from '../../server/node/tls/expiry.ts';
 import type { ServerTls } from '../../server/node/tls/server-tls.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
@@ -37,19 +38,29 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
     findings.push(fail('files', reasonOf(error), "give this user a copy of the cluster's secret"));
   }
   try {
-    if (access.tokenKeysFile !== undefined) await TokenKeys.open(access.tokenKeysFile, () => {});
+    const issuers = await Issuers.open(access, () => {});
+    findings.push(...(await Promise.all(issuers?.all.map(keysFinding) ?? [])));
   } catch (error) {
-    findings.push(fail('files', reasonOf(error), "put in the identity provider's JWK set"));
+    findings.push(fail('files', reasonOf(error), "put in the identity provider's JWK set or CA"));
   }
   return { tls: tls?.state.filesProblem === '' ? tls : null, keys, findings };
+}
+
+/** A server starts while its provider is away, so that is no failure. */
+async function keysFinding({ issuer, keys }: Tokens): Promise<Finding> {
+  await keys.look();
+  return keys.problem === ''
+    ? ok('tokens', `the keys of ${issuer} can be read`)
+    : warn('tokens', keys.problem, 'check the URL, tokenKeysCaFile and the way to the provider');
 }
 
 function certificateFinding({ state }: ServerTls): Finding {
   const { filesProblem, expiresAtMs } = state;
   if (filesProblem !== '') return fail('certificates', reasonOf(filesProblem), RENEW);
   const until = timeText(expiresAtMs);
-  return expiresAtMs - Date.now() <= EXPIRY_NOTICE_MS
-    ? warn('certificates', `the certificate or its CA expires at ${until}`, RENEW)
+  const endMs = endingSoon(state, Date.now());
+  return endMs !== null
+    ? warn('certificates', `the certificate or its CA expires at ${timeText(endMs)}`, RENEW)
     : ok('certificates', `the pair matches, leads to the CA, and is valid until ${until}`);
 }
 

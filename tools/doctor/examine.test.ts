@@ -9,6 +9,7 @@ import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import type { Visit } from '../../server/node/process/visit.ts';
 import { issueCa, issueServer, validFor } from '../../server/node/tls/issue.ts';
+import { DAY_MS } from '../../server/node/tls/limits.ts';
 import { PAST, TestPki } from '../../server/node/tls/testing/test-pki.ts';
 import { clockFindings } from './clocks.ts';
 import { diskFindings } from './disk.ts';
@@ -88,7 +89,11 @@ const write = (name: string, text: string) => writeFileSync(path(name), text);
 it.each<[RegExp, () => unknown]>([
   [/^fail configuration: .*1.json: must hold one JSON object$/, () => write('1.json', '[]')],
   [/^fail certificates: .*expired at.*none was asked/ms, () => pki.writeServer(1, pki.ca, PAST)],
-  [/^warn certificates: .*expires at/m, () => pki.writeServer(1, pki.ca, validFor(29))],
+  [
+    /^warn certificates: .*expires at/m,
+    () => pki.writeServer(1, pki.ca, validFor(365, Date.now() - 336 * DAY_MS)),
+  ],
+  [/^ok certificates: /m, () => pki.writeServer(1, pki.ca, validFor(0.5))],
   [/^fail certificates: .*ca\.crt/m, () => pki.writeServer(1, issueCa('other'))],
   [
     /^warn names: .*not bear 127.0.0.1/m,
@@ -113,6 +118,12 @@ it.each<[RegExp, () => unknown]>([
 ])('finds %s', async (finding, spoil) => {
   await spoil();
   expect(await doctor()).toMatch(finding);
+});
+
+it("warns if the identity provider's keys can't be fetched", async () => {
+  const tokens = { accessTokenIssuer: 'id', accessTokenAudience: 'ledger' };
+  const report = await doctor({ ...tokens, accessTokenKeysUrl: `https://${address(5)}/keys` });
+  expect(report).toMatch(/^warn tokens: .*ECONNREFUSED/m);
 });
 
 it('finds that another program has the port of the console', async () => {

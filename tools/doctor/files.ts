@@ -1,6 +1,7 @@
 import { constants, existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ServerConfig } from '../../server/node/config/config.ts';
+import { issuersOf } from '../../server/node/config/issuers.ts';
 import { type Finding, fail, orOk, warn } from './finding.ts';
 
 const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
@@ -9,7 +10,8 @@ const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
 export function fileFindings(config: ServerConfig, configFile: string): Finding[] {
   const { tls, audit, access, dataDir } = config;
   const secrets = [tls?.keyFile, audit.secretFile];
-  const trusted = [configFile, tls?.certFile, tls?.caFile, tls?.clientCaFile, access.tokenKeysFile];
+  const trusted = [configFile, tls?.certFile, tls?.caFile, tls?.clientCaFile];
+  for (const one of issuersOf(access)) trusted.push(one.tokenKeysFile, one.tokenKeysCaFile);
   const findings: Finding[] = [];
   for (const path of new Set([...secrets, ...trusted, dataDir])) {
     if (path === undefined) continue;

@@ -4,6 +4,7 @@ export type Check =
   | 'certificates'
   | 'names'
   | 'files'
+  | 'tokens'
   | 'disk'
   | 'encryption'
   | 'open_files'

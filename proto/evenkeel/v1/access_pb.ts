@@ -636,13 +636,15 @@ export const AccessRoleSchema: GenEnum<AccessRole> = /*@__PURE__*/
  *
  * Names. A caller is `token:` and the subject of the JWT in its header `authorization: Bearer ...`,
  * else `cert:` and the common name of its certificate, else `local` if it speaks plaintext on
- * loopback.
+ * loopback. docs/access.md has the forms for other certificates and for further identity providers.
  *
  * Refusals, in all services. UNAUTHENTICATED: the caller has no name. PERMISSION_DENIED: its grants
  * don't allow the request. Both are final. With the trailer `evenkeel-nothing-done` nothing was
  * begun of the call, or of any message of the stream that has no answer. With `evenkeel-message`
  * that message alone is refused, and the others may be sent on a new stream. A stream ends with its
  * token: then `evenkeel-nothing-done` is `token_expired`, and the client goes on with a new one.
+ * With the trailer `evenkeel-key-unknown` no key of this server fits the token. Another server may
+ * have newer keys, so each is worth one try.
  *
  * Four eyes. A call that needs a second person fails with FAILED_PRECONDITION (`approval_needed`).
  * The text has the number of the request, which ListGrants shows too.

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QiqwYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkiXQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCSIaCgdQcm9ncmFtEg8KB3ZlcnNpb24YASABKAkiPwoMQXVkaXRUcm91YmxlEgsKA2xvZxgBIAEoDRITCgt1bnNpZ25lZF9tcxgCIAEoBBINCgVlcnJvchgDIAEoCSIwCgtSZWZ1c2VkUGVlchIRCglzZXJ2ZXJfaWQYASABKA0SDgoGcmVhc29uGAIgASgJInEKCFJlY292ZXJ5Eg8KB3VuaXRfaWQYASABKA0SEgoKbGFzdF9pbmRleBgCIAEoBBISCgpoZWxkX2luZGV4GAMgASgEEhIKCmdvYWxfaW5kZXgYBCABKAQSGAoQbGVhZGVyX3NlcnZlcl9pZBgFIAEoDSJKCgRab25lEgwKBG5hbWUYASABKAkSFQoNbGVhZGVyX3dlaWdodBgCIAEoDRIPCgdkcmFpbmVkGAMgASgIEgwKBGNpdHkYBCABKAkiSQoGU2VydmVyEgoKAmlkGAEgASgNEgwKBHpvbmUYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIUCgxwZWVyX2FkZHJlc3MYBCABKAkiPQoKTGVkZ2VySW5mbxIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iRgoTQ3JlYXRlTGVkZ2VyUmVxdWVzdBIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0iUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiJyCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyIo0BCgtDb2RlQmFsYW5jZRIMCgRjb2RlGAEgASgNEhAKCGFjY291bnRzGAIgASgEEhYKDmRlYml0c19wZW5kaW5nGAMgASgMEhUKDWRlYml0c19wb3N0ZWQYBCABKAwSFwoPY3JlZGl0c19wZW5kaW5nGAUgASgMEhYKDmNyZWRpdHNfcG9zdGVkGAYgASgMIqkBCgxDbGVhcmluZ1BhaXISFAoMZnJvbV91bml0X2lkGAEgASgNEhIKCnRvX3VuaXRfaWQYAiABKA0SEQoJY3Jvc3NpbmdzGAMgASgEEhQKDHNlbnRfcGVuZGluZxgEIAEoDBITCgtzZW50X3Bvc3RlZBgFIAEoDBIYChByZWNlaXZlZF9wZW5kaW5nGAYgASgMEhcKD3JlY2VpdmVkX3Bvc3RlZBgHIAEoDCL5BAoEVW5pdBIKCgJpZBgBIAEoDRISCgpzbG90X2NvdW50GAIgASgNEiUKBXNsb3RzGAMgAygLMhYuZXZlbmtlZWwudjEuU2xvdFJhbmdlEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBCABKA0SDAoEdGVybRgFIAEoBBIUCgxjb21taXRfaW5kZXgYBiABKAQSFQoNYXBwbGllZF9pbmRleBgHIAEoBBITCgtib29rc19pbmRleBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhgKEGV4ZWN1dGlvbl9kaWdlc3QYCiABKAkSHwoEcm9sZRgLIAEoDjIRLmV2ZW5rZWVsLnYxLlJvbGUSDgoGdm90ZXJzGAwgAygNEhAKCGxlYXJuZXJzGA0gAygNEhQKDHJ1bGVfdmVyc2lvbhgOIAEoDRIVCg1kaWZmZXJzX2luZGV4GA8gASgEEhUKDXRyYW5zZmVyc19sZWQYECABKAQSGwoTdW5hbnN3ZXJlZF9yZXF1ZXN0cxgRIAEoDRIWCg5vcGVuX2Nyb3NzaW5ncxgSIAEoBBIeChZvbGRlc3RfY3Jvc3NpbmdfYWdlX21zGBMgASgEEhIKCnN0YW5kc3RpbGwYFCABKAkSFQoNdGltZV9haGVhZF9tcxgVIAEoBBIQCghzdGFuZGJ5cxgWIAMoDRIpCglwbGFjZW1lbnQYFyABKAsyFi5ldmVua2VlbC52MS5QbGFjZW1lbnQSJwoIc3Vydml2ZXMYGCABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxITCgtib29rc19ieXRlcxgZIAEoBBIQCghoYXNfY29weRgaIAEoCCIoCglTbG90UmFuZ2USDQoFZmlyc3QYASABKA0SDAoEbGFzdBgCIAEoDSpKCghTdXJ2aXZlcxIYChRTVVJWSVZFU19VTlNQRUNJRklFRBAAEhEKDVNVUlZJVkVTX1pPTkUQARIRCg1TVVJWSVZFU19DSVRZEAIqZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTLgCgoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USRAoHQWRkWm9uZRIbLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQWRkWm9uZVJlc3BvbnNlEkQKB1NldFpvbmUSGy5ldmVua2VlbC52MS5TZXRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXNwb25zZRJNCgpSZW1vdmVab25lEh4uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZW1vdmVab25lUmVzcG9uc2USRwoITW92ZVVuaXQSHC5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlcXVlc3QaHS5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlc3BvbnNlEkoKCVBsYWNlVW5pdBIdLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlcXVlc3QaHi5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXNwb25zZRJTCgxCYWxhbmNlVW5pdHMSIC5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVzcG9uc2USTQoKU2V0S2VlcGVycxIeLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1Jlc3BvbnNlEkQKB1N1cnZpdmUSGy5ldmVua2VlbC52MS5TdXJ2aXZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXNwb25zZRJiChFMaXN0T3BlbkNyb3NzaW5ncxIlLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBomLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USXAoPR2V0VHJpYWxCYWxhbmNlEiMuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBokLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlc3BvbnNlQjUKC2V2ZW5rZWVsLnYxQgxDbHVzdGVyUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QiqwYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSI9CgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJGChNDcmVhdGVMZWRnZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGInIKDUxlZGdlckJhbGFuY2USDgoGbGVkZ2VyGAEgASgNEicKBWNvZGVzGAIgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2USKAoFcGFpcnMYAyADKAsyGS5ldmVua2VlbC52MS5DbGVhcmluZ1BhaXIijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIvkECgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKkoKCFN1cnZpdmVzEhgKFFNVUlZJVkVTX1VOU1BFQ0lGSUVEEAASEQoNU1VSVklWRVNfWk9ORRABEhEKDVNVUlZJVkVTX0NJVFkQAipkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMuAKCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJECgdBZGRab25lEhsuZXZlbmtlZWwudjEuQWRkWm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BZGRab25lUmVzcG9uc2USRAoHU2V0Wm9uZRIbLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU2V0Wm9uZVJlc3BvbnNlEk0KClJlbW92ZVpvbmUSHi5ldmVua2VlbC52MS5SZW1vdmVab25lUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXNwb25zZRJHCghNb3ZlVW5pdBIcLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVzcG9uc2USSgoJUGxhY2VVbml0Eh0uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVxdWVzdBoeLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlc3BvbnNlElMKDEJhbGFuY2VVbml0cxIgLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1JlcXVlc3QaIS5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXNwb25zZRJNCgpTZXRLZWVwZXJzEh4uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1JlcXVlc3QaHy5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVzcG9uc2USRAoHU3Vydml2ZRIbLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU3Vydml2ZVJlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -768,6 +768,13 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
    * @generated from field: string files_problem = 4;
    */
   filesProblem: string;
+
+  /**
+   * The times of the certificate, and then of each CA on its path. Empty up to release 0.2.0.
+   *
+   * @generated from field: repeated evenkeel.v1.Validity chain = 5;
+   */
+  chain: Validity[];
 };
 
 /**
@@ -776,6 +783,30 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 25);
+
+/**
+ * A certificate is valid between these times, in milliseconds since 1970.
+ *
+ * @generated from message evenkeel.v1.Validity
+ */
+export type Validity = Message<"evenkeel.v1.Validity"> & {
+  /**
+   * @generated from field: double from_ms = 1;
+   */
+  fromMs: number;
+
+  /**
+   * @generated from field: double until_ms = 2;
+   */
+  untilMs: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.Validity.
+ * Use `create(ValiditySchema)` to create a new message.
+ */
+export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -794,7 +825,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -827,7 +858,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -851,7 +882,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
@@ -899,7 +930,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * A data centre.
@@ -939,7 +970,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -975,7 +1006,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
@@ -1010,7 +1041,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1046,7 +1077,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1070,7 +1101,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1083,7 +1114,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1100,7 +1131,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1126,7 +1157,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1139,7 +1170,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1165,7 +1196,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1178,7 +1209,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1195,7 +1226,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1208,7 +1239,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1225,7 +1256,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1238,7 +1269,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1272,7 +1303,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1296,7 +1327,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * Ids and amount as in Transfer.
@@ -1368,7 +1399,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1407,7 +1438,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1450,7 +1481,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1474,7 +1505,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * Debits equal credits over all codes, posted and pending alike.
@@ -1505,7 +1536,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * Sums are as amounts in Transfer, but may be longer than 16 bytes.
@@ -1553,7 +1584,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
@@ -1605,7 +1636,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -1796,7 +1827,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * Both ends are included.
@@ -1820,7 +1851,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * A commit outlives the loss of any one of these.

@@ -26,6 +26,9 @@ export const LOCAL = 'local';
 export const ALL_LEDGERS = 0;
 export const CODE_MAX = 0xffff;
 const U32_MAX = 0xffff_ffff;
+/** The label of an identity provider other than the first, as in `token.LABEL:NAME`. */
+export const ISSUER_LABEL = /^[a-z0-9-]{1,32}$/;
+const NAME = /^(?:cert|dn|uri|dns|token(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
 
 /** The range includes both codes. */
 export interface CodeRange {
@@ -59,15 +62,23 @@ export function unlimitedGrant(name: string, role: Role): Grant {
 /** Says why nobody can have this name, or null. Names are compared exactly. */
 export function nameProblem(name: string): string | null {
   if (name === LOCAL) return null;
-  const own = /^(?:cert|token):(.+)$/su.exec(name)?.[1];
+  const own = NAME.exec(name)?.[1];
   if (own === undefined) {
-    return `${JSON.stringify(name)} names nobody: write cert:COMMON-NAME, token:SUBJECT or ${LOCAL}`;
+    return `${JSON.stringify(name)} names nobody: write cert:COMMON-NAME, token:NAME, or another form that 'evenkeel access whoami' shows`;
   }
   if (name.length > NAME_CHARS_MAX) return `a name has at most ${NAME_CHARS_MAX} characters`;
+  if (name.startsWith('dns:') && own !== own.toLowerCase()) {
+    return `${JSON.stringify(name)} names nobody: write a DNS name in lower case`;
+  }
   // Whoever approves a grant must be able to see whom it is for.
   return own === own.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(own)
     ? null
     : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
+}
+
+/** Servers before `RuleVersion.moreNames` know no other names. */
+export function isOfFirstForms(name: string): boolean {
+  return name === LOCAL || /^(?:cert|token):/.test(name);
 }
 
 /** Says what is wrong with whom a grant is for, or null. The text begins with the field. */

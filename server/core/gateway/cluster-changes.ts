@@ -1,4 +1,6 @@
 import { keysSubBatch } from '../../../ledger/entry-builder.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
+import { isOfFirstForms } from '../access/grant.ts';
 import { EvenkeelError } from '../error.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
@@ -23,19 +25,19 @@ import type { OpenRequests } from './open-requests.ts';
 
 type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => void;
 
+interface Releases {
+  readonly releaseRefusal: LayoutRefusal | null;
+  serverBefore(rules: number): number | undefined;
+}
+
 /** Changes of the cluster itself, made by the registry's leader. */
 export class ClusterChanges {
   readonly #router: Router;
   readonly #open: OpenRequests;
   readonly #wake: () => void;
-  readonly #registry: { readonly releaseRefusal: LayoutRefusal | null };
+  readonly #registry: Releases;
 
-  constructor(
-    router: Router,
-    open: OpenRequests,
-    wake: () => void,
-    registry: { readonly releaseRefusal: LayoutRefusal | null },
-  ) {
+  constructor(router: Router, open: OpenRequests, wake: () => void, registry: Releases) {
     this.#registry = registry;
     this.#router = router;
     this.#open = open;
@@ -78,6 +80,13 @@ export class ClusterChanges {
   changeAccess(request: AccessRequest, done: Answered<AccessOutcome>): RequestHandle {
     const problem = accessRequestProblem(request);
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    const { change } = request;
+    const older = this.#registry.serverBefore(RuleVersion.moreNames);
+    // As the registry's leader an older server would never answer.
+    if (change.change === 'grant' && !isOfFirstForms(change.name) && older !== undefined) {
+      const message = `server ${older} is of an older release, which knows no such name as ${change.name}: upgrade it first`;
+      throw errorOf({ code: 'release_too_old', message });
+    }
     return this.#askRegistry<AccessOutcome>(RequestKind.changeAccess, request, (error, outcome) =>
       done(outcome?.outcome === 'refused' ? errorOf(outcome) : error, outcome),
     );

@@ -187,6 +187,13 @@ export class RegistryUnit {
     return this.topology && releaseRefusal(this.topology, this.#options);
   }
 
+  /** Gives a server that is known to lack these rules. */
+  serverBefore(rules: number): ServerId | undefined {
+    return this.topology?.servers
+      .map(({ id }) => id)
+      .find((id) => this.#options.ruleVersionOf(id) > 0 && this.#options.ruleVersionOf(id) < rules);
+  }
+
   readonly unit = REGISTRY_UNIT;
   /**
    * The registry's leader may change at any moment: open proposals are answered as unknown, and

@@ -12,17 +12,15 @@ import { Administration } from './administration.ts';
 import { Authority } from './authority.ts';
 import type { CallRecordDeps } from './call-record.ts';
 import type { CallerDeps } from './caller.ts';
-import { TOKEN_KEYS_LOOK_MS } from './limits.ts';
+import type { Issuers } from './issuers.ts';
 import { heardFrom, type Readiness, readinessOf } from './readiness.ts';
-import type { TokenKeys } from './token-keys.ts';
-import { Tokens } from './tokens.ts';
 
 export interface AccessOptions {
   readonly config: ServerConfig;
   readonly dataFolder: string;
   readonly core: Server;
   readonly tls: ServerTls | null;
-  readonly tokenKeys: TokenKeys | null;
+  readonly issuers: Issuers | null;
   readonly log: LogLine;
   /** These calls reach the other servers in this one's name. `close` ends them. */
   readonly calls: ServerCalls;
@@ -43,8 +41,8 @@ export interface Access extends AccessParts {
 }
 
 export function openAccess(options: AccessOptions): Access {
-  const { config, core, tls, tokenKeys, calls, log } = options;
-  const { administrators, tokenIssuer, tokenAudience } = config.access;
+  const { config, core, tls, issuers, calls, log } = options;
+  const { administrators } = config.access;
   const authority = new Authority(core.registry, administrators, tls !== null);
   const accessLog = new AccessLog(options.dataFolder, log);
   const readiness = readinessOf(config);
@@ -62,9 +60,8 @@ export function openAccess(options: AccessOptions): Access {
     );
     return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
   };
-  // The next look is timed from the end of the last, so that reads of a disk that hangs don't pile up.
-  const look = () => void tokenKeys?.look().then(() => keysTimer.refresh());
-  const keysTimer = setTimeout(look, TOKEN_KEYS_LOOK_MS).unref();
+  const keys = issuers?.all.map((one) => one.keys) ?? [];
+  for (const one of keys) one.watch();
   return {
     authority,
     accessLog,
@@ -75,15 +72,19 @@ export function openAccess(options: AccessOptions): Access {
       askServers,
       namedServers: () => (tls === null ? [] : serversOf(config, core.registry.topology)),
     }),
-    tokens: tokenKeys === null ? null : new Tokens(tokenKeys, tokenIssuer!, tokenAudience!),
+    issuers,
     hasTls: tls !== null,
     peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
     gateway: core.gateway,
     isInside: core.isInside,
     troubles: () =>
-      [tokenKeys?.problem ?? '', accessLog.problem, gapOf(authority, readiness)].filter(Boolean),
+      [
+        ...keys.map(({ problem }) => problem),
+        accessLog.problem,
+        gapOf(authority, readiness),
+      ].filter(Boolean),
     close: () => {
-      clearTimeout(keysTimer);
+      for (const one of keys) one.close();
       witness.close();
       calls.close();
       return accessLog.close();

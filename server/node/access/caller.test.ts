@@ -6,7 +6,8 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
-import { issueClient } from '../tls/issue.ts';
+import { Use } from '../tls/certificate.ts';
+import { issue, issueClient, type Subject, validFor } from '../tls/issue.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 
@@ -122,6 +123,32 @@ it('names a caller by its token before its certificate, and takes none over plai
   ).rejects.toThrow('UNAUTHENTICATED unauthenticated: a token counts only over TLS');
   const forged = cluster.connect({ token: `${token}x`, pair: issueClient(cluster.pki.ca, 'root') });
   await expect(forged.call(Access.method.listGrants, {})).rejects.toThrow('UNAUTHENTICATED');
+});
+
+it.each<[string, Partial<Subject>]>([
+  ['uri:spiffe://bank.example/bank', { uris: ['spiffe://bank.example/bank'] }],
+  ['dns:bank', { hosts: ['bank'] }],
+  ['dns:server-1', { hosts: ['server-1'] }],
+  ['dn:CN=bank,CN=Users', { commonNames: ['Users', 'bank'] }],
+])('gives %s the grants of that name, and no others', async (name, subject) => {
+  const all = { commonNames: [], hosts: [], uses: [Use.client], ...subject };
+  const user = cluster.connect({ pair: issue(all, cluster.pki.ca, validFor(1)) });
+  const lookUp = () => user.call(method.lookupAccounts, { ids: [u128(1)] });
+  await expect(lookUp()).rejects.toThrow(`${name} may not call`);
+  await cluster.grant(name, 'reader');
+  expect((await lookUp()).accounts).toHaveLength(1);
+});
+
+it('takes a bound token only with its certificate, also while a stream has it open', async () => {
+  await cluster.grant('token:bound', 'reader');
+  const pair = issueClient(cluster.pki.ca, 'app');
+  const token = await cluster.provider.signBound('bound', pair);
+  await watching(cluster.connect({ token, pair }));
+  for (const shown of [{}, { pair: issueClient(cluster.pki.ca, 'app') }]) {
+    const thief = cluster.connect({ token, ...shown });
+    await expect(thief.call(Access.method.whoAmI, {})).rejects.toThrow('bound to a certificate');
+    expect((await thief.open(method.submitTransfers).ended).code).toBe(status.UNAUTHENTICATED);
+  }
 });
 
 it('logs administrative calls before and after, and refusals, but no payment', async () => {

@@ -1,4 +1,4 @@
-import { LOCAL, nameProblem, type Role } from '../../core/access/grant.ts';
+import { LOCAL, type Role } from '../../core/access/grant.ts';
 import { ALL_RIGHTS, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
 import type { IsInside } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
@@ -8,6 +8,7 @@ import type { AccessState } from '../../core/registry/access-state.ts';
 import { hostAndPort } from '../net/host-and-port.ts';
 import type { Line } from '../net/line.ts';
 import { type Authority, rightsUnknown } from './authority.ts';
+import type { Issuers } from './issuers.ts';
 import { refusal } from './refusals.ts';
 import type { Rule } from './rules.ts';
 import { expired, type Token, type Tokens } from './tokens.ts';
@@ -16,7 +17,7 @@ import { expired, type Token, type Tokens } from './tokens.ts';
 export interface CallerDeps {
   readonly authority: Authority;
   /** A server that takes no tokens has null here. */
-  readonly tokens: Tokens | null;
+  readonly issuers: Issuers | null;
   /** Nothing tells a server from a client then, unless it uses TLS. */
   readonly peersMaySpeakPlaintext: boolean;
   readonly gateway: LedgerGateway;
@@ -34,6 +35,8 @@ export class Caller {
   readonly #deps: CallerDeps;
   #name: string;
   #token: Token | null = null;
+  /** The provider that has signed `#token`. */
+  #issuer: Tokens | null = null;
   #judgedBy: AccessState | null = null;
   #refusal: EvenkeelError | null = null;
   #rights = NO_RIGHTS;
@@ -76,36 +79,38 @@ export class Caller {
 
   /** Takes the header `authorization`. `judge` tells what has come of it. */
   async showToken(header: string): Promise<void> {
-    const { tokens, authority } = this.#deps;
+    const { issuers, authority } = this.#deps;
     // A proxy in front of a cluster without rights may use the header for its own ends.
-    if (tokens === null && !authority.state.isInForce) return;
+    if (issuers === null && !authority.state.isInForce) return;
     const text = /^bearer +(\S+)$/i.exec(header)?.[1];
     if (!this.line.isEncrypted) this.#unnamed('a token counts only over TLS: connect with TLS');
-    else if (tokens === null)
-      this.#unnamed('this server has no access.tokenKeysFile: send no token');
+    else if (issuers === null)
+      this.#unnamed('this server has no access.tokenIssuer: send no token');
     else if (text === undefined) this.#unnamed('the header must be "authorization: Bearer TOKEN"');
-    else await this.#checkToken(tokens, text);
+    else await this.#checkToken(issuers.of(text), text);
   }
 
   /** Looks at certificate, token and grants anew, and gives the reason for a refusal or null. */
   judge(): EvenkeelError | null {
-    const { authority, tokens } = this.#deps;
+    const { authority } = this.#deps;
     const { state } = authority;
     const rights = state.isInForce ? authority.rightsOf(this.#name) : ALL_RIGHTS;
     if (rights !== this.#rights) this.#gateway = null;
     this.#rights = rights;
     this.#judgedBy = state;
     this.#refusal ??= this.#proofRefusal() ?? this.#ruleRefusal();
-    // The token's key may have left the file. The next judgement knows.
-    if (this.#refusal === null && this.#token !== null && !tokens!.isCurrent(this.#token)) {
-      void this.#checkToken(tokens!, this.#token.text);
+    // The token's key may have been withdrawn. The next judgement knows.
+    if (this.#refusal === null && this.#token !== null && !this.#issuer!.isCurrent(this.#token)) {
+      void this.#checkToken(this.#issuer!, this.#token.text);
     }
     return this.#refusal;
   }
 
-  async #checkToken(tokens: Tokens, text: string): Promise<void> {
+  async #checkToken(issuer: Tokens, text: string): Promise<void> {
     try {
-      this.#token = await tokens.check(text, hostAndPort(this.line.address).host);
+      const { address, thumbprint } = this.line;
+      this.#token = await issuer.check(text, hostAndPort(address).host, thumbprint);
+      this.#issuer = issuer;
       this.#name = this.#token.name;
     } catch (error) {
       const isBusy = (error as EvenkeelError).code === 'overloaded';
@@ -132,7 +137,7 @@ export class Caller {
       return refusal('unauthenticated', `${NO_CERTIFICATE}${token}`);
     }
     if (this.#name !== '' || !state.isInForce || this.isServer) return null;
-    return refusal('unauthenticated', proof.kind === 'client' ? ODD_NAME : NO_NAME);
+    return refusal('unauthenticated', NO_NAME);
   }
 
   #ruleRefusal(): EvenkeelError | null {
@@ -153,16 +158,11 @@ export class Caller {
 const NO_CERTIFICATE =
   'no certificate was shown: connect with one that the CA for clients has signed';
 const NO_NAME = 'plaintext from another machine has no name: connect with TLS';
-const ODD_NAME =
-  "the certificate's common name has invisible characters, or spaces at an end: get another one";
 
 /** No grant can be for a server's name. */
 function nameOf(line: Line): string {
   const proof = line.proof();
   if (proof.kind === 'server') return `server:${proof.id}`;
-  if (proof.kind === 'client') {
-    const name = `cert:${proof.commonName}`;
-    return nameProblem(name) === null ? name : '';
-  }
+  if (proof.kind === 'client') return proof.name;
   return proof.kind === 'none' && !line.isEncrypted && line.isLoopback ? LOCAL : '';
 }

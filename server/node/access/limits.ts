@@ -1,7 +1,11 @@
 /** Open streams are checked this often for a grant, token or certificate that has ended. */
 export const RECHECK_MS = 200;
-/** The file with the keys of tokens is looked at this often. */
-export const TOKEN_KEYS_LOOK_MS = 5_000;
+/** A file with the keys of tokens is read this often, and no URL is asked more often. */
+export const KEYS_LOOK_MS = 5_000;
+/** Keys are fetched this often while all is well. A key that was withdrawn counts for so long. */
+export const KEYS_FETCH_MS = 60_000;
+export const KEYS_FETCH_TIMEOUT_MS = 5_000;
+export const KEYS_BYTES_MAX = 1 << 20;
 /** The clocks of the identity provider and of this server may differ by this much. */
 export const TOKEN_CLOCK_SECONDS = 60;
 /** The newest tokens that were found good are remembered, for a signature takes some 0.1 ms. */

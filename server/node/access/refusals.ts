@@ -13,6 +13,13 @@ export function refusal(code: (typeof CODES)[number], text: string): EvenkeelErr
   return new EvenkeelError(code, `${code}: ${text}`, { nothingDone: true });
 }
 
+/** No key of this server fits the token. Another server may have newer keys. */
+export class UnknownKeyError extends EvenkeelError {
+  constructor(text: string) {
+    super('unauthenticated', `unauthenticated: ${text}`, { nothingDone: true });
+  }
+}
+
 /** Tells whether the error is about who has asked. */
 export function isRefusal(error: unknown): error is EvenkeelError {
   return error instanceof EvenkeelError && CODES.some((code) => code === error.code);

@@ -1,32 +1,42 @@
 import { createPublicKey, type webcrypto } from 'node:crypto';
-import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
+import { createLocalJWKSet, type JSONWebKeySet, type JWK, type JWTVerifyGetKey } from 'jose';
 import { EvenkeelError } from '../../core/error.ts';
 import { parseJson } from '../../core/json-text.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { loadSmallFile, plainText } from '../text/text-file.ts';
+import { type KeySource, keyFile } from './key-source.ts';
+import { KEYS_FETCH_MS, KEYS_LOOK_MS } from './limits.ts';
 
-/** The public keys of the identity provider, from a file that may change while the server runs. */
+/** RFC 7518 forbids shorter RSA keys. */
+const RSA_BITS_MIN = 2_048;
+
+/** The public keys of one identity provider, which may change while the server runs. */
 export class TokenKeys {
-  readonly #file: string;
+  readonly #source: KeySource;
   readonly #log: LogLine;
-  #text: string;
-  #keys: JWTVerifyGetKey;
+  readonly #closing = new AbortController();
+  #text: string | null = null;
+  #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
   #problem = '';
+  #looking: Promise<void> | null = null;
+  /** The last read ended at this time of `performance.now()`. */
+  #lookedMs = Number.NEGATIVE_INFINITY;
+  #timer: NodeJS.Timeout | undefined;
 
   /** Throws `bad_config` if the file holds no set of public keys. */
   static async open(file: string, log: LogLine): Promise<TokenKeys> {
+    const keys = new TokenKeys(keyFile(file), log);
     try {
-      return new TokenKeys(file, await textOf(file), log);
+      await keys.#read();
     } catch (cause) {
-      throw new EvenkeelError('bad_config', `bad_config: ${problemOf(file, cause)}`, { cause });
+      throw new EvenkeelError('bad_config', `bad_config: ${keys.#problemOf(cause)}`, { cause });
     }
+    return keys;
   }
 
-  private constructor(file: string, text: string, log: LogLine) {
-    this.#file = file;
+  /** There are no keys until the first look has found some. */
+  constructor(source: KeySource, log: LogLine) {
+    this.#source = source;
     this.#log = log;
-    this.#text = text;
-    this.#keys = keysOf(text);
   }
 
   /** This is another object whenever the keys have changed. */
@@ -34,34 +44,84 @@ export class TokenKeys {
     return this.#keys;
   }
 
-  /** Says why the file is not the one in use. It is empty if all is well. */
+  /** Says why the last look has failed. It is empty if all is well. */
   get problem(): string {
     return this.#problem;
   }
 
-  /** The keys in use stay if the file is gone, wrong or half written. */
-  async look(): Promise<void> {
+  /** Reads the source. The keys in use stay if it is gone, wrong or half written. */
+  look(): Promise<void> {
+    this.#looking ??= this.#look().finally(() => {
+      this.#looking = null;
+      this.#lookedMs = performance.now();
+    });
+    return this.#looking;
+  }
+
+  /**
+   * Call this when no key fits a token, which may be the first of a new key. Anybody can send such
+   * tokens, so they cause one fetch in KEYS_LOOK_MS at most.
+   */
+  async lookForNewKey(): Promise<void> {
+    const isAllowed = this.#looking !== null || this.#ageMs >= KEYS_LOOK_MS;
+    if (this.#source.isRemote && isAllowed) await this.look();
+  }
+
+  /** Looks now, and regularly until `close`. Reads of a source that hangs don't pile up. */
+  watch(): void {
+    const tick = () => {
+      const isFresh = this.#source.isRemote && this.#problem === '' && this.#ageMs < KEYS_FETCH_MS;
+      void (isFresh ? Promise.resolve() : this.look()).then(() => this.#timer?.refresh());
+    };
+    this.#timer = setTimeout(tick, KEYS_LOOK_MS).unref();
+    tick();
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#closing.abort();
+  }
+
+  get #ageMs(): number {
+    return performance.now() - this.#lookedMs;
+  }
+
+  async #look(): Promise<void> {
     try {
-      const text = await textOf(this.#file);
-      if (text !== this.#text) {
-        this.#keys = keysOf(text);
-        this.#text = text;
-        this.#log('info', 'new keys for tokens', { file: this.#file });
-      }
+      await this.#read();
       this.#problem = '';
     } catch (error) {
-      const problem = `${problemOf(this.#file, error)}; the keys from before stay in use`;
+      if (this.#closing.signal.aborted) return;
+      const effect =
+        this.#text === null ? 'its tokens are refused' : 'the keys from before stay in use';
+      const problem = `${this.#problemOf(error)}; ${effect}`;
       if (problem !== this.#problem) this.#log('warn', problem);
       this.#problem = problem;
     }
   }
+
+  async #read(): Promise<void> {
+    const text = await this.#source.read(this.#closing.signal);
+    if (text === this.#text) return;
+    const all = keysOf(text);
+    // RFC 7517, section 5, has readers skip the keys that they can't use.
+    const keys = all.filter(isUsable);
+    if (keys.length === 0 && all.length > 0) throw new Error('none of its keys can be used');
+    this.#keys = createLocalJWKSet({ keys });
+    this.#text = text;
+    const counts = { keys: keys.length, skipped: all.length - keys.length };
+    this.#log('info', 'new keys for tokens', { from: this.#source.name, ...counts });
+  }
+
+  #problemOf(error: unknown): string {
+    // Node gives no message if a host has several addresses and all fail.
+    const { message, code } = error as NodeJS.ErrnoException;
+    return `${this.#source.name}: ${message || code}; it must give the identity provider's JWK set, {"keys": [...]}`;
+  }
 }
 
-async function textOf(file: string): Promise<string> {
-  return plainText(await loadSmallFile(file)).toString();
-}
-
-function keysOf(text: string): JWTVerifyGetKey {
+function keysOf(text: string): JWK[] {
   let set: JSONWebKeySet;
   try {
     set = parseJson(text) as JSONWebKeySet;
@@ -70,16 +130,18 @@ function keysOf(text: string): JWTVerifyGetKey {
     // The parser's own text quotes the file, which may be a secret that was put here by mistake.
     throw new Error('it is no JSON');
   }
-  const keys = createLocalJWKSet(set);
-  for (const key of set.keys) {
-    if (key.kty === 'oct' || key.d !== undefined) throw new Error('it holds a secret key');
-    // RFC 7517 has readers pass over the kinds of keys that they don't know.
-    if (!['RSA', 'EC', 'OKP'].includes(key.kty ?? '')) continue;
-    createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' });
+  const { keys } = createLocalJWKSet(set).jwks();
+  if (keys.some((key) => key.kty === 'oct' || 'd' in key || 'priv' in key)) {
+    throw new Error('it holds a secret key');
   }
   return keys;
 }
 
-function problemOf(file: string, error: unknown): string {
-  return `access.tokenKeysFile: ${file}: ${(error as Error).message}; it must be the identity provider's JWK set, {"keys": [...]}`;
+function isUsable(key: JWK): boolean {
+  try {
+    const known = createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' });
+    return (known.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) >= RSA_BITS_MIN;
+  } catch {
+    return false;
+  }
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
 import { afterAll, beforeEach, expect, it } from 'vitest';
+import type { IssuerSettings } from '../config/issuers.ts';
 import { TOKEN_CHECKS_WAITING_MAX } from './limits.ts';
 import { AUDIENCE, ISSUER, TestProvider, writeKeys } from './testing/provider.ts';
 import { TokenKeys } from './token-keys.ts';
@@ -41,9 +42,47 @@ it.each<[string, () => string | Promise<string>, string]>([
   ['without subject', () => provider.sign(undefined), 'has no subject'],
   ['with a list as subject', () => provider.sign(['alice']), 'subject'],
   ['with a line break in its subject', () => provider.sign('a\nb'), 'invisible characters'],
+  ['for a logout', () => provider.sign('alice', {}, { typ: 'logout+jwt' }), "header's typ"],
+  ['with a number as typ', () => provider.sign('alice', {}, { typ: 1 }), "header's typ"],
+  ['with events', () => provider.sign('alice', { events: {} }), 'logout or security event'],
+  ['that is an ID token', () => provider.sign('alice', { at_hash: 'h' }), 'is an ID token'],
+  ["that is Keycloak's ID token", () => provider.sign('alice', { typ: 'ID' }), 'is an ID token'],
+  ["that is Cognito's ID token", () => provider.sign('alice', { token_use: 'id' }), 'an ID token'],
+  ['for refreshing', () => provider.sign('alice', { typ: 'Refresh' }), 'is a refresh token'],
+  ['bound to a DPoP key', () => provider.sign('alice', { cnf: { jkt: 'k' } }), 'is bound (cnf)'],
+  ['bound to nothing', () => provider.sign('alice', { cnf: null }), 'is bound (cnf)'],
   ['that is none', () => 'hunter2', 'is no JWT'],
 ])('refuses a token %s', async (_, make, text) => {
   await expect(check(await make())).rejects.toThrow(text);
+});
+
+it.each<[IssuerSettings, Record<string, unknown>, object, string]>([
+  [{}, { typ: 'Bearer', nonce: 'n' }, { typ: 'JWT' }, 'token:alice'],
+  [{ tokenType: 'at+jwt' }, {}, { typ: 'application/AT+JWT' }, 'token:alice'],
+  [{ tokenType: 'at+jwt' }, {}, { typ: 'JWT' }, 'typ is not at+jwt'],
+  [{ tokenType: 'at+jwt' }, {}, {}, 'typ is not at+jwt'],
+  [{ allowIdTokens: true }, { at_hash: 'h' }, {}, 'token:alice'],
+  [{ allowIdTokens: true }, { events: {} }, {}, 'logout'],
+  [{ tokenNameClaim: 'upn' }, { upn: 'ann@bank', sub: undefined }, {}, 'token:ann@bank'],
+  [{ tokenNameClaim: 'upn' }, {}, {}, 'has no claim upn'],
+  [{ tokenNameClaim: 'email' }, { email: 'a@b', email_verified: true }, {}, 'token:a@b'],
+  [{ tokenNameClaim: 'email' }, { email: 'a@b', email_verified: false }, {}, 'not verified'],
+])('with %j, claims %j and header %j give "%s"', async (settings, claims, header, outcome) => {
+  tokens = new Tokens(keys, ISSUER, AUDIENCE, settings);
+  const checked = check(await provider.sign('alice', claims, header));
+  expect(await checked.then(({ name }) => name, String)).toContain(outcome);
+});
+
+it('skips the keys that it cannot use', async () => {
+  const odd = [
+    { kty: 'EC', crv: 'BP-256', x: 'A'.repeat(43), y: 'A'.repeat(43) },
+    { kty: 'EC', crv: 'P-256' },
+    { kty: 'new' },
+  ];
+  const good = other.keys.publicKey.export({ format: 'jwk' });
+  writeFileSync(file, JSON.stringify({ keys: [...odd, good] }));
+  tokens = new Tokens(await TokenKeys.open(file, () => {}), ISSUER, AUDIENCE);
+  expect((await check(await other.sign('bob'))).name).toBe('token:bob');
 });
 
 it('allows for clocks that differ', async () => {

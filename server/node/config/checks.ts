@@ -3,6 +3,7 @@ import { comparableName, ledgerProblem } from '../../core/registry/ledger-defini
 import type { Topology } from '../../core/topology.ts';
 import { hostAndPort } from '../net/host-and-port.ts';
 import type { LinkRule } from '../peers/emulation.ts';
+import { type IssuerSettings, issuersOf, tokenPrefix } from './issuers.ts';
 import type { ConfigFields } from './schema.ts';
 import { certNameOf } from './servers.ts';
 
@@ -179,18 +180,25 @@ function certNameProblems({ tls, servers, join }: ConfigFields): string[] {
 }
 
 function accessProblems({ access, tls }: ConfigFields): string[] {
-  const tokenFields = ['tokenKeysFile', 'tokenIssuer', 'tokenAudience'] as const;
-  const missing = tokenFields.filter((field) => access[field] === undefined);
-  const takesTokens = missing.length < tokenFields.length;
-  const problems = takesTokens
-    ? missing.map((field) => `access.${field}: missing, and tokens need it`)
-    : [];
-  if (takesTokens && tls === undefined) problems.push('access.tokenKeysFile: tokens need tls');
+  const issuers = issuersOf(access);
+  const others: readonly IssuerSettings[] = access.otherIssuers ?? [];
+  const problems = issuers.flatMap((one) => {
+    const row = others.indexOf(one);
+    const group = row < 0 ? 'access' : `access.otherIssuers.${row}`;
+    return issuerProblems(one, tls !== undefined).map((problem) => `${group}.${problem}`);
+  });
+  for (const field of ['label', 'tokenIssuer'] as const) {
+    const values = issuers.flatMap((one) => one[field] ?? []);
+    problems.push(...repeated('access.otherIssuers', field, values));
+  }
   // An administrator who could never call this server would lock everybody out.
   const needOf = (name: string) => {
     if (name === LOCAL)
       return tls?.plaintext === 'off' ? 'local needs tls.plaintext loopback' : null;
-    if (name.startsWith('token:') && !takesTokens) return `${name} needs access.tokenKeysFile`;
+    if (name.startsWith('token') && !issuers.some((one) => name.startsWith(tokenPrefix(one)))) {
+      const keys = 'access.tokenKeysFile or access.tokenKeysUrl';
+      return `${name} needs ${name.startsWith('token:') ? keys : 'its label in access.otherIssuers'}`;
+    }
     return tls === undefined ? `${name} needs tls` : null;
   };
   access.administrators.forEach((name, i) => {
@@ -198,6 +206,23 @@ function accessProblems({ access, tls }: ConfigFields): string[] {
     if (problem !== null) problems.push(`access.administrators.${i}: ${problem}`);
   });
   return problems;
+}
+
+function issuerProblems(issuer: IssuerSettings, hasTls: boolean): string[] {
+  const keys = issuer.tokenKeysUrl === undefined ? 'tokenKeysFile' : 'tokenKeysUrl';
+  const problems = ([keys, 'tokenIssuer', 'tokenAudience'] as const)
+    .filter((field) => issuer[field] === undefined)
+    .map((field) => {
+      const or = field === keys ? ' or tokenKeysUrl' : '';
+      return `${field}: missing, and tokens need it${or}`;
+    });
+  if (keys === 'tokenKeysUrl' && issuer.tokenKeysFile !== undefined) {
+    problems.push('tokenKeysUrl: give this or tokenKeysFile, not both');
+  }
+  if (keys === 'tokenKeysFile' && issuer.tokenKeysCaFile !== undefined) {
+    problems.push('tokenKeysCaFile: only with tokenKeysUrl');
+  }
+  return hasTls ? problems : [...problems, `${keys}: tokens need tls`];
 }
 
 function addressProblems(config: ConfigFields): string[] {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../../consensus/types.ts';
+import { ISSUER_LABEL } from '../../core/access/grant.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
 import { LEDGERS_MAX, STALL_MS } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
@@ -11,6 +12,11 @@ const MIB = 1 << 20;
 
 function address(): z.ZodString {
   return z.string().refine(isAddress, 'must be host:port, with a port of 1 to 65535');
+}
+
+function isHttpsUrl(text: string): boolean {
+  const url = URL.parse(text);
+  return url?.protocol === 'https:' && url.username === '' && url.password === '';
 }
 
 const zoneName = z.string().regex(ZONE_NAME, 'must be a-z, 0-9 and -, and begin with a letter');
@@ -182,25 +188,58 @@ const tlsSchema = z.strictObject({
   }),
 });
 
-const accessSchema = z.strictObject({
-  administrators: z.array(z.string()).max(64).default([]).meta({
-    description:
-      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](access.md) in force from the start.',
-  }),
-  tokenKeysFile: z.string().min(1).exactOptional().meta({
-    description:
-      "JSON file with the identity provider's JWK set, read again when it changes. Without it no token counts.",
-  }),
+/** The settings of one identity provider. `problemsOf` checks which of them must be there. */
+const issuerFields = {
   tokenIssuer: z
     .string()
     .min(1)
     .exactOptional()
-    .meta({ description: 'The `iss` that tokens must have.' }),
+    .meta({ description: 'The `iss` that [tokens](access.md#tokens) must have.' }),
   tokenAudience: z
     .string()
     .min(1)
     .exactOptional()
     .meta({ description: 'The `aud` that tokens must have.' }),
+  tokenKeysFile: z.string().min(1).exactOptional().meta({
+    description:
+      "JSON file with the identity provider's JWK set, read again when it changes. Tokens need this or `tokenKeysUrl`.",
+  }),
+  tokenKeysUrl: z
+    .string()
+    .refine(isHttpsUrl, 'must be an https:// URL without a user or password')
+    .exactOptional()
+    .meta({ description: "HTTPS URL of the provider's JWK set: its `jwks_uri`." }),
+  tokenKeysCaFile: z.string().min(1).exactOptional().meta({
+    description:
+      'PEM file of the CAs that sign the server of `tokenKeysUrl`. Without it those that Node trusts.',
+  }),
+  tokenNameClaim: z.string().min(1).exactOptional().meta({
+    description: "The claim that holds the caller's name. Without it `sub`.",
+  }),
+  tokenType: z.string().min(1).exactOptional().meta({
+    description:
+      'The `typ` that the header of a token must have, such as `at+jwt`. Without it `at+jwt`, `JWT`, `JOSE` or none.',
+  }),
+  allowIdTokens: z.boolean().exactOptional().meta({
+    description: 'Takes ID tokens too, for a provider whose access tokens look like them.',
+  }),
+};
+
+const otherIssuerSchema = z.strictObject({
+  label: z.string().regex(ISSUER_LABEL, 'must be 1 to 32 of a-z, 0-9 and -'),
+  ...issuerFields,
+});
+
+const accessSchema = z.strictObject({
+  administrators: z.array(z.string()).max(64).default([]).meta({
+    description:
+      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](access.md) in force from the start.',
+  }),
+  ...issuerFields,
+  otherIssuers: z.array(otherIssuerSchema).max(8).exactOptional().meta({
+    description:
+      'Up to 8 [further identity providers](access.md#several-providers). A row has a `label`, and the fields from `tokenIssuer` to `allowIdTokens`. Its callers are named `token.LABEL:NAME`.',
+  }),
 });
 
 const auditSchema = z.strictObject({

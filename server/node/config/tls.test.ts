@@ -4,7 +4,7 @@ import { decodeRegistryEntry, encodeRegistryEntry } from '../../core/registry/en
 import { checkConfig, warningsOf } from './config.ts';
 import { certNameOf, serversOf } from './servers.ts';
 
-function configOf(hosts: readonly string[], plaintext?: string) {
+function configOf(hosts: readonly string[], plaintext?: string, access: object = {}) {
   const servers = ['hz1', 'hz2', 'sh1'].map((zone, i) => ({
     id: i + 1,
     zone,
@@ -13,7 +13,7 @@ function configOf(hosts: readonly string[], plaintext?: string) {
   }));
   const tls = { certFile: 'a.crt', keyFile: 'a.key', caFile: 'ca.crt', plaintext };
   const own = { clusterId: 'a'.repeat(32), server: 1, dataDir: 'data', audit: { enabled: false } };
-  return checkConfig({ ...own, servers, tls }, 'test');
+  return checkConfig({ ...own, servers, tls, access }, 'test');
 }
 
 const HOSTS = ['one.example', '192.0.2.2', '[2001:db8::3]'];
@@ -25,6 +25,32 @@ it('with tls a server may have any address, and warns only while it takes plaint
 
 it('servers on one host need names of their own', () => {
   expect(() => configOf(['a', 'A', 'b'])).toThrow('certName a is there twice');
+});
+
+const FILE = { tokenIssuer: 'id', tokenAudience: 'ledger', tokenKeysFile: 'keys.json' };
+const PODS = { label: 'pods', tokenIssuer: 'k8s', tokenAudience: 'l', tokenKeysUrl: 'https://k/' };
+
+it('administrators may be of any provider, and of any kind of certificate', () => {
+  const administrators = ['token:ann', 'token.pods:a:b', 'dn:CN=Bob,CN=Users', 'uri:a:b', 'dns:a'];
+  const access = { ...FILE, administrators, otherIssuers: [PODS] };
+  expect(configOf(HOSTS, 'off', access).access).toEqual(access);
+});
+
+it.each<[object, string]>([
+  [{ tokenNameClaim: 'upn' }, 'access.tokenKeysFile: missing'],
+  [{ ...FILE, tokenKeysUrl: 'https://k/' }, 'not both'],
+  [{ ...FILE, tokenKeysCaFile: 'ca.crt' }, 'only with tokenKeysUrl'],
+  [{ tokenKeysUrl: 'http://k/' }, 'must be an https:// URL'],
+  [{ tokenKeysUrl: 'https://a:secret@k/' }, 'without a user or password'],
+  [{ otherIssuers: [{ label: 'pods' }] }, 'access.otherIssuers.0.tokenIssuer: missing'],
+  [{ otherIssuers: [{ ...PODS, label: 'a:b' }] }, 'access.otherIssuers.0.label'],
+  [{ otherIssuers: [PODS, { ...FILE, label: 'pods' }] }, 'label pods is there twice'],
+  [{ ...FILE, otherIssuers: [{ ...FILE, label: 'b' }] }, 'tokenIssuer id is there twice'],
+  [{ ...FILE, administrators: ['token.pods:a'] }, 'needs its label'],
+  [{ otherIssuers: [PODS], administrators: ['token:a'] }, 'needs access.tokenKeysFile'],
+  [{ administrators: ['dns:Cards'] }, 'in lower case'],
+])('access %j is refused', (access, problem) => {
+  expect(() => configOf(HOSTS, 'off', access)).toThrow(problem);
 });
 
 it('a server that is added later has its name from the registry', () => {

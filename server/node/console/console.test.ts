@@ -86,6 +86,15 @@ it('gives the page to anybody over TLS, and nothing of the cluster without a nam
   );
 });
 
+it('takes a bound token only from the browser that has its certificate', async () => {
+  const pair = issueClient(cluster.pki.ca, 'browser');
+  const bound = bearing(await cluster.provider.signBound('euro', pair));
+  expect((await call(FIGURES, { ...bound, ...pemOf(pair) })).text).toMatch(/^200 .*"token:euro"/);
+  for (const shown of [{}, holding('browser')]) {
+    expect((await call(FIGURES, { ...bound, ...shown })).text).toMatch(/^401 .*bound to a cert/);
+  }
+});
+
 it('is no way round TLS, and answers plaintext under no foreign name', async () => {
   const plain = plainRequest as typeof request;
   expect((await ask('/', {}, undefined, plain)).text).toMatch(/^403 .*takes no plaintext/);

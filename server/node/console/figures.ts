@@ -1,8 +1,12 @@
-import { type GetTopologyResponse, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import {
+  type GetTopologyResponse,
+  Survives,
+  type Tls,
+} from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Figures, ReplicaFigures } from '../../console/wire/figures.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import type { Figures as Scraped } from '../metrics/metrics.ts';
-import { EXPIRY_NOTICE_MS } from '../tls/limits.ts';
+import { endingSoon } from '../tls/expiry.ts';
 import { TROUBLES_MAX } from './limits.ts';
 
 /** The figures are made of what a scrape reads, and of little more. */
@@ -14,7 +18,6 @@ export interface Sources extends Scraped {
 export function figuresOf(sources: Sources, consoleOf: (id: number) => string | null): Figures {
   const { topology, peers } = sources;
   const { user, system } = process.cpuUsage();
-  const endsMs = Number(topology.tls?.expiresAtMs);
   const troubles = troublesOf(topology);
   const more = troubles.splice(TROUBLES_MAX).length;
   return {
@@ -44,14 +47,18 @@ export function figuresOf(sources: Sources, consoleOf: (id: number) => string | 
     roomBytes: Number(topology.roomBytes),
     openRequests: sources.load.requests,
     writeTimes: sources.writeTimes,
-    certificate: topology.tls
-      ? { endsMs, endsSoon: endsMs - Date.now() <= EXPIRY_NOTICE_MS }
-      : null,
+    certificate: topology.tls ? certificateOf(topology.tls) : null,
     hasAuditLog: sources.audit.length > 0,
     troubles: more === 0 ? troubles : [...troubles, `${more} more: see 'evenkeel status'`],
     unitCount: topology.units.length,
     replicas: replicasOf(sources),
   };
+}
+
+function certificateOf({ expiresAtMs, chain }: Tls): Figures['certificate'] {
+  const endsMs = Number(expiresAtMs);
+  const soonMs = endingSoon({ expiresAtMs: endsMs, chain }, Date.now());
+  return { endsMs: soonMs ?? endsMs, endsSoon: soonMs !== null };
 }
 
 function replicasOf({ topology, audit, epochOf }: Sources): ReplicaFigures[] {

@@ -9,9 +9,14 @@ const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
 const FIGURES: Figures = {
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
+  issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,
-    tls: create(TlsSchema, { expiresAtMs: 1_800_000_000_000n, filesProblem: '"a" is no CA' }),
+    tls: create(TlsSchema, {
+      expiresAtMs: 1_800_000_000_000n,
+      chain: [{ fromMs: 1_799_996_400_000, untilMs: 1_800_000_000_000 }],
+      filesProblem: '"a" is no CA',
+    }),
     servers: [1, 2, 3, 4].map((id) => create(ServerSchema, { id, zone: 'hz1' })),
     units: [
       { ...UNIT!, hasCopy: true, openCrossings: 3n, oldestCrossingAgeMs: 12_400n },
@@ -78,7 +83,10 @@ it('and of the server itself', async () => {
     'evenkeel_access_log_failing 1',
     'evenkeel_access_log_used_ratio 0.25',
     'evenkeel_tls_certificate_expiry_timestamp_seconds 1800000000',
+    'evenkeel_tls_certificate_warning_timestamp_seconds 1799999100',
+    'evenkeel_tls_certificate_critical_timestamp_seconds 1799999775',
     'evenkeel_tls_files_refused{problem="\\"a\\" is no CA"} 1',
+    'evenkeel_token_keys_failing{issuer="id"} 1',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',
     'evenkeel_peer_heard{peer="1"} 1',

@@ -8,6 +8,7 @@ import type { RequestEnds } from '../../core/gateway/gateway.ts';
 import type { HealthView } from '../../core/leadership/health.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import type { AuditView } from '../audit/audit.ts';
+import { criticalTime, warningTime } from '../tls/expiry.ts';
 
 /** Everything that a scrape reads of a server. The server counts all of it anyway. */
 export interface Figures {
@@ -20,6 +21,8 @@ export interface Figures {
   /** There are none without an audit log. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
+  /** The identity providers whose tokens count. */
+  readonly issuers: readonly { readonly issuer: string; readonly keys: { problem: string } }[];
 }
 
 interface Metric {
@@ -172,12 +175,29 @@ export const METRICS = {
     help: 'When the certificate in use ends, or one on the way to its CA. With TLS only.',
     samples: ({ topology: { tls } }) => (tls ? [[Number(tls.expiresAtMs) / 1_000]] : []),
   },
+  evenkeel_tls_certificate_warning_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the certificate in use, or a CA of it, is overdue for renewal. With TLS only.',
+    samples: ({ topology: { tls } }) => (tls ? [[warningTime(tls.chain) / 1_000]] : []),
+  },
+  evenkeel_tls_certificate_critical_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the certificate in use, or a CA of it, is about to end. With TLS only.',
+    samples: ({ topology: { tls } }) => (tls ? [[criticalTime(tls.chain) / 1_000]] : []),
+  },
   evenkeel_tls_files_refused: {
     type: 'gauge',
     help: "1 while this server can't use its certificate files as they are, and why. With TLS only.",
     label: 'problem',
     samples: ({ topology: { tls } }) =>
       tls ? [[Number(tls.filesProblem !== ''), tls.filesProblem]] : [],
+  },
+  evenkeel_token_keys_failing: {
+    type: 'gauge',
+    help: "1 while this server can't read an identity provider's keys; 'evenkeel status' says why.",
+    label: 'issuer',
+    samples: ({ issuers }) =>
+      issuers.map(({ issuer, keys }) => [Number(keys.problem !== ''), issuer]),
   },
   evenkeel_ailing: {
     type: 'gauge',

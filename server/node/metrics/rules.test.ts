@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
+import { criticalTime, warningTime } from '../tls/expiry.ts';
 
 const RULES = fileURLToPath(new URL('../../../docs/prometheus-rules.yml', import.meta.url));
 /** Samples come, and rules are evaluated, in this interval. */
@@ -30,6 +31,11 @@ const TICKET = { severity: 'ticket' };
 const JOB = { job: 'evenkeel' };
 const AT_A = { ...JOB, instance: 'a' };
 const UNIT = { unit: '1' };
+const OVERDUE = [
+  { ...AT_A, ...TICKET },
+  'The certificate of a, or its CA, is overdue for renewal',
+] as const;
+const ENDING = [{ ...AT_A, ...PAGE }, 'The certificate of a, or its CA, is about to end'] as const;
 
 /**
  * Makes series of two clusters, which a label of the scrape configuration tells apart. All is well
@@ -325,20 +331,16 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     },
   ],
   EvenkeelCertificateExpires: [
-    {
-      what: 'an end that is near',
-      series: endsInDays(30),
-      sounds: [[{ ...AT_A, ...TICKET }, 'The certificate of a has less than 30 days left']],
-    },
-    { what: 'an end that is further', series: endsInDays(31), sounds: [] },
+    { what: 'a short life at its start', series: ofTwelveHours(12), sounds: [] },
+    { what: 'a missed renewal', series: ofTwelveHours(2), sounds: [OVERDUE] },
+    { what: "an older server's end that is near", series: endsInDays(30), sounds: [OVERDUE] },
+    { what: 'one that is further', series: endsInDays(31), sounds: [] },
   ],
   EvenkeelCertificateLastDay: [
-    {
-      what: 'an end that is near',
-      series: endsInDays(1),
-      sounds: [[{ ...AT_A, ...PAGE }, 'The certificate of a has less than a day left']],
-    },
-    { what: 'an end that is further', series: endsInDays(2), sounds: [] },
+    { what: 'a missed renewal', series: ofTwelveHours(2), sounds: [] },
+    { what: 'a short life at its end', series: ofTwelveHours(0.5), sounds: [ENDING] },
+    { what: "an older server's end that is near", series: endsInDays(1), sounds: [ENDING] },
+    { what: 'one that is further', series: endsInDays(2), sounds: [] },
   ],
   EvenkeelCertificateFilesRefused: [
     {
@@ -347,6 +349,24 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [[{ ...AT_A, ...TICKET, problem: 'why' }, "a can't use its certificate files: why"]],
     },
     { what: 'good files', series: { [`evenkeel_tls_files_refused{${a}}`]: '0' }, sounds: [] },
+  ],
+  EvenkeelTokenKeysFailing: [
+    {
+      what: 'a provider that stays away',
+      at: '7m',
+      series: { [`evenkeel_token_keys_failing{${a},issuer="id"}`]: '1' },
+      sounds: [
+        [
+          { ...AT_A, ...TICKET, issuer: 'id' },
+          "a can't read the keys of id, and will refuse tokens of a new key",
+        ],
+      ],
+    },
+    {
+      what: 'a short outage',
+      series: { [`evenkeel_token_keys_failing{${a},issuer="id"}`]: '1' },
+      sounds: [],
+    },
   ],
   EvenkeelFeedBehind: [
     {
@@ -373,6 +393,18 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
 /** The time of promtool begins at 0. */
 function endsInDays(days: number): Scene['series'] {
   return { [`evenkeel_tls_certificate_expiry_timestamp_seconds{${a}}`]: `${days * 86_400}` };
+}
+
+function ofTwelveHours(hoursLeft: number): Scene['series'] {
+  const untilMs = hoursLeft * 3_600_000;
+  const chain = [{ fromMs: untilMs - 12 * 3_600_000, untilMs }];
+  const times = { expiry: untilMs, warning: warningTime(chain), critical: criticalTime(chain) };
+  return Object.fromEntries(
+    Object.entries(times).map(([name, ms]) => [
+      `evenkeel_tls_certificate_${name}_timestamp_seconds{${a}}`,
+      `${ms / 1_000}`,
+    ]),
+  );
 }
 
 function promtool(...args: string[]) {

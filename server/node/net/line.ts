@@ -10,6 +10,8 @@ export interface Line {
   readonly address: string;
   readonly isLoopback: boolean;
   readonly isEncrypted: boolean;
+  /** A token may be bound to this: the SHA-256 of the certificate that was shown, in base64url. */
+  readonly thumbprint?: string;
   /**
    * This is cheap enough for each call. The result changes when a client's certificate expires,
    * when its CA leaves the file, and when servers come and go.
@@ -20,7 +22,7 @@ export interface Line {
 export type Proof =
   /** The caller speaks plaintext where that is allowed, or TLS without a certificate. */
   | { readonly kind: 'none' }
-  | { readonly kind: 'client'; readonly commonName: string }
+  | { readonly kind: 'client'; readonly name: string }
   /** The certificate is signed by a CA of `tls.caFile`, and bears a member's `certName`. */
   | { readonly kind: 'server'; readonly id: number }
   | {
@@ -56,7 +58,9 @@ export function lineOf(socket: Socket, rules: LineRules | null): Line {
   const line = { address: addressOf(socket), isLoopback, isEncrypted };
   if (rules === null) return { ...line, proof: () => NONE };
   const shown = isEncrypted ? ShownCertificate.of(socket) : null;
-  if (shown !== null) return { ...line, proof: certificateProof(shown, rules) };
+  if (shown !== null) {
+    return { ...line, thumbprint: shown.thumbprint, proof: certificateProof(shown, rules) };
+  }
   const proof = isEncrypted ? NONE : plaintextProof(rules.tls, isLoopback);
   return { ...line, proof: () => proof };
 }
@@ -109,6 +113,6 @@ function find(shown: ShownCertificate, rules: LineRules): Finding {
   if (member !== undefined) return { ...basis, proof: { kind: 'server', id: member.id } };
   const verdict = shown.asClient(trust, Date.now());
   if ('refusal' in verdict) return { ...basis, proof: { kind: 'refused', why: verdict.refusal } };
-  const { commonName, untilMs } = verdict;
-  return { ...basis, untilMs, proof: { kind: 'client', commonName } };
+  const { name, untilMs } = verdict;
+  return { ...basis, untilMs, proof: { kind: 'client', name } };
 }

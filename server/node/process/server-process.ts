@@ -12,7 +12,7 @@ import { RELEASE, type Release } from '../../core/release.ts';
 import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
-import { TokenKeys } from '../access/token-keys.ts';
+import { Issuers } from '../access/issuers.ts';
 import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
@@ -118,8 +118,7 @@ export class ServerProcess {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }
     const tls = await openTls(config, log);
-    const { tokenKeysFile } = config.access;
-    const tokenKeys = tokenKeysFile === undefined ? null : await TokenKeys.open(tokenKeysFile, log);
+    const issuers = await Issuers.open(config.access, log);
     // Opening the log writes, so another server that runs here must be noticed before.
     await checkFree(config.peerListen);
     await checkFree(config.listen);
@@ -134,7 +133,7 @@ export class ServerProcess {
       const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
       starting = new ServerProcess(
         config,
-        { tls, tokenKeys },
+        { tls, issuers },
         folder,
         takenIn,
         log,
@@ -166,7 +165,7 @@ export class ServerProcess {
 
   private constructor(
     config: ServerConfig,
-    { tls, tokenKeys }: Pick<AccessOptions, 'tls' | 'tokenKeys'>,
+    { tls, issuers }: Pick<AccessOptions, 'tls' | 'issuers'>,
     folder: DataFolder,
     takenIn: ReadonlySet<string>,
     log: LogLine,
@@ -234,7 +233,7 @@ export class ServerProcess {
         log,
       );
     this.#access = openAccess({
-      ...{ config, tls, tokenKeys, log, core: this.#core, dataFolder: folder.path },
+      ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
     this.#gate = new Gate(this.#front, this.#access);
@@ -396,6 +395,7 @@ export class ServerProcess {
       logFlushes,
       audit,
       accessLog: this.#access.accessLog,
+      issuers: this.#access.issuers?.all ?? [],
     };
   }
 

@@ -89,7 +89,7 @@ export function topologyView(
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
-    tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs) },
+    tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
     access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
     program: { version: VERSION },
     ...(consoleAddress !== null && { console: { address: consoleAddress } }),

@@ -1,6 +1,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import { formatServers, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { UnknownKeyError } from '../access/refusals.ts';
 import { ElsewhereError } from '../net/elsewhere.ts';
 
 /** A client gets to see this much of an error. */
@@ -18,10 +19,12 @@ RETRY_LATER.set('grpc-retry-pushback-ms', '500');
 export function toCallStatus(error: unknown): CallStatus {
   if (!(error instanceof EvenkeelError))
     return { code: status.INTERNAL, details: 'internal error' };
-  const callStatus =
-    error instanceof ElsewhereError
-      ? withTrailer(statusOf(error), Trailer.servers, formatServers(error.addresses))
-      : statusOf(error);
+  let callStatus = statusOf(error);
+  if (error instanceof ElsewhereError) {
+    callStatus = withTrailer(callStatus, Trailer.servers, formatServers(error.addresses));
+  }
+  if (error instanceof UnknownKeyError)
+    callStatus = withTrailer(callStatus, Trailer.keyUnknown, '1');
   return error.nothingDone ? withTrailer(callStatus, Trailer.nothingDone, error.code) : callStatus;
 }
 

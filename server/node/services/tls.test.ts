@@ -88,8 +88,7 @@ describe('a client', () => {
       /not signed by/,
     ],
     ['a wildcard', () => odd({ commonNames: ['*.bank'] }), /wildcard/],
-    ['of two names', () => odd({ commonNames: ['cards', 'admin'] }), /2 common names/],
-    ['of no name', () => odd({ commonNames: [], hosts: ['cards'] }), /0 common names/],
+    ['of no name', () => odd({ commonNames: [], hosts: ['10.0.0.1'] }), /no common name/],
     ['of a name with two lines', () => odd({ commonNames: ['a\nb'] }), /printable/],
     ['of no use for clients', () => odd({ uses: [Use.server] }), /clientAuth/],
   ])('is told why if its certificate is %s', async (_, pair, why) => {
@@ -135,6 +134,8 @@ describe('a client', () => {
       issueServer(pki.ca, ['server-9']),
       odd({ commonNames: ['server-2'], uses: [Use.server, Use.client] }),
       odd({ hosts: ['server-2'] }),
+      odd({ commonNames: [], hosts: ['server-2'], uses: [Use.server, Use.client] }, apps),
+      odd({ commonNames: [], uris: ['server-2'], uses: [Use.server, Use.client] }),
     ]) {
       expect((await errorOf(clientOf(pair), COSIGN))?.code).toBe(status.PERMISSION_DENIED);
     }

@@ -62,10 +62,8 @@ export function serverProblem(certificate: X509Certificate, certName: string): s
   return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';
 }
 
-/** Says why a client can't be known by these common names. */
-export function commonNameProblem(names: readonly string[]): string | null {
-  if (names.length !== 1) return `has ${names.length} common names: issue one with exactly one`;
-  const name = names[0]!;
+/** Says why a client can't be known by this common name. */
+export function commonNameProblem(name: string): string | null {
   if (name.includes('*')) return 'has a wildcard as its common name: issue one for a single name';
   const isPlain = name !== '' && name === name.trim() && !/[\p{C}\u2028\u2029]/u.test(name);
   if (isPlain && name.length <= COMMON_NAME_CHARS_MAX) return null;

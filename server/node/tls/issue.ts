@@ -26,6 +26,8 @@ export interface Subject {
   readonly commonNames: readonly string[];
   /** These DNS names and IP addresses become subject alternative names. */
   readonly hosts: readonly string[];
+  /** So do these. */
+  readonly uris?: readonly string[];
   readonly uses: 'ca' | readonly Use[];
 }
 
@@ -135,15 +137,19 @@ function issuerOf(ca: X509Certificate): { name: Buffer; keyId: Buffer } {
   };
 }
 
-function extensionsOf({ hosts, uses }: Subject): Buffer[] {
+function extensionsOf({ hosts, uris = [], uses }: Subject): Buffer[] {
   if (uses === 'ca') {
     return [critical(BASIC_CONSTRAINTS, sequence(TRUE)), critical(KEY_USAGE, SIGNS_CERTIFICATES)];
   }
+  const names = [
+    ...hosts.map(altName),
+    ...uris.map((uri) => element(Tag.implicit + 6, Buffer.from(uri))),
+  ];
   return [
     critical(BASIC_CONSTRAINTS, sequence()),
     critical(KEY_USAGE, SIGNS_HANDSHAKES),
     extension(EXTENDED_KEY_USAGE, sequence(...uses.map(objectId))),
-    ...(hosts.length === 0 ? [] : [extension(ALT_NAMES, sequence(...hosts.map(altName)))]),
+    ...(names.length === 0 ? [] : [extension(ALT_NAMES, sequence(...names))]),
   ];
 }
 

@@ -80,7 +80,11 @@ it('takes a pair only while it is valid', async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: FUTURE.fromMs });
   await tls.reload();
   await tls.reload();
-  expect(logged.slice(2)).toEqual(['certificate files taken', 'certificate expires soon']);
+  expect(logged.slice(2)).toEqual(['certificate files taken']);
+  vi.setSystemTime(FUTURE.untilMs - 3_600_000);
+  await tls.reload();
+  await tls.reload();
+  expect(logged.slice(3)).toEqual(['certificate expires soon']);
 });
 
 it('lets a server start with a pair that has expired, and says so', async () => {

@@ -7,7 +7,9 @@ import {
   type TlsSettings,
   type Trust,
 } from './credentials.ts';
-import { DAY_MS, EXPIRY_NOTICE_MS, RELOAD_MS } from './limits.ts';
+import { endingSoon } from './expiry.ts';
+import type { Validity } from './issue.ts';
+import { DAY_MS, RELOAD_MS } from './limits.ts';
 import { readPair } from './pem.ts';
 
 export interface ServerTlsOptions extends TlsSettings {
@@ -22,6 +24,8 @@ export interface TlsState {
   readonly serialNumber: string;
   /** The certificate ends at this time, or one on the way to its CA does. */
   readonly expiresAtMs: number;
+  /** The times of the certificate, and then of each CA on its path. */
+  readonly chain: readonly Validity[];
   /** Says what is wrong with the files as they are now. It is empty if nothing is. */
   readonly filesProblem: string;
 }
@@ -32,7 +36,7 @@ export class ServerTls {
   readonly #listeners = new Set<() => void>();
   #credentials: Credentials;
   #filesProblem = '';
-  #noticedMs = 0;
+  #noticed = { atMs: 0, endMs: 0 };
   #timer: NodeJS.Timeout | undefined;
 
   /**
@@ -67,6 +71,10 @@ export class ServerTls {
       plaintext: this.plaintext,
       serialNumber: path[0].serialNumber,
       expiresAtMs: endOf(path),
+      chain: path.map((one) => ({
+        fromMs: one.validFromDate.getTime(),
+        untilMs: one.validToDate.getTime(),
+      })),
       filesProblem: this.#filesProblem,
     };
   }
@@ -138,12 +146,13 @@ export class ServerTls {
   }
 
   #noticeExpiry(): void {
-    const { expiresAtMs } = this.state;
+    const { state } = this;
     const nowMs = Date.now();
-    const isNear = nowMs <= expiresAtMs && expiresAtMs - nowMs <= EXPIRY_NOTICE_MS;
-    if (!isNear || nowMs - this.#noticedMs < DAY_MS) return;
-    this.#noticedMs = nowMs;
-    const fields = { file: this.#options.certFile, expires: timeText(expiresAtMs) };
+    const endMs = endingSoon(state, nowMs);
+    if (endMs === null || nowMs > state.expiresAtMs) return;
+    if (endMs === this.#noticed.endMs && nowMs - this.#noticed.atMs < DAY_MS) return;
+    this.#noticed = { atMs: nowMs, endMs };
+    const fields = { file: this.#options.certFile, expires: timeText(endMs) };
     this.#options.log('warn', 'certificate expires soon', fields);
   }
 }

@@ -1,10 +1,8 @@
-import type { X509Certificate } from 'node:crypto';
+import { hash, type X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { type Authorities, strangerProblem } from './authorities.ts';
 import {
   type Chain,
-  commonNameProblem,
-  commonNamesOf,
   endOf,
   isFor,
   quoted,
@@ -12,11 +10,12 @@ import {
   timeProblem,
   Use,
 } from './certificate.ts';
+import { type ClientName, clientNameOf } from './client-name.ts';
 import type { Trust } from './credentials.ts';
 import { CHAIN_LENGTH_MAX } from './limits.ts';
 
 export type ClientVerdict =
-  | { readonly commonName: string; readonly untilMs: number }
+  | { readonly name: string; readonly untilMs: number }
   | { readonly refusal: string };
 
 /**
@@ -30,7 +29,7 @@ export class ShownCertificate {
   readonly #shownMs = Date.now();
   /** The last path is kept, so that new files don't cost a signature check for each connection. */
   #path: Chain | null = null;
-  #commonNames: readonly string[] | undefined;
+  #name: ClientName | undefined;
 
   /** Gives null if none was shown. Call it once, when the handshake has ended. */
   static of(socket: TLSSocket): ShownCertificate | null {
@@ -50,6 +49,10 @@ export class ShownCertificate {
     this.#objection = objection;
   }
 
+  get thumbprint(): string {
+    return hash('sha256', this.#chain[0].raw, 'base64url');
+  }
+
   /**
    * Gives null if this is the server with that name. The time of the handshake counts, because a
    * cluster must not fall apart in the second in which its certificates end.
@@ -63,15 +66,14 @@ export class ShownCertificate {
   }
 
   asClient({ servers, clients }: Trust, nowMs: number): ClientVerdict {
-    this.#commonNames ??= commonNamesOf(this.#chain[0]);
+    this.#name ??= clientNameOf(this.#chain[0]);
+    const named = this.#name;
     const file = `the server's ${clients === servers ? 'tls.caFile' : 'tls.clientCaFile'}`;
     const problem =
-      this.#pathProblem(clients, file, nowMs) ??
-      this.#clientUseProblem() ??
-      commonNameProblem(this.#commonNames) ??
-      this.#opensslProblem();
+      this.#pathProblem(clients, file, nowMs) ?? this.#clientUseProblem() ?? this.#opensslProblem();
     if (problem !== null) return { refusal: this.#sentence(problem) };
-    return { commonName: this.#commonNames[0]!, untilMs: endOf(this.#path!) };
+    if ('problem' in named) return { refusal: this.#sentence(named.problem) };
+    return { name: named.name, untilMs: endOf(this.#path!) };
   }
 
   #pathProblem(authorities: Authorities, file: string, atMs: number): string | null {

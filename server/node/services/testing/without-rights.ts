@@ -26,7 +26,7 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessPa
     }),
     readiness: { serverId: 2, speaksPlaintextBeyondLoopback: false, administrators: [] },
     accessLog: { note: () => {}, write: async () => {} } as unknown as AccessParts['accessLog'],
-    tokens: null,
+    issuers: null,
     hasTls: tls !== null,
     peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
     gateway,
