@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import whole from '../package.json' with { type: 'json' };
+import lock from '../package-lock.json' with { type: 'json' };
 import client from './client/package.json' with { type: 'json' };
 
 it('gives the client the version of the whole, and the one dependency that it is tested with', () => {
@@ -12,4 +13,11 @@ it('gives the client the version of the whole, and the one dependency that it is
 // installed package has no lock file.
 it('pins grpc-js to one version', () => {
   expect(whole.dependencies['@grpc/grpc-js']).toMatch(/^\d+\.\d+\.\d+$/);
+});
+
+// Kafka's client asks for a later protobufjs, for a schema registry that the feed does not use. A
+// second copy would take the lean install over its 80 MB.
+it('has one copy of protobufjs', () => {
+  const copies = Object.keys(lock.packages).filter((path) => path.endsWith('/protobufjs'));
+  expect(copies).toEqual(['node_modules/protobufjs']);
 });
