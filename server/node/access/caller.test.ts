@@ -9,6 +9,7 @@ import { Trailer } from '../../../proto/trailers.ts';
 import { Use } from '../tls/certificate.ts';
 import { issue, issueClient, type Subject, validFor } from '../tls/issue.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
+import { TestProvider, writeKeys } from './testing/provider.ts';
 import type { TestUser } from './testing/user.ts';
 
 const { method } = Ledger;
@@ -193,4 +194,13 @@ it('ends a stream with its token, and says that a new one will do', async () => 
     status.UNAUTHENTICATED,
     ['token_expired'],
   ]);
+});
+
+// No token counts after this, so it comes last.
+it("ends a stream when its token's key is withdrawn", async () => {
+  await cluster.grant('token:old', 'reader');
+  const watch = await watching(await cluster.as('token:old'));
+  writeKeys(cluster.path('keys.json'), new TestProvider());
+  const { code, metadata } = await watch.ended;
+  expect([code, metadata.get(Trailer.keyUnknown)]).toEqual([status.UNAUTHENTICATED, ['1']]);
 });
