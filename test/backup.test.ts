@@ -30,6 +30,7 @@ import { unlimitedGrant } from '../server/core/access/grant.ts';
 import { AuditCalls } from '../server/node/audit/calls.ts';
 import type { ExportedLogs } from '../server/node/audit/export/bundle.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
+import type { CutSettings } from '../server/node/audit/export/cut-settings.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
 import { madeUpLogs } from '../server/node/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/node/audit/testing/small-bank.ts';
@@ -59,6 +60,17 @@ const GRANT = {
   codes: [{ first: 1, last: 9 }],
 };
 
+const SETTINGS: CutSettings = {
+  survives: 'city',
+  copies: 3,
+  zones: [],
+  unitLimits: [],
+  rightsInForce: false,
+  waitingRequests: 0,
+  address: 'localhost:7401',
+  config: { 'limits.diskReserveBytes': 1 },
+};
+
 const root = mkdtempSync(join(tmpdir(), 'evenkeel-backup-'));
 const [sound, copy, into] = ['sound', 'copy', 'into'].map((name) => join(root, name)) as [
   string,
@@ -71,13 +83,16 @@ let logs: ExportedLogs;
 let epochs: number[];
 
 function* piecesOf(
-  { fromEpoch }: BackupRequest,
+  { fromEpoch, withSettings }: BackupRequest,
   epoch: number,
   from = madeUpLogs(units, epoch),
 ): Generator<BundlePart> {
   const crossings = units.map(({ machine }) => machine.sealedCrossings);
   const registry = { ledgers: [EUR], fourEyes: false, grants: [GRANT] };
-  yield* inPieces(exportCut(from, { fromEpoch, epoch, crossings, registry }, BLOCK_BYTES));
+  // The first cut is as a server of 0.2.0 makes it.
+  const settings = withSettings && epoch > 1 ? SETTINGS : undefined;
+  const task = { fromEpoch, epoch, crossings, registry, settings };
+  yield* inPieces(exportCut(from, task, BLOCK_BYTES));
 }
 
 function backUp(
@@ -147,6 +162,11 @@ const start = (config: ConfigInput, faults: unknown[] = []) =>
   );
 
 describe(`a restored cluster (seed ${seed})`, () => {
+  it('finds the settings of its cut, and none in a cut of an older server', async () => {
+    expect(await (await open(sound)).settings()).toEqual(SETTINGS);
+    expect(await (await open(sound, { epoch: 1 })).settings()).toBeNull();
+  });
+
   it('has the very books of the former one', async () => {
     await restored(await open(sound));
     for (const { unit, books } of units) {

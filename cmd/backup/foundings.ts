@@ -2,26 +2,42 @@ import { join } from 'node:path';
 import { clusterIn, writeCluster } from '../../live/cluster/cluster-folder.ts';
 import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import type { Founding } from '../../tools/backup/restore/restore.ts';
+import {
+  administratorsOf,
+  type Carried,
+  carrySettings,
+  carryToLocal,
+  type Dropped,
+} from '../../tools/backup/restore/settings.ts';
 import { CLIENT_FILE, serversIn, writeClusterFiles } from '../../tools/init/cluster-files.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { table } from '../../tools/terminal/show.ts';
+import { addAdministrator } from '../access/administrators.ts';
+import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
 
 /** A new cluster, and what its operator does with it. */
 export interface DescribedFounding extends Founding {
   readonly nextSteps: string;
+  readonly dropped: readonly Dropped[];
   /** These facts go into the line of JSON. */
   readonly facts: object;
 }
 
 /** Founds three zones on this machine, in a folder for `evenkeel up`. */
-export function localFounding(root: string, { units, registry }: CutAbout): DescribedFounding {
+export function localFounding(
+  root: string,
+  { units, registry }: CutAbout,
+  settings: CutSettings | null,
+): DescribedFounding {
   const zones = ZONES.map(({ name }) => name);
   const cluster = { ...clusterIn(root, units.length, zones), ledgers: [...registry.ledgers] };
   return {
     clusterId: cluster.clusterId,
     servers: zones.length,
+    ...carryToLocal(ZONES, settings, registry),
     async write(secret) {
       writeCluster(root, cluster, secret);
       const plans = await planCluster({ dataDir: root, units: units.length, zones: 3 });
@@ -36,14 +52,19 @@ export function localFounding(root: string, { units, registry }: CutAbout): Desc
 export function machinesFounding(
   root: string,
   { units, registry }: CutAbout,
+  settings: CutSettings | null,
   layout: Omit<LayoutFlags, 'units'>,
-): DescribedFounding {
+): DescribedFounding & Carried {
   const clusterId = newClusterId();
-  const flags = { ...layout, units: `${units.length}` };
-  const configs = configsOf(clusterId, flags).map((config) => ({
+  const isNamed = layout.administrator.length > 0;
+  const administrator = isNamed ? layout.administrator : issuedAgain(settings);
+  const flags = { ...layout, administrator, units: `${units.length}` };
+  const given = configsOf(clusterId, flags).map((config) => ({
     ...config,
     ledgers: [...registry.ledgers],
   }));
+  const { configs, survives, dropped } = carrySettings(given, settings, registry, !isNamed);
+  const { administrators } = configs[0]!.access!;
   const servers = serversIn(root, configs).map((server) => ({
     ...server,
     dataFolder: `${server.folder}-data`,
@@ -59,6 +80,9 @@ export function machinesFounding(
   return {
     clusterId,
     servers: servers.length,
+    configs,
+    survives,
+    dropped,
     write(secret) {
       writeClusterFiles(root, configs, flags, secret);
       return Promise.resolve(
@@ -70,7 +94,24 @@ export function machinesFounding(
 1. See to it that no server of the former cluster books any more.
 2. On each machine put its files into ${flags.configDir} and its data into ${flags.dataDir}, and start it as after 'init'.
 3. Look from anywhere: EVENKEEL_CLIENT=${clientFile} evenkeel status
-4. The grants are those of the cut: 'evenkeel access list' shows them. Programs need certificates of the new CA.`,
-    facts: { servers, clientFile },
+4. The grants are those of the cut: 'evenkeel access list' shows them. Programs need certificates of the new CA.
+   The configurations make these names administrators: ${administrators!.join(', ')}`,
+    facts: { servers, clientFile, administrators },
   };
+}
+
+/**
+ * Lists the former administrators who get a certificate of the new CA; client.json needs one. The
+ * others are carried over as settings.
+ */
+function issuedAgain(settings: CutSettings | null): string[] {
+  let names: string[] = [];
+  for (const former of administratorsOf(settings).filter((name) => name.startsWith('cert:'))) {
+    try {
+      names = addAdministrator(former, names);
+    } catch {
+      // No file can have this name.
+    }
+  }
+  return names.length > 0 ? names : [DEFAULT_ADMINISTRATOR];
 }

@@ -5,11 +5,12 @@ import { Chain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { CONFIG_DIR, DATA_DIR } from '../../tools/init/systemd-unit.ts';
+import { tokenFilesOf, tokenSettingsOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { addAdministrator } from '../access/administrators.ts';
 import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
+import { addFounder, withServices } from '../init/service-flags.ts';
 import {
   type BackupFlags,
   onBackup,
@@ -54,11 +55,12 @@ export function register(program: Command): void {
     )
     .option(
       '--administrator <name>',
-      `as for 'init' (default: ${DEFAULT_ADMINISTRATOR})`,
-      addAdministrator,
+      `as for 'init' (default: the former ones, or else ${DEFAULT_ADMINISTRATOR})`,
+      addFounder,
     )
     .option('--config-dir <dir>', `as for 'init' (default: ${CONFIG_DIR})`)
-    .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`)
+    .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`);
+  withServices(command)
     .option('--json', 'JSON on stdout')
     .addHelpText('after', PLACE_HELP + EXAMPLE)
     .action(run);
@@ -73,21 +75,38 @@ async function run(place: string, flags: Flags): Promise<void> {
     const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags));
     const { about } = chain.last;
     if (policy === null) work.progress.note(NO_POLICY);
+    const settings = await chain.settings();
     const founding =
-      layout === null ? localFounding(into, about) : machinesFounding(into, about, layout);
+      layout === null
+        ? localFounding(into, about, settings)
+        : machinesFounding(into, about, settings, layout);
+    // These come before the books, which may take hours: a flag could avoid some.
+    for (const { what, text } of founding.dropped)
+      work.progress.note(`not restored: ${what}: ${text}`);
     await restore(chain, into, founding, work.onProgress);
     return { chain, founding };
   });
   const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
-  const { clusterId, facts, nextSteps } = founding;
+  const { clusterId, facts, nextSteps, survives, dropped } = founding;
   const formerCheckpoint = join(into, FORMER_CHECKPOINT);
   if (flags.json) {
     const cut = { formerClusterId, epoch, time, units: units.length, records: chain.records };
-    console.log(toJson({ ok: true, clusterId, folder: into, ...cut, formerCheckpoint, ...facts }));
+    console.log(
+      toJson({
+        ok: true,
+        clusterId,
+        folder: into,
+        ...cut,
+        formerCheckpoint,
+        survives,
+        dropped,
+        ...facts,
+      }),
+    );
     return;
   }
-  console.log(`cluster ${clusterId} has the books of ${formerClusterId} as of ${time}, epoch ${epoch}
-${nextSteps}
+  console.log(`cluster ${clusterId} has the books of ${formerClusterId} as of ${time}, epoch ${epoch}; commits survive the loss of a ${survives}
+${dropped.map(({ what, text }) => `Not restored: ${what}: ${text}\n`).join('')}${nextSteps}
 Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a backup of its own.`);
 }
 
@@ -95,15 +114,24 @@ Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a b
 function layoutOf(flags: Flags): Omit<LayoutFlags, 'units'> | null {
   const { server, administrator, configDir, dataDir } = flags;
   if (server.length === 0) {
-    if ((administrator ?? configDir ?? dataDir) === undefined) return null;
-    throw new MisuseError('--administrator, --config-dir and --data-dir go with --server');
+    const hasTokens = Object.keys(tokenSettingsOf(flags, '')).length > 0;
+    if ((administrator ?? configDir ?? dataDir ?? flags.console) === undefined && !hasTokens)
+      return null;
+    throw new MisuseError(
+      '--administrator, --config-dir, --data-dir, --console and the flags of tokens go with --server',
+    );
   }
   const layout = {
-    server,
-    administrator: administrator ?? [DEFAULT_ADMINISTRATOR],
+    ...flags,
+    administrator: administrator ?? [],
     configDir: configDir ?? CONFIG_DIR,
     dataDir: dataDir ?? DATA_DIR,
   };
-  configsOf(newClusterId(), { ...layout, units: '1' });
+  configsOf(newClusterId(), {
+    ...layout,
+    administrator: administrator ?? [DEFAULT_ADMINISTRATOR],
+    units: '1',
+  });
+  tokenFilesOf(flags);
   return layout;
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -104,4 +104,63 @@ it('adds the files of a server that joins in a new zone, and refuses what could 
   });
   expect(readdirSync(join(root, 'bank/c1-4'))).toEqual(readdirSync(join(root, 'bank/a1-1')));
   expect(statSync(join(root, 'bank/c1-4/audit-secret.txt')).mode & 0o777).toBe(0o600);
+});
+
+const TOKENS = '--token-issuer https://id.example --token-audience ledger';
+
+it('gives each server a console and the settings of tokens, also one that joins', async () => {
+  const keys = '{"keys":[{"kty":"OKP","crv":"Ed25519","x":"AA"}]}';
+  writeFileSync(join(root, 'jwks'), keys);
+  const flags = `${TOKENS} --token-keys-file ${join(root, 'jwks')} --token-name-claim upn`;
+  const names = '--administrator token:bob --administrator ann';
+  await init('bank', `--server a=10.0.0.1 --console ${flags} ${names}`);
+  await init('bank', '--join a=10.0.0.2:8401');
+  const access = {
+    administrators: ['token:bob', 'cert:ann'],
+    tokenIssuer: 'https://id.example',
+    tokenAudience: 'ledger',
+    tokenKeysFile: '/etc/evenkeel/token-keys.json',
+    tokenNameClaim: 'upn',
+  };
+  expect(config('bank/a-1')).toMatchObject({ consoleListen: '10.0.0.1:7426', access });
+  expect(config('bank/a-2')).toMatchObject({ consoleListen: '10.0.0.2:8426', access });
+  expect([read('bank/a-1/token-keys.json'), read('bank/a-2/token-keys.json')]).toEqual([
+    keys,
+    keys,
+  ]);
+  expect(read('bank/client.json')).toContain('certs/ann.crt');
+});
+
+it('lets a server that joins have a console and a provider that the others lack', async () => {
+  await init('bank', '--server a=10.0.0.1');
+  const url = '--token-keys-url https://id.example/keys --token-type at+jwt --allow-id-tokens';
+  const ca = `--token-keys-ca-file ${join(root, 'bank/certs/ca.crt')}`;
+  await init('bank', `--join a=10.0.0.2 --console ${TOKENS} ${url} ${ca}`);
+  expect(config('bank/a-2')).toMatchObject({
+    consoleListen: '10.0.0.2:7426',
+    access: {
+      administrators: ['cert:admin'],
+      tokenKeysUrl: 'https://id.example/keys',
+      tokenKeysCaFile: '/etc/evenkeel/token-keys-ca.crt',
+      tokenType: 'at+jwt',
+      allowIdTokens: true,
+    },
+  });
+  expect(read('bank/a-2/token-keys-ca.crt')).toBe(read('bank/certs/ca.crt'));
+});
+
+it.each([
+  [TOKENS, 'tokenKeysFile: missing'],
+  [`${TOKENS} --token-keys-url http://id.example/keys`, 'https://'],
+  [`${TOKENS} --token-keys-file ROOT/none`, 'ENOENT'],
+  [`${TOKENS} --token-keys-file ROOT/secret`, 'holds a secret key'],
+  ['--administrator token:bob', 'one with a certificate'],
+  ['--administrator ann --administrator token:bob', 'token:bob needs'],
+  ['--console --server a=localhost:7426', 'two servers would listen at localhost:7426'],
+])('refuses %s, and writes nothing', async (flags, why) => {
+  writeFileSync(join(root, 'secret'), '{"keys":[{"kty":"oct","k":"AA"}]}');
+  const act = init('new', `--server a=localhost ${flags.replace('ROOT', root)}`);
+  await expect(act).rejects.toThrow(MisuseError);
+  await expect(act).rejects.toThrow(why);
+  expect(readdirSync(root)).toEqual(['secret']);
 });

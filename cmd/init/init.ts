@@ -10,13 +10,14 @@ import {
   serversIn,
   writeClusterFiles,
 } from '../../tools/init/cluster-files.ts';
-import { configsOf, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
+import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
+import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { addAdministrator } from '../access/administrators.ts';
 import { initJoiner, type JoinFlags } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
+import { addFounder, withServices } from './service-flags.ts';
 
 const EXAMPLE = `
 Users reach a server at PORT (7401), Prometheus 30 above it, and other servers 100 above it.
@@ -25,6 +26,8 @@ The zones of the first server's city lead.
 Example:
   evenkeel init retail --administrator ann --server hangzhou/hz1=10.0.0.1 \\
     --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1
+  evenkeel init treasury --server a=10.0.0.2 --console --token-issuer https://id.bank.example \\
+    --token-audience evenkeel --token-keys-url https://id.bank.example/jwks.json
   evenkeel init retail --join shanghai/sh2=10.1.1.1`;
 
 interface Flags extends LayoutFlags {
@@ -36,7 +39,7 @@ type GivenFlags = Omit<Flags, Asked> & Partial<Pick<Flags, Asked>>;
 
 /** Adds `init`, which writes files and asks no machine. */
 export function register(program: Command): void {
-  program
+  const command = program
     .command('init <folder>')
     .description(
       "write a new cluster's id, secret, certificates, configurations and systemd units, a folder for each machine",
@@ -52,8 +55,8 @@ export function register(program: Command): void {
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
     .option(
       '--administrator <name>',
-      `who gets a certificate that may grant; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
-      addAdministrator,
+      `who gets a certificate that may grant, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
+      addFounder,
     )
     .addOption(
       new Option(
@@ -61,7 +64,8 @@ export function register(program: Command): void {
         "[CITY/]ZONE=HOST[:PORT]: add one more server's files to a folder that init wrote",
       ).conflicts(['server', 'units', 'copies', 'configDir', 'dataDir', 'administrator']),
     )
-    .option('--id <n>', 'of the server that joins (default: the next in the folder)')
+    .option('--id <n>', 'of the server that joins (default: the next in the folder)');
+  withServices(command)
     .option('--json', 'JSON on stdout')
     .addHelpText('after', EXAMPLE)
     .action(async (folder: string, given: GivenFlags & Partial<JoinFlags>) => {
@@ -83,6 +87,7 @@ async function completed(given: GivenFlags): Promise<Flags> {
   // A wrong flag is told before the first question, for no answer could mend it.
   const { copies: _, ...uncounted } = given;
   configsOf(newClusterId(), { ...uncounted, server: ['zone=localhost'], administrator });
+  tokenFilesOf(given);
   const answers = await askForLayout({
     input: process.stdin,
     output: process.stderr,
@@ -112,14 +117,17 @@ function init(folder: string, flags: Flags): void {
     unit === null
       ? `evenkeel server ${config}`
       : `cp ${join(flags.configDir, UNIT_FILE)} /etc/systemd/system && systemctl enable --now evenkeel`;
+  const consoles = configs.flatMap(({ consoleListen }) =>
+    consoleListen === undefined ? [] : [`\nconsole: https://${consoleListen}/`],
+  );
   console.log(`cluster ${clusterId}
-${table([['server', 'zone', 'gRPC', 'files'], ...rows])}
+${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${consoles.join('')}
 
 1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
    to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}
 2. Run there: ${start}
 3. Look from anywhere: EVENKEEL_CLIENT=${clientFile} evenkeel status
-4. That file makes you cert:${flags.administrator[0]}, who may grant. Let a program in:
+4. That file makes you cert:${flags.administrator.find(isIssued)}, who may grant. Let a program in:
    evenkeel cert client cards --dir ${certsFolder}
    evenkeel access grant cert:cards writer
 Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server is, and show them to nobody.`);

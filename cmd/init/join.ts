@@ -1,21 +1,28 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { writeWhole } from '../../server/node/files/whole-file.ts';
+import { movedConsole } from '../../server/node/console/addresses.ts';
+import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { issueServer } from '../../server/node/tls/issue.ts';
 import { readPair, writePair } from '../../server/node/tls/pem.ts';
 import { CERTS_FOLDER, CONFIG_FILE } from '../../tools/init/cluster-files.ts';
-import { parsePlace, SECRET_FILE, SERVER_PAIR } from '../../tools/init/configs.ts';
-import { UNIT_FILE } from '../../tools/init/systemd-unit.ts';
+import {
+  parsePlace,
+  SECRET_FILE,
+  SERVER_PAIR,
+  type ServiceFlags,
+} from '../../tools/init/configs.ts';
+import { CONFIG_DIR, UNIT_FILE } from '../../tools/init/systemd-unit.ts';
+import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { parseServerId } from '../cluster/change.ts';
 
-export interface JoinFlags {
+export interface JoinFlags extends ServiceFlags {
   readonly join: string;
   readonly id?: string;
   readonly json?: true;
@@ -29,12 +36,14 @@ export async function initJoiner(root: string, flags: JoinFlags): Promise<void> 
   const folder = join(root, `${row.zone}-${row.id}`);
   const caFiles = tlsFilesIn(join(root, CERTS_FOLDER), 'ca');
   const ca = await readPair(caFiles.certFile, caFiles.keyFile);
+  const tokenFiles = tokenFilesOf(flags);
   mkdirSync(folder);
   try {
-    for (const file of [SECRET_FILE, UNIT_FILE].filter((one) =>
+    for (const file of [SECRET_FILE, UNIT_FILE, ...Object.values(TOKEN_FILES)].filter((one) =>
       existsSync(join(model.folder, one)),
     ))
       copyFileSync(join(model.folder, file), join(folder, file));
+    for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
     const files = tlsFilesIn(folder, SERVER_PAIR);
     writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
     copyFileSync(caFiles.certFile, files.caFile);
@@ -82,7 +91,8 @@ function readConfig(file: string): ConfigInput {
 }
 
 function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
-  const { city, zone, address, peerAddress, metricsListen } = parsePlace(flags.join, '--join');
+  const place = parsePlace(flags.join, '--join');
+  const { city, zone, address, peerAddress, metricsListen } = place;
   const id = flags.id === undefined ? model.server + 1 : parseServerId('--id', flags.id);
   if (id <= model.server)
     throw new MisuseError(`--id: ids are never used again, so take one above ${model.server}`);
@@ -98,6 +108,8 @@ function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
     server: id,
     join: true,
     metricsListen,
+    ...consoleOf(model, place.consoleListen, address, flags),
+    access: accessOf(model, flags),
     zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
     servers: [...model.servers, { id, zone, address, peerAddress, certName: certNameOf(id) }],
   };
@@ -107,4 +119,27 @@ function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
     throw new MisuseError((cause as Error).message, { cause });
   }
   return config;
+}
+
+function consoleOf(
+  { consoleListen: former, server, servers }: ConfigInput,
+  usual: string,
+  address: string,
+  flags: JoinFlags,
+): Pick<ConfigInput, 'consoleListen'> {
+  if (flags.console) return { consoleListen: usual };
+  if (former === undefined) return {};
+  const formerAddress = servers.find(({ id }) => id === server)!.address;
+  return { consoleListen: movedConsole(former, formerAddress, address) };
+}
+
+/** Any flag of tokens replaces all settings of the first identity provider. */
+function accessOf(
+  { access = {}, tls }: ConfigInput,
+  flags: JoinFlags,
+): NonNullable<ConfigInput['access']> {
+  const given = tokenSettingsOf(flags, tls === undefined ? CONFIG_DIR : dirname(tls.certFile));
+  if (Object.keys(given).length === 0) return access;
+  const { administrators = [], otherIssuers } = access;
+  return { administrators, ...given, ...(otherIssuers && { otherIssuers }) };
 }

@@ -10,6 +10,8 @@ export const BACKUP_FORMAT = 1;
 export interface BackupRequest {
   readonly clusterId: string;
   readonly fromEpoch: number;
+  /** Asks for the file `settings`. Servers up to 0.2.0 send none. */
+  readonly withSettings?: boolean;
 }
 
 /** The files of a cut, but for its blocks. A server sends them in this order, the blocks between. */
@@ -17,6 +19,7 @@ export const CutFile = {
   about: 'cut.json',
   checkpoint: 'checkpoint',
   policy: 'policy',
+  settings: 'settings.json',
   crossings: (unit: number) => `unit-${unit}/crossings.zst`,
   manifest: 'MANIFEST',
 } as const;

@@ -105,11 +105,12 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
   writeFileSync(identity, secret);
   const backup = `backup ${place} --recipient ${await identityToRecipient(secret)}`;
 
-  await evenkeel(`init ${former} ${layout}`);
+  await evenkeel(`init ${former} ${layout} --administrator ann --console`);
   const servers = await start(former);
   expect(await errorOf(backup, inFormer)).toBe('permission_denied');
-  for (const role of ['writer', 'reader', 'auditor'])
-    await evenkeel(`access grant cert:admin ${role}`, inFormer);
+  for (const role of ['writer', 'reader', 'auditor', 'operator'])
+    await evenkeel(`access grant cert:ann ${role}`, inFormer);
+  await evenkeel('survive city', inFormer);
   for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`, inFormer);
   await evenkeel('transfer 1 2 10.00 --ledger EUR', inFormer);
   await evenkeel(backup, inFormer);
@@ -144,6 +145,11 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
 
   // The grants have come back too, or none of these commands would be allowed.
   expect(await evenkeel('balance 2', inRestored)).toContain('12.34');
+  const views = await evenkeel('status --json', inRestored);
+  expect(views).toContain('"survives":"city"');
+  expect(views).not.toContain('"survives":"zone"');
+  expect(views).toContain(`"console":{"address":"127.0.0.1:${port + 25}"}`);
+  expect(await evenkeel('access whoami', inRestored)).toMatch(/cert:ann.*administrator/s);
   await evenkeel('transfer 1 2 1.00 --ledger EUR', inRestored);
   expect(await errorOf(backup, inRestored)).toBe('backup_foreign');
   await evenkeel(`backup ${place}-2`, inRestored);

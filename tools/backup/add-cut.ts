@@ -7,6 +7,7 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import { Cut, fingerprintOf, parseAbout, verifyRoots } from './cut.ts';
 import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from './cut-index.ts';
+import { parseSettings } from './cut-settings.ts';
 import { newFolderOf } from './cuts.ts';
 import { cutShort } from './errors.ts';
 import type { Recipients } from './keys.ts';
@@ -47,7 +48,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recipients, recordsPerSecondMax, onProgress } = options;
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   const files = wholeFiles(
-    ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0 }),
+    ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0, withSettings: true }),
   );
   const next = async (path: string) => {
     const { value } = await files.next();
@@ -89,6 +90,11 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
         await put(path, content);
         if (recipients !== undefined) await write(INDEX_FILE, encodeIndex(cut, readers));
         return { about, records, bytes, readers };
+      }
+      if (path === CutFile.settings) {
+        parseSettings('the new cut', content);
+        await put(path, content);
+        continue;
       }
       const [, unit, block] = UNIT_FILE.exec(path) ?? [];
       const check = checks[Number(unit) - 1];

@@ -3,8 +3,10 @@ import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import type { Block } from '../../ledger/backup/block.ts';
 import { CutFile, decodeCrossings } from '../../ledger/backup/cut.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
+import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
+import { parseSettings } from './cut-settings.ts';
 import { type CutPoint, chainTo, chooseCut, listCuts } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
 import { changed } from './errors.ts';
@@ -90,10 +92,17 @@ export class Chain {
     return all;
   }
 
+  /** Gives null for a cut that was made by, or of, a release up to 0.2.0. */
+  async settings(cut = this.last): Promise<CutSettings | null> {
+    if (!cut.files.has(CutFile.settings)) return null;
+    return parseSettings(cut.folder, await cut.get(this.#files, CutFile.settings));
+  }
+
   /** Reads and checks every file of every cut. */
   async verify(onProgress: (done: number, total: number) => void): Promise<void> {
     for (const cut of this.#cuts) {
       await this.crossings(cut);
+      await this.settings(cut);
       if (this.isEncrypted) await this.#verifyIndex(cut);
     }
     let done = 0;

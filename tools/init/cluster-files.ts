@@ -6,8 +6,9 @@ import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import { issueCa, issueClient, issueServer } from '../../server/node/tls/issue.ts';
 import { writePair } from '../../server/node/tls/pem.ts';
-import { type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
+import { isIssued, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
 import { UNIT_FILE, unitFor } from './systemd-unit.ts';
+import { tokenFilesOf } from './tokens.ts';
 
 export const CONFIG_FILE = 'config.json';
 export const CLIENT_FILE = 'client.json';
@@ -28,11 +29,13 @@ export function serversIn(root: string, configs: readonly ConfigInput[]) {
 export function writeClusterFiles(
   root: string,
   configs: readonly ConfigInput[],
-  { administrator: administrators, configDir, dataDir }: LayoutFlags,
+  flags: LayoutFlags,
   secret: string,
 ): void {
   const servers = serversIn(root, configs);
-  const unit = unitFor(configDir, dataDir);
+  const unit = unitFor(flags.configDir, flags.dataDir);
+  const administrators = flags.administrator.filter(isIssued);
+  const tokenFiles = tokenFilesOf(flags);
   mkdirSync(root, { recursive: true });
   const made: string[] = [];
   try {
@@ -49,6 +52,7 @@ export function writeClusterFiles(
       writeWhole(folder, CONFIG_FILE, configs[i]);
       writeWholeText(folder, SECRET_FILE, secret, 0o600);
       if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
+      for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
       const files = tlsFilesIn(folder, SERVER_PAIR);
       writePair(issueServer(ca, [certNameOf(id), hostAndPort(address).host]), files);
       copyFileSync(caFiles.certFile, files.caFile);

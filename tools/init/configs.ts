@@ -5,21 +5,29 @@ import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
+import { type TokenFlags, tokenSettingsOf } from './tokens.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
 /** Each machine has its own pair under this name. */
 export const SERVER_PAIR = 'server';
 
 const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
+export const CONSOLE_PORT_OFFSET = 25;
 const METRICS_PORT_OFFSET = 30;
 const PEER_PORT_OFFSET = 100;
 
-export interface LayoutFlags {
+/** These flags say what servers offer besides gRPC with certificates. */
+export interface ServiceFlags extends TokenFlags {
+  readonly console?: true;
+}
+
+export interface LayoutFlags extends ServiceFlags {
   readonly server: readonly string[];
   readonly units: string;
   readonly copies?: '3' | '5';
   readonly configDir: string;
   readonly dataDir: string;
+  /** Each is the common name of a certificate that is issued, or a whole name such as token:ann. */
   readonly administrator: readonly string[];
 }
 
@@ -29,11 +37,14 @@ interface Place {
   readonly address: string;
   readonly peerAddress: string;
   readonly metricsListen: string;
+  readonly consoleListen: string;
 }
 
 /** Gives the configuration of each server, checked as that server will check it. */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
-  const places = checkPlaces(flags.server);
+  const places = checkPlaces(flags.server, flags.console);
+  if (!flags.administrator.some(isIssued))
+    throw new MisuseError('--administrator: name one with a certificate too, for client.json');
   if (flags.copies === '5' && places.length < 5)
     throw new MisuseError(`--copies 5 needs five servers, and there are ${places.length}`);
   const shared = {
@@ -50,12 +61,16 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     })),
     audit: { secretFile: join(flags.configDir, SECRET_FILE) },
     tls: tlsFilesIn(flags.configDir, SERVER_PAIR),
-    access: { administrators: flags.administrator.map((name) => `cert:${name}`) },
+    access: {
+      administrators: flags.administrator.map((name) => (isIssued(name) ? `cert:${name}` : name)),
+      ...tokenSettingsOf(flags, flags.configDir),
+    },
   };
-  const configs = places.map(({ metricsListen }, i) => ({
+  const configs = places.map(({ metricsListen, consoleListen }, i) => ({
     clusterId,
     server: i + 1,
     metricsListen,
+    ...(flags.console && { consoleListen }),
     ...shared,
   }));
   try {
@@ -64,6 +79,11 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     throw new MisuseError((cause as Error).message, { cause });
   }
   return configs;
+}
+
+/** Tells whether this one of `LayoutFlags.administrator` gets a certificate. */
+export function isIssued(administrator: string): boolean {
+  return !administrator.includes(':');
 }
 
 export function parsePlace(text: string, flag = '--server'): Place {
@@ -83,13 +103,19 @@ export function parsePlace(text: string, flag = '--server'): Place {
     address: `${host}:${port}`,
     peerAddress: `${host}:${port + PEER_PORT_OFFSET}`,
     metricsListen: `${host}:${port + METRICS_PORT_OFFSET}`,
+    consoleListen: `${host}:${port + CONSOLE_PORT_OFFSET}`,
   };
 }
 
 /** Reads values of `--server`, which need not make a whole cluster yet. */
-export function checkPlaces(texts: readonly string[]): Place[] {
+export function checkPlaces(texts: readonly string[], hasConsoles = false): Place[] {
   const places = texts.map((text) => parsePlace(text));
-  const all = places.flatMap((place) => [place.address, place.peerAddress, place.metricsListen]);
+  const all = places.flatMap((place) => [
+    place.address,
+    place.peerAddress,
+    place.metricsListen,
+    ...(hasConsoles ? [place.consoleListen] : []),
+  ]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);
   return places;

@@ -9,6 +9,7 @@ import type { ServerConfig } from '../config/config.ts';
 import { type ServerRow, serversOf } from '../config/servers.ts';
 import { ElsewhereError } from '../net/elsewhere.ts';
 import type { AuditCalls } from './calls.ts';
+import { cutSettingsOf } from './export/cut-settings.ts';
 import { ExportThread } from './export/export-thread.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsPlace } from './export/open-logs.ts';
@@ -56,6 +57,7 @@ export class Audit {
   readonly thread: AuditThread;
   readonly otherKeys: OtherKeys;
   readonly #self: number;
+  readonly #config: ServerConfig;
   readonly #core: Core;
   readonly #place: LogsPlace;
   readonly #log: LogLine;
@@ -83,6 +85,7 @@ export class Audit {
   ) {
     const { server, zone, clusterId, units, audit, limits } = config;
     this.#self = server;
+    this.#config = config;
     this.#core = core;
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
@@ -221,7 +224,7 @@ export class Audit {
    * Seals a new epoch, and exports its cut. Whoever asks must close the export. Throws
    * `backup_foreign`, and what `seal` does.
    */
-  async backup({ clusterId, fromEpoch }: BackupRequest): Promise<ExportThread> {
+  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportThread> {
     const place = this.#place;
     if (fromEpoch > 0 && clusterId !== place.clusterId) {
       const text = `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
@@ -238,7 +241,10 @@ export class Audit {
     const crossings = units.map(({ machine }) => machine.sealedCrossings);
     const { ledgers } = registry.topology!;
     const cut = { fromEpoch, epoch, crossings, registry: { ledgers, fourEyes, grants } };
-    return new ExportThread({ place, cut });
+    const settings = withSettings
+      ? cutSettingsOf(this.#config, registry.topology!, registry.access, Date.now())
+      : undefined;
+    return new ExportThread({ place, cut: { ...cut, settings } });
   }
 
   /** Nothing reads the books any more once this resolves. */

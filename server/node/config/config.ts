@@ -156,7 +156,8 @@ function fromText(schema: z.ZodType, value: string | number | boolean): unknown 
   throw new Error(`'${value}' is no ${type}`);
 }
 
-function put(into: Record<string, unknown>, path: readonly string[], value: unknown): void {
+/** Sets a field within its groups, and makes those that are missing. */
+export function put(into: Record<string, unknown>, path: readonly string[], value: unknown): void {
   const [name, ...rest] = path as [string, ...string[]];
   if (rest.length === 0) {
     into[name] = value;

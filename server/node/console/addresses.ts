@@ -21,6 +21,17 @@ export function consoleAddressOf({ consoleListen, server, servers }: Config): st
   return isLoopback(consoleListen) && !isLoopback(address) ? null : consoleListen;
 }
 
+/**
+ * Gives the `consoleListen` of a server at `to` that is set up like one at `from`. It keeps its
+ * distance from the port for users, and stays on loopback, or on all addresses, if it was there.
+ */
+export function movedConsole(consoleListen: string, from: string, to: string): string {
+  const { host, port } = hostAndPort(consoleListen);
+  const keepsHost = ANY_HOST.includes(host) || (isLoopback(consoleListen) && !isLoopback(from));
+  const movedPort = port - hostAndPort(from).port + hostAndPort(to).port;
+  return (keepsHost ? consoleListen : to).replace(/\d+$/, `${movedPort}`);
+}
+
 export function isPlainAddress(address: string): boolean {
   return PLAIN_ADDRESS.test(address) && URL.canParse(`http://${address}`);
 }

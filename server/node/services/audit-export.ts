@@ -37,8 +37,8 @@ const readExport: Reading = (bytes) => {
 };
 
 const readBackup: Reading = (bytes) => {
-  const { clusterId, fromEpoch } = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
-  return async (audit) => withFirst(await audit.backup({ clusterId, fromEpoch }));
+  const request = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
+  return async (audit) => withFirst(await audit.backup(request));
 };
 
 /**

@@ -1,8 +1,7 @@
 import { constants, copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { votersOnly } from '../../../consensus/membership.ts';
-import { EntryKind } from '../../../consensus/types.ts';
+import { EntryKind, type Membership } from '../../../consensus/types.ts';
 import { RESTORED_TERM } from '../../../ledger/backup/rebuild.ts';
 import { LOG_FORMAT_VERSION, Log } from '../../../server/core/log/log.ts';
 import { encodeRegistryEntry, type RegistryEntry } from '../../../server/core/registry/entry.ts';
@@ -16,6 +15,13 @@ import type { RestoredBooks } from './books.ts';
 
 const POLL_MS = 5;
 
+/** All founders begin with the same. */
+export interface Beginning {
+  readonly books: readonly RestoredBooks[];
+  readonly membership: Membership;
+  readonly registry: readonly RegistryEntry[];
+}
+
 /**
  * Writes the data folder of one founder of a restored cluster, as if it had run and had just copied
  * these books. The log comes last, for no server starts with books that have none.
@@ -23,20 +29,19 @@ const POLL_MS = 5;
 export async function writeDataFolder(
   path: string,
   config: ServerConfig,
-  books: readonly RestoredBooks[],
-  registry: readonly RegistryEntry[],
+  beginning: Beginning,
 ): Promise<void> {
   const { clusterId, server, zone, limits } = config;
   const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
   const founders = config.servers.map(({ id }) => id);
   const folder = openDataFolder(path, identity, founders);
   try {
-    copyBooks(join(path, 'books'), books);
+    copyBooks(join(path, 'books'), beginning.books);
     const disk = new NodeDisk(join(path, 'log'));
     try {
       const { segmentBytes, logCacheBytes: cacheBytes } = limits;
       const log = Log.open(disk, identity, { segmentBytes, cacheBytes });
-      beginLog(log, founders, books, registry);
+      beginLog(log, beginning);
       await new Promise<void>((resolve, reject) =>
         log.flush((error) => (error === null ? resolve() : reject(error))),
       );
@@ -60,12 +65,7 @@ function copyBooks(folder: string, books: readonly RestoredBooks[]): void {
 }
 
 /** All founders get the same entries, so these are committed from the start. */
-function beginLog(
-  log: Log,
-  founders: readonly number[],
-  books: readonly RestoredBooks[],
-  registry: readonly RegistryEntry[],
-): void {
+function beginLog(log: Log, { books, membership, registry }: Beginning): void {
   const term = RESTORED_TERM;
   const entries = registry.map((entry, i) => {
     return { index: i + 1, term, kind: EntryKind.command, payload: encodeRegistryEntry(entry) };
@@ -73,7 +73,7 @@ function beginLog(
   log.append(REGISTRY_UNIT, entries);
   log.setHardState(REGISTRY_UNIT, { term, vote: 0, commit: entries.length });
   for (const { unit, index } of books) {
-    log.reset(unit, { index, term, membership: votersOnly(founders) });
+    log.reset(unit, { index, term, membership });
     log.setHardState(unit, { term, vote: 0, commit: index });
   }
 }

@@ -1,6 +1,7 @@
 import { ALL_LEDGERS, LOCAL } from '../../../server/core/access/grant.ts';
 import type { RightsChange } from '../../../server/core/registry/access-change.ts';
 import type { RegistryEntry } from '../../../server/core/registry/entry.ts';
+import type { Survives } from '../../../server/core/topology.ts';
 import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
 import type { ServerConfig } from '../../../server/node/config/config.ts';
 
@@ -12,6 +13,7 @@ import type { ServerConfig } from '../../../server/node/config/config.ts';
 export function registryEntries(
   { registry, time }: Pick<CutAbout, 'registry' | 'time'>,
   { zones, servers, units, copies, access }: ServerConfig,
+  survives: Survives,
 ): RegistryEntry[] {
   const topology = { zones, servers, units, copies, ledgers: registry.ledgers };
   const hasRights = access.administrators.length > 0;
@@ -25,8 +27,11 @@ export function registryEntries(
   const atMs = Date.parse(time);
   return [
     { entry: hasRights ? 'topologyWithRights' : 'topology', topology },
+    ...(survives === 'city' ? [{ entry: 'layout', revision: { survives } } as const] : []),
     ...changes.map((change, i): RegistryEntry => {
       return { entry: 'access', request: { id: `restore-${i}`, by: LOCAL, atMs, change } };
     }),
+    // The leader would write this only once all servers run.
+    ...(hasRights && registry.fourEyes ? [{ entry: 'strictFourEyes' } as const] : []),
   ];
 }

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, statSync } from 
 import { dirname, join, resolve } from 'node:path';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
+import type { Survives } from '../../../server/core/topology.ts';
 import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
 import { saltLine } from '../../../server/node/audit/signing/keys.ts';
 import { checkConfig } from '../../../server/node/config/config.ts';
@@ -25,6 +26,8 @@ const OWNER_ONLY = 0o700;
 export interface Founding {
   readonly clusterId: string;
   readonly servers: number;
+  /** The default is `zone`. */
+  readonly survives?: Survives;
   /** Writes all but data into the cluster's folder, and tells where each server's data go. */
   write(secret: string): Promise<readonly { config: ConfigInput; dataFolder: string }[]>;
 }
@@ -65,9 +68,11 @@ export async function restore(
     // A second restore into the same folder fails here, before anything counts as its own.
     mkdirSync(work, { mode: OWNER_ONLY });
     ours.push(work);
-    const { clusterId } = founding;
+    const { clusterId, survives = 'zone' } = founding;
     const { about, texts } = chain.last;
-    const membership = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
+    const voters = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
+    // The stricter rule holds from the first commit, even if only one city is started.
+    const membership = survives === 'city' ? { ...voters, inTwoCities: true as const } : voters;
     const books = await restoreBooks(chain, { folder: work, clusterId, membership, onProgress });
     // Making the books may have taken hours.
     assertEmpty(folder);
@@ -78,7 +83,8 @@ export async function restore(
       const config = checkConfig(input, 'the new cluster');
       mkdirSync(dataFolder, { mode: OWNER_ONLY });
       ours.push(dataFolder);
-      await writeDataFolder(dataFolder, config, books, registryEntries(about, config));
+      const registry = registryEntries(about, config, survives);
+      await writeDataFolder(dataFolder, config, { books, membership, registry });
     }
     ours.push(join(folder, FORMER_CHECKPOINT));
     writeWholeText(folder, FORMER_CHECKPOINT, Buffer.from(texts.checkpoint).toString());

@@ -18,6 +18,7 @@ import { EvenkeelError } from '../../../core/error.ts';
 import { headOf } from '../log/epochs-log.ts';
 import type { ExportedLogs } from './bundle.ts';
 import type { CutAbout } from './cut-about.ts';
+import type { CutSettings } from './cut-settings.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit } from './entries.ts';
 import { sealAt } from './period.ts';
 
@@ -29,6 +30,7 @@ export interface CutTask {
   /** Each unit, from unit 1 on, has its crossings as of its newest seals. */
   readonly crossings: readonly ReadonlyMap<number, CrossingRows>[];
   readonly registry: CutAbout['registry'];
+  readonly settings?: CutSettings | undefined;
 }
 
 /** A block ends once it has this many bytes. */
@@ -90,6 +92,7 @@ function* filesOf(logs: ExportedLogs, task: CutTask, blockBytes: number): Genera
   yield text(CutFile.about, `${JSON.stringify(about, null, 2)}\n`);
   yield text(CutFile.checkpoint, note);
   yield text(CutFile.policy, logs.policy);
+  if (task.settings) yield text(CutFile.settings, `${JSON.stringify(task.settings, null, 2)}\n`);
   for (const { logged, seal, crossings, first } of units) {
     yield* blocksOf(logged, entriesOf(logged, first, seal.leaf + 1), blockBytes);
     yield { path: CutFile.crossings(logged.unit), bytes: packed(encodeCrossings(crossings)) };

@@ -1,0 +1,16 @@
+import { CutFile } from '../../ledger/backup/cut.ts';
+import { parseJson } from '../../server/core/json-text.ts';
+import {
+  type CutSettings,
+  cutSettingsSchema,
+} from '../../server/node/audit/export/cut-settings.ts';
+import { changed } from './errors.ts';
+
+/** Throws `backup_changed` for nonsense. */
+export function parseSettings(folder: string, bytes: Uint8Array): CutSettings {
+  try {
+    return cutSettingsSchema.parse(parseJson(Buffer.from(bytes).toString()));
+  } catch (error) {
+    throw changed(`${folder}/${CutFile.settings} makes no sense`, error);
+  }
+}

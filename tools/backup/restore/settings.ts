@@ -1,0 +1,215 @@
+import type { Survives } from '../../../server/core/topology.ts';
+import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
+import type { CutSettings } from '../../../server/node/audit/export/cut-settings.ts';
+import { checkConfig, put } from '../../../server/node/config/config.ts';
+import type { ConfigInput } from '../../../server/node/config/schema.ts';
+import { movedConsole } from '../../../server/node/console/addresses.ts';
+
+/** The new cluster lacks this of the former one. */
+export interface Dropped {
+  /** Scripts rely on this: a setting of the configuration, or a word of docs/backup.md. */
+  readonly what: string;
+  /** Says why, and what to do. */
+  readonly text: string;
+}
+
+export interface Carried {
+  readonly configs: readonly ConfigInput[];
+  readonly survives: Survives;
+  readonly dropped: readonly Dropped[];
+}
+
+type Setting = readonly [path: string, value: unknown];
+
+const ADMINISTRATORS = 'access.administrators';
+const UNRECORDED: Dropped = {
+  what: 'settings',
+  text: "this cut was made by a release that kept none: set 'survive', copies, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
+};
+/** The new cluster has a new CA, and speaks TLS only. */
+const NEVER_CARRIED: Readonly<Record<string, string>> = {
+  'tls.clientCaFile': "set it again, to a file that has the new cluster's CA too",
+  'tls.plaintext': 'the new cluster takes TLS only',
+};
+
+/** Gives the names that were administrators by the configuration. */
+export function administratorsOf(settings: CutSettings | null): string[] {
+  const names = settings?.config[ADMINISTRATORS];
+  return Array.isArray(names) ? names.map(String) : [];
+}
+
+/**
+ * Adds the former cluster's settings to the configurations of the new one. What these have already
+ * stays. Each setting is either carried over or listed as dropped.
+ */
+export function carrySettings(
+  given: readonly ConfigInput[],
+  settings: CutSettings | null,
+  registry: CutAbout['registry'],
+  keepsAdministrators: boolean,
+): Carried {
+  if (settings === null) {
+    const dropped = [UNRECORDED, ...lostSecondPerson(given[0]!, registry)];
+    return { configs: given, survives: 'zone', dropped };
+  }
+  let configs = given;
+  const dropped: Dropped[] = [];
+  for (const [what, group] of groupsOf(settings, given[0]!)) {
+    const isReplaced =
+      what === ADMINISTRATORS
+        ? !keepsAdministrators
+        : what === 'tokens' && given[0]!.access?.tokenIssuer !== undefined;
+    const outcome = isReplaced
+      ? 'the flags count instead'
+      : carryGroup(configs, what, group, settings);
+    if (typeof outcome === 'string') {
+      const values = group.map(
+        ([path, value]) => `${path === what ? '' : `${path} `}${JSON.stringify(value)}`,
+      );
+      dropped.push({ what, text: `it had ${values.join(', ')}; ${outcome}` });
+    } else {
+      configs = outcome;
+      dropped.push(...filesOf(group));
+    }
+  }
+  const { survives, dropped: layout } = carryLayout(configs[0]!, settings);
+  const access = [...lostRights(configs[0]!, settings), ...lostSecondPerson(configs[0]!, registry)];
+  return { configs, survives, dropped: [...layout, ...access, ...dropped] };
+}
+
+/** As `carrySettings`, for a cluster whose configurations `up` writes anew at each start. */
+export function carryToLocal(
+  zones: readonly { name: string; city: string; leaderWeight: number }[],
+  settings: CutSettings | null,
+  { fourEyes }: CutAbout['registry'],
+): Omit<Carried, 'configs'> {
+  const text = `no rights are in force under 'up'${fourEyes ? ', and no four eyes' : ''}: restore with --server to keep them`;
+  const rights = fourEyes || settings?.rightsInForce === true ? [{ what: 'rights', text }] : [];
+  if (settings === null) return { survives: 'zone', dropped: [UNRECORDED, ...rights] };
+  const { survives, dropped } = carryLayout({ zones: [...zones] }, settings);
+  // `up` has consoles and plaintext on loopback by itself.
+  const paths = Object.keys(settings.config).filter(
+    (path) => path !== 'consoleListen' && path !== 'tls.plaintext',
+  );
+  const config = paths.map((what) => ({ what, text: "'up' writes its own configurations" }));
+  return { survives, dropped: [...dropped, ...rights, ...config] };
+}
+
+/** Settings that hold only together are one group. Administrators come after the tokens that name them. */
+function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]][] {
+  const groups = new Map<string, Setting[]>();
+  for (const [path, value] of Object.entries(settings.config)) {
+    if (path === ADMINISTRATORS) continue;
+    const isTokens = /^access\.(token|allowIdTokens)/.test(path);
+    const what = isTokens ? 'tokens' : path.startsWith('consensus.') ? 'consensus' : path;
+    groups.set(what, [...(groups.get(what) ?? []), [path, value]]);
+  }
+  if (given.consoleListen !== undefined) groups.delete('consoleListen');
+  if (settings.copies !== (given.copies ?? 3)) groups.set('copies', [['copies', settings.copies]]);
+  const lacking = administratorsOf(settings).filter(
+    (name) => !given.access!.administrators!.includes(name),
+  );
+  return [
+    ...groups,
+    ...lacking.map((name): [string, Setting[]] => [ADMINISTRATORS, [[ADMINISTRATORS, name]]]),
+  ];
+}
+
+/** Gives the configurations with this group of settings, or the reason why it is dropped. */
+function carryGroup(
+  configs: readonly ConfigInput[],
+  what: string,
+  group: readonly Setting[],
+  settings: CutSettings,
+): ConfigInput[] | string {
+  if (Object.hasOwn(NEVER_CARRIED, what)) return NEVER_CARRIED[what]!;
+  if (what === 'copies' && configs.length < settings.copies)
+    return `add servers, and run 'evenkeel unit balance --copies ${settings.copies} --apply'`;
+  try {
+    return configs.map((config) => {
+      const next = structuredClone(config);
+      for (const [path, value] of group)
+        put(next, path.split('.'), valueFor(config, path, value, settings));
+      checkConfig(next, what);
+      return next;
+    });
+  } catch (error) {
+    return `the new cluster refuses that: ${(error as Error).message.split('\n').at(-1)!.trim()}`;
+  }
+}
+
+function valueFor(
+  config: ConfigInput,
+  path: string,
+  value: unknown,
+  { address }: CutSettings,
+): unknown {
+  if (path === ADMINISTRATORS) return [...config.access!.administrators!, value];
+  if (path !== 'consoleListen') return value;
+  const own = config.servers.find(({ id }) => id === config.server)!;
+  return movedConsole(String(value), address, own.address);
+}
+
+/** A setting comes back, but not the file that it names. */
+function filesOf(group: readonly Setting[]): Dropped[] {
+  const within = ([path, value]: Setting): Setting[] =>
+    typeof value === 'object' && value !== null
+      ? Object.entries(value).flatMap(([name, inner]) => within([`${path}.${name}`, inner]))
+      : [[path, value]];
+  return group
+    .flatMap(within)
+    .filter(([path]) => path.endsWith('File'))
+    .map(([what, file]) => ({
+      what,
+      text: `the setting is kept, but the backup lacks the file: put ${String(file)} on each machine before its server starts`,
+    }));
+}
+
+function carryLayout(
+  { zones = [], servers }: Partial<Pick<ConfigInput, 'zones' | 'servers'>>,
+  settings: CutSettings,
+): Omit<Carried, 'configs'> {
+  const dropped: Dropped[] = [];
+  const survives = new Set(zones.map(({ city }) => city)).size > 1 ? settings.survives : 'zone';
+  if (survives !== settings.survives) {
+    const text =
+      "it was city, and all new servers are in one: add some in another city, and run 'evenkeel survive city'";
+    dropped.push({ what: 'survive', text });
+  }
+  if (servers === undefined && settings.copies > zones.length)
+    dropped.push({
+      what: 'copies',
+      text: `it was ${settings.copies}, and 'up' has ${zones.length} servers`,
+    });
+  for (const { name, leaderWeight } of settings.zones) {
+    const now = zones.find((zone) => zone.name === name)?.leaderWeight;
+    // Any zone may lead or not by the order of the servers, but no flag gives a higher weight.
+    if (now === undefined ? leaderWeight <= 1 : now === leaderWeight) continue;
+    const text = `zone ${name} had ${leaderWeight}: 'evenkeel zone set ${name} --leader-weight ${leaderWeight}' sets it`;
+    dropped.push({ what: 'leaderWeight', text });
+  }
+  for (const { unit, zones: limit } of settings.unitLimits) {
+    const text = `unit ${unit} was limited to zones, and begins on all servers: 'evenkeel unit place ${unit} --zones ${limit.join()}' limits it`;
+    dropped.push({ what: 'unitLimit', text });
+  }
+  if (settings.waitingRequests > 0) {
+    const text = `${settings.waitingRequests} waited for a second person: ask for them again`;
+    dropped.push({ what: 'requests', text });
+  }
+  return { survives, dropped };
+}
+
+function lostRights({ access }: ConfigInput, settings: CutSettings): Dropped[] {
+  if (settings.rightsInForce) return [];
+  const text = `none were in force, and now they are: ${access!.administrators!.join(', ')} must grant programs their roles`;
+  return [{ what: 'rights', text }];
+}
+
+/** Four eyes come back, and with one administrator nobody could approve a change of rights. */
+function lostSecondPerson({ access }: ConfigInput, registry: CutAbout['registry']): Dropped[] {
+  const granted = registry.grants.filter(({ role }) => role === 'administrator');
+  const all = new Set([...access!.administrators!, ...granted.map(({ name }) => name)]);
+  if (!registry.fourEyes || all.size > 1) return [];
+  const text = `four eyes are in force, and ${[...all].join()} is the only one: add a second to each configuration`;
+  return [{ what: ADMINISTRATORS, text }];
+}

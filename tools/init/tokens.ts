@@ -1,0 +1,67 @@
+import { X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import { parseJson } from '../../server/core/json-text.ts';
+import type { IssuerSettings } from '../../server/node/config/issuers.ts';
+import { readTextFile } from '../../server/node/text/text-file.ts';
+import { MisuseError } from '../terminal/exit.ts';
+
+/** The flags are named as the settings are, but their files are on this machine. */
+export type TokenFlags = Omit<IssuerSettings, 'label'>;
+
+/** Each machine has the file of the setting under this name. */
+export const TOKEN_FILES = {
+  tokenKeysFile: 'token-keys.json',
+  tokenKeysCaFile: 'token-keys-ca.crt',
+} as const;
+
+const SETTINGS = [
+  'tokenIssuer',
+  'tokenAudience',
+  'tokenKeysUrl',
+  'tokenKeysCaFile',
+  'tokenKeysFile',
+  'tokenNameClaim',
+  'tokenType',
+  'allowIdTokens',
+] as const satisfies readonly (keyof TokenFlags)[];
+
+/** Gives the fields of `access` that the flags ask for, on a machine with this folder. */
+export function tokenSettingsOf(flags: TokenFlags, configDir: string): TokenFlags {
+  const files: Partial<Record<string, string>> = TOKEN_FILES;
+  const given = SETTINGS.filter((name) => flags[name] !== undefined);
+  return Object.fromEntries(
+    given.map((name) => [name, name in files ? join(configDir, files[name]!) : flags[name]]),
+  );
+}
+
+/** Reads the files that the flags name, by their names on a machine. Throws `MisuseError`. */
+export function tokenFilesOf({ tokenKeysFile, tokenKeysCaFile }: TokenFlags): Map<string, string> {
+  const files = new Map<string, string>();
+  if (tokenKeysFile !== undefined)
+    files.set(TOKEN_FILES.tokenKeysFile, read('--token-keys-file', tokenKeysFile, checkKeySet));
+  if (tokenKeysCaFile !== undefined)
+    files.set(TOKEN_FILES.tokenKeysCaFile, read('--token-keys-ca-file', tokenKeysCaFile, checkCas));
+  return files;
+}
+
+function read(flag: string, file: string, check: (text: string) => void): string {
+  try {
+    const text = readTextFile(file);
+    check(text);
+    return text;
+  } catch (cause) {
+    throw new MisuseError(`${flag} ${file}: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function checkKeySet(text: string): void {
+  const { keys } = (parseJson(text) ?? {}) as { keys?: unknown };
+  if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is no JWK set with a key');
+  const isSecret = (key: unknown) => ['d', 'k', 'priv'].some((part) => part in Object(key));
+  if (keys.some(isSecret)) throw new Error('it holds a secret key: give the public keys alone');
+}
+
+function checkCas(text: string): void {
+  if (text.includes('PRIVATE KEY')) throw new Error('it holds a key: give the certificates alone');
+  void new X509Certificate(text);
+}
