@@ -109,7 +109,8 @@ describe.each(DECODERS)('$name', (decoder) => {
           }
         }
       }
-      const unknown = Math.max(0, ...fieldsArray.map(({ id }) => id)) + 1;
+      const conditions = fieldsArray.map(({ id }) => id).filter((id) => id < FIRST_HINT);
+      const unknown = Math.max(0, ...conditions) + 1;
       for (const id of [unknown, FIRST_HINT - 1]) {
         expect(outcome(decoder, fieldOf(id, 0))).toContain(`unknown field ${id}`);
       }

@@ -99,8 +99,10 @@ it('lists of numbers are read packed, one by one, and mixed', () => {
   expect(idsOf(mixed)).toEqual([3, 4, 5, 6]);
 });
 
+/** The tags of known fields have one or two bytes. */
 function numberOf(field: Uint8Array): number {
-  return field[0]! >>> 3;
+  const high = field[0]! < 0x80 ? 0 : field[1]! << 7;
+  return ((field[0]! & 0x7f) | high) >>> 3;
 }
 
 function join(...parts: readonly Uint8Array[]): Uint8Array {

@@ -164,7 +164,7 @@ export class Reader {
    */
   skipUnknown(wireTypes: readonly number[]): void {
     const field = this.#tag >>> 3;
-    if (field >= FIRST_HINT) {
+    if (field >= FIRST_HINT && wireTypes[field] === undefined) {
       this.#skip();
       return;
     }
