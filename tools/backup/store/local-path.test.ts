@@ -16,6 +16,8 @@ test.each([
   'oss://bucket/retail',
   'backup@vault:/srv/retail',
   'vault:retail',
+  'nas01:22/retail',
+  'backup@nas-01:22/retail',
   '10.0.0.11:22/retail',
   '[fd00::1]:/srv/retail',
   '\\\\nas\\backups',

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { MOUNTED, mountOf } from '../../../server/node/files/mounts.ts';
 
 /** Scripts name folders after the time of day, and its colons name no host. */
-const TIME_OF_DAY = /(?<![\d.])\d\d(:\d\d)+(?!\d)/g;
+const TIME_OF_DAY = /(?<![\d.a-zA-SU-Z])\d\d(:\d\d)+(?!\d)/g;
 const URL_LOGIN = /(?<=:\/+)[^/]*@|(?<=^[^/:@]+):[^/@]*(?=@)/;
 
 /** The tables of what should be mounted, and of what is. */
@@ -36,5 +36,7 @@ function looksRemote(path: string): boolean {
   // Joining paths may leave two slashes before a local folder.
   const host = /^\/\/[^/]+/.exec(path)?.[0];
   if (host !== undefined) return !existsSync(host);
+  // In backup@nas01:22 no time of day ends the host's name.
+  if (/^[^/]*@[^/]*:/.test(path)) return true;
   return /^([^/]*:|\\|s3\/\/)/i.test(path.replace(TIME_OF_DAY, ''));
 }
