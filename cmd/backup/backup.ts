@@ -75,6 +75,7 @@ async function add(place: string, flags: Flags): Promise<void> {
   const recordsPerSecondMax = parseWhole('--max-rate', flags.maxRate, 1_000_000_000, 10_000);
   const recipients = await recipientsIn(flags);
   assertParentExists(place);
+  const pieces = auditPieces(flags);
   const { about, records, bytes, readers } = await onBackup(
     place,
     `backing up to ${place}`,
@@ -87,9 +88,7 @@ async function add(place: string, flags: Flags): Promise<void> {
           recordsPerSecondMax,
           onProgress,
           ask: (request) =>
-            auditPieces(flags, signal, (calls, address, ending) =>
-              calls.backup(address, request, ending),
-            ),
+            pieces(signal, (calls, address, ending) => calls.backup(address, request, ending)),
         }),
       ),
   );

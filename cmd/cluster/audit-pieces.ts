@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GrpcStatus } from '../../client/connection/call-end.ts';
+import { GrpcStatus, unavailable } from '../../client/connection/call-end.ts';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
 import { CallError, UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
@@ -15,13 +15,26 @@ type Ask = (calls: AuditCalls, address: string, signal: AbortSignal) => AsyncGen
 const RETRY_MS = 500;
 /** An export or a backup whose server is lost on the way is begun this often in all. */
 const STARTS_MAX = 3;
+/** A server may wait a minute for the signatures of a seal before it gives its first piece. */
+const STALL_MS = 120_000;
 
 /** The server was lost after it had given some pieces. */
 class BrokeOffError extends FailedError {}
 
-/** Yields the pieces of an export or a backup, from the first keeper that gives any. */
-export async function* auditPieces(
+/**
+ * Gives a function that yields the pieces of an export or a backup, from the first keeper that gives
+ * any. A server that was lost in one call comes last in the next, for it may stall at the same place.
+ */
+export function auditPieces(
   flags: ConnectionFlags,
+): (interrupt: AbortSignal, ask: Ask) => AsyncGenerator<BundlePart> {
+  const lost = new Set<string>();
+  return (interrupt, ask) => piecesOf(flags, lost, interrupt, ask);
+}
+
+async function* piecesOf(
+  flags: ConnectionFlags,
+  lost: Set<string>,
   interrupt: AbortSignal,
   ask: Ask,
 ): AsyncGenerator<BundlePart> {
@@ -35,31 +48,37 @@ export async function* auditPieces(
   }
   const ending = new AbortController();
   const signal = AbortSignal.any([interrupt, ending.signal]);
-  const calls = new AuditCalls(new UserCalls(credentials));
+  const calls = new AuditCalls(new UserCalls(credentials, Math.max(STALL_MS, flags.wait.ms)));
   const untilMs = performance.now() + flags.wait.ms;
+  // One server may use up all the time, and the others must still be asked.
+  const triesMin = addresses.length * (lost.size === 0 ? 1 : 2);
   const begin = async () => {
     for (let tried = 0; ; tried += 1) {
       const address = addresses[tried % addresses.length]!;
       try {
         return await atKeeper(address, async (at) => {
+          if (lost.has(at) && tried < addresses.length)
+            throw new CallError(at, unavailable('the server was lost before'));
           const pieces = ask(calls, at, signal);
-          return { first: await pieces.next(), pieces };
+          return { at, first: await pieces.next(), pieces };
         });
       } catch (error) {
-        if (!isPassing(error) || performance.now() > untilMs) throw error;
+        const isOver = tried + 1 >= triesMin && performance.now() > untilMs;
+        if (!isPassing(error) || isOver) throw error;
       }
       if ((tried + 1) % addresses.length === 0) await sleep(RETRY_MS, null, { signal });
     }
   };
-  let hasBegun = false;
+  let giver: string | null = null;
   try {
-    const { first, pieces } = await reaching(addresses, flags.wait, begin);
-    hasBegun = true;
+    const { at, first, pieces } = await reaching(addresses, flags.wait, begin);
+    giver = at;
     if (first.done !== true) yield first.value;
     yield* pieces;
   } catch (error) {
     interrupt.throwIfAborted();
-    throw error instanceof CallError ? told(error, hasBegun) : error;
+    if (giver !== null) lost.add(giver);
+    throw error instanceof CallError ? told(error, giver !== null) : error;
   } finally {
     ending.abort();
     calls.close();

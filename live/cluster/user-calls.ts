@@ -30,6 +30,8 @@ const SILENCE_MS = 10_000;
 const OPEN_MS = 1_500;
 /** This many messages of a stream may wait for their reader. The server must then wait as well. */
 const WAITING_MAX = 4;
+/** Node fires a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Has `code` and `details` as the ServiceError of grpc-js does. */
 export class CallError extends Error {
@@ -54,8 +56,11 @@ export class CallError extends Error {
  */
 export class UserCalls implements Calls {
   readonly #servers: Servers;
+  readonly #stallMs: number | null;
 
-  constructor({ tls, token }: UserCredentials) {
+  /** A call fails if its reader waits `stallMs` for a message, even though the server answers pings. */
+  constructor({ tls, token }: UserCredentials, stallMs: number | null = null) {
+    this.#stallMs = stallMs === null ? null : Math.min(stallMs, TIMER_MS_MAX);
     const timeouts = { silenceTimeoutMs: SILENCE_MS, stallTimeoutMs: SILENCE_MS };
     // Each call names its server, so the list is never used.
     this.#servers = new Servers({ addresses: [''], ...timeouts, onEvent: () => {}, tls, token });
@@ -118,6 +123,11 @@ export class UserCalls implements Calls {
       },
     });
     const forgetSignal = onAbort(signal, () => wake());
+    const stallMs = this.#stallMs;
+    const giveUp = () => {
+      end ??= unavailable(`the server has sent nothing for ${stallMs! / 1_000} s`);
+      wake();
+    };
     try {
       call.write(message);
       call.finish();
@@ -127,9 +137,11 @@ export class UserCalls implements Calls {
         if (bytes !== undefined) yield fromBinary(method.output, bytes);
         else {
           call.resume();
+          const stall = stallMs === null ? undefined : setTimeout(giveUp, stallMs);
           await new Promise<void>((resolve) => {
             wake = resolve;
           });
+          clearTimeout(stall);
         }
       }
       if ((end as CallEnd).code !== GrpcStatus.ok) throw new CallError(address, end);

@@ -23,6 +23,7 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
   // Wrong flags are told before a folder is made.
   addressesOf(flags);
   credentialsOf(flags);
+  const pieces = auditPieces(flags);
   return {
     async ledgers() {
       let found: readonly Ledger[] = [];
@@ -32,9 +33,7 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
       return found;
     },
     pieces: (request, interrupt) =>
-      auditPieces(flags, interrupt, (calls, address, signal) =>
-        calls.export(address, request, signal),
-      ),
+      pieces(interrupt, (calls, address, signal) => calls.export(address, request, signal)),
     // A running server seals everything before it exports up to now.
     unsealed: () => null,
   };

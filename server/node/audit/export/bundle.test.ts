@@ -1,9 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { BundleScope } from '../../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../../ledger/audit/bundle/verify.mjs';
 import { RuleVersion, TransferFlag } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
+import { exportBundle } from './bundle.ts';
+import { inPieces } from './pieces.ts';
 
 const SCOPES: readonly BundleScope[] = [
   { kind: 'all' },
@@ -32,6 +34,24 @@ describe('a bundle', () => {
       });
     }
   }
+
+  it('gives pieces while a slow search finds nothing', () => {
+    let nowMs = 0;
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 6_000));
+    onTestFinished(() => clock.mockRestore());
+    const unit = new MadeUpUnit(1, slotsOf());
+    unit.account(1n);
+    unit.seal(1);
+    unit.account(2n);
+    unit.seal(2);
+    const scope = { kind: 'account', account: 1n } as const;
+    const request = { scope, from: { epoch: 1 }, to: null, since: [] };
+    const pieces = [...inPieces(exportBundle(madeUpLogs([unit], 2), request))];
+    const found = pieces.filter(({ path }) => path === 'unit-1/records.bin');
+    // One begins the file, and one ends it.
+    expect(found.length).toBeGreaterThan(2);
+    expect(Buffer.concat(found.map(({ bytes }) => bytes))).toHaveLength(0);
+  });
 
   it('of a unit that changed its rules twice before it got its slots', async () => {
     const unit = new MadeUpUnit(1, slotsOf(), [RuleVersion.common, RuleVersion.members]);

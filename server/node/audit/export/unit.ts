@@ -118,6 +118,8 @@ function* records(
     const record = records.slice(i * AUDIT_RECORD_WORDS, (i + 1) * AUDIT_RECORD_WORDS);
     yield { path, bytes: saltedEntries(logged, first + i, record) };
   }
+  // A long search may find nothing. This lets `inPieces` show that it goes on.
+  yield { path, bytes: new Uint8Array(0) };
 }
 
 function content(folder: string, words: Uint32Array): BundlePart {
