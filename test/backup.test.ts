@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -384,6 +385,16 @@ describe('a backup', () => {
     expect(await codeOf(verify())).toBe('taken');
   });
 
+  it('reads no text that is larger than any cut has, from its place or from a server', async () => {
+    const length = (64 << 20) + 1;
+    const sent = () => [{ path: 'cut.json', bytes: Buffer.alloc(length) }];
+    expect(await codeOf(backUp(copy, sent))).toBe('cut_unfit');
+    truncateSync(join(copy, cutFolders().at(-1)!, 'cut.json'), length);
+    const refusal = /^backup_changed: .*cut.json has more than 67108864 bytes/;
+    await expect(open(copy)).rejects.toThrow(refusal);
+    await expect(backUp(copy, sent)).rejects.toThrow(refusal);
+  });
+
   it('is refused if a record was changed by somebody who can sign manifests', async () => {
     const folder = cutFolders()[0]!;
     const file = join(copy, folder, 'unit-2/block-1.zst');
@@ -595,6 +606,22 @@ describe('an encrypted backup', async () => {
     writeFileSync(file, readFileSync(file, 'utf8').replace(one!.root, other!.root));
     expect(await codeOf(verifyBy(ann))).toBe('backup_changed');
     expect(await codeOf(add(2, ann))).toBe('backup_changed');
+  });
+
+  it('reads no index or text that is too deep or too large', async () => {
+    await add(1, ann);
+    const fileOf = (name: string) => join(copy, cutFolders()[0]!, name);
+    truncateSync(fileOf('cut.json.age'), 70 << 20);
+    await expect(openBy(ann)).rejects.toThrow(/^backup_changed: .*cut.json.age has more than/);
+    writeFileSync(fileOf('index.json'), '['.repeat(100));
+    await expect(add(2, ann)).rejects.toThrow(/^backup_changed: .*more than 64 levels/);
+  });
+
+  it('keeps the settings, and shows nothing of them', async () => {
+    await add(2, ann);
+    expect(await (await openBy(ann)).settings()).toEqual(SETTINGS);
+    for (const file of filesIn(''))
+      expect(readFileSync(file, 'latin1'), file).not.toMatch(/survives|localhost|diskReserve/);
   });
 
   it('becomes a plain backup by the program age', async ({ skip }) => {

@@ -26,6 +26,12 @@ export const CutFile = {
 
 /** No file of a cut is larger, even unpacked. Only seals with very many open crossings come near. */
 export const CUT_FILE_BYTES_MAX = 1 << 30;
+/** The largest text is a cut.json of some 25 MB, with all the grants that a cluster can have. */
+const CUT_TEXT_BYTES_MAX = 64 << 20;
+
+export function bytesMaxOf(path: string): number {
+  return path.endsWith('.zst') ? CUT_FILE_BYTES_MAX : CUT_TEXT_BYTES_MAX;
+}
 
 /** Blocks are numbered from 1 in each cut. */
 export function blockFile(unit: number, block: number): string {

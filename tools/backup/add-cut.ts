@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
 import { Hasher } from '../../ledger/audit/hasher.ts';
 import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
-import { type BackupRequest, CUT_FILE_BYTES_MAX, CutFile } from '../../ledger/backup/cut.ts';
+import { type BackupRequest, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import { Cut, fingerprintOf, parseAbout, verifyRoots } from './cut.ts';
@@ -123,8 +123,8 @@ async function* wholeFiles(pieces: AsyncIterable<BundlePart>): AsyncGenerator<Bu
     if (held.length > 0 && held[0]!.path !== piece.path) yield take();
     held.push(piece);
     length += piece.bytes.length;
-    if (length > CUT_FILE_BYTES_MAX)
-      throw unfit(`${piece.path} has more than ${CUT_FILE_BYTES_MAX} bytes`);
+    const bytesMax = bytesMaxOf(piece.path);
+    if (length > bytesMax) throw unfit(`${piece.path} has more than ${bytesMax} bytes`);
   }
   if (held.length > 0) yield take();
 }

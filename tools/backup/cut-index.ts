@@ -1,11 +1,14 @@
 import { z } from 'zod';
 import { CutFile } from '../../ledger/backup/cut.ts';
+import { parseJson } from '../../server/core/json-text.ts';
 import { changed, foreign } from './errors.ts';
 
 /** This is the only file of an encrypted cut that is in the clear. It is written last. */
 export const INDEX_FILE = 'index.json';
 export const ENCRYPTED_ENDING = '.age';
 const FORMAT = 2;
+/** The manifest of a cut with so many files would be too large as well. */
+const VALUES_MAX = 1_000_000;
 
 /** A run needs to know no more of the cut before its own. The roots are hashes of salted records. */
 export interface CutEnd {
@@ -45,9 +48,12 @@ export function encodeIndex(
 export function parseIndex(folder: string, bytes: Buffer): CutIndex {
   let value: { format?: unknown } | null;
   try {
-    value = JSON.parse(bytes.toString()) as typeof value;
+    value = parseJson(bytes.toString(), VALUES_MAX) as typeof value;
   } catch (error) {
-    throw changed(`${folder}/${INDEX_FILE} is no JSON`, error);
+    throw changed(
+      `${folder}/${INDEX_FILE} can't be read as JSON: ${(error as Error).message}`,
+      error,
+    );
   }
   if (typeof value?.format === 'number' && value.format > FORMAT) {
     const what = `${folder} has format ${value.format}, and this release knows ${FORMAT}`;

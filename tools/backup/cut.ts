@@ -10,7 +10,7 @@ import {
 } from '../../ledger/audit/bundle/verify.mjs';
 import { epochEntry } from '../../ledger/audit/epochs.ts';
 import { leafHash } from '../../ledger/audit/hash.ts';
-import { BACKUP_FORMAT, CutFile } from '../../ledger/backup/cut.ts';
+import { BACKUP_FORMAT, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import { parseJson } from '../../server/core/json-text.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
@@ -162,7 +162,7 @@ export function filesOf(manifest: Uint8Array): Map<string, string> {
 }
 
 export async function getFile(store: Files, path: string): Promise<Buffer> {
-  const bytes = await store.get(path);
+  const bytes = await store.get(path, bytesMaxOf(path));
   if (bytes === null) throw cutShort(`${path} is missing`);
   return bytes;
 }

@@ -1,7 +1,11 @@
+import { getFile } from './cut.ts';
 import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { changed, cutShort, encrypted } from './errors.ts';
 import { type Identities, shortKey } from './keys.ts';
 import type { Files, Store } from './store/store.ts';
+
+/** age adds 16 bytes to each 64 KiB, and up to 2 KB for each recipient. */
+const AGE_BYTES_MAX = 1 << 20;
 
 /**
  * Gives the files of the encrypted cuts up to the one in `folder` under their plain names. Reading
@@ -9,16 +13,15 @@ import type { Files, Store } from './store/store.ts';
  */
 export function decrypting(store: Store, folder: string, identities?: Identities): Files {
   const locked = async (what: string) => {
-    const index = await store.get(`${folder}/${INDEX_FILE}`);
-    const readers = index === null ? [] : parseIndex(folder, index).readers;
+    const { readers } = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
     const keys = readers.map(shortKey).join(' or ');
     return encrypted(what, `give --identity with the secret key of ${keys}`);
   };
   return {
-    async get(plainPath) {
+    async get(plainPath, bytesMax = Number.POSITIVE_INFINITY) {
       if (identities === undefined) throw await locked(`${store.name} is encrypted`);
       const path = `${plainPath}${ENCRYPTED_ENDING}`;
-      const bytes = await store.get(path);
+      const bytes = await store.get(path, bytesMax + AGE_BYTES_MAX);
       if (bytes === null) throw cutShort(`${path} is missing`);
       const plain = await identities.decrypt(bytes).catch((error: Error) => {
         throw changed(`${path} can't be decrypted: ${error.message}`, error);

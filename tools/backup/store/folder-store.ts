@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { syncPath } from '../../../server/node/files/sync-path.ts';
-import { type SharedStore, storeFailed } from './store.ts';
+import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
 const ADVICE = 'see that the folder is there, has room, and that this user may use it';
 
@@ -40,13 +40,15 @@ export class FolderStore implements SharedStore {
     }
   }
 
-  async get(path: string): Promise<Buffer | null> {
+  async get(path: string, bytesMax = Number.POSITIVE_INFINITY): Promise<Buffer | null> {
+    const file = join(this.#root, path);
     try {
-      return await readFile(join(this.#root, path));
+      if ((await stat(file)).size <= bytesMax) return await readFile(file);
     } catch (error) {
       if (isMissing(error)) return null;
       throw storeFailed(`${join(this.name, path)} can't be read`, error, ADVICE);
     }
+    throw tooLarge(join(this.name, path), bytesMax);
   }
 
   async names(folder: string): Promise<string[]> {

@@ -112,6 +112,16 @@ test.each<Env>([{}, { 'x-amz-checksum-crc32': BODY_CRC }])(
   },
 );
 
+test('a download ends at its limit, and is not repeated', async () => {
+  const store = await storeWith((response) => {
+    if (requests.length === 1) response.end(BODY);
+    else response.write(BODY);
+  });
+  expect(await store.get('a', BODY.length)).toEqual(BODY);
+  await expect(store.get('a', BODY.length - 1)).rejects.toMatchObject({ code: 'backup_changed' });
+  expect(requests).toHaveLength(2);
+});
+
 test('a listing that breaks off is repeated', async () => {
   expect(await (await storeWith(brokenOnce())).list()).toEqual(['a']);
 });

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   DeleteObjectCommand,
@@ -10,7 +11,7 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3';
 import type { S3Settings } from './s3-settings.ts';
-import { type SharedStore, storeFailed } from './store.ts';
+import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
 /**
  * The client's own tries end with an answer's headers, and are over within seconds. A restore that
@@ -57,13 +58,15 @@ export class S3Store implements SharedStore {
     return keys.map((key) => key.slice(length).replace(/\/$/, '')).filter((name) => name !== '');
   }
 
-  async get(path: string): Promise<Buffer | null> {
+  async get(path: string, bytesMax = Number.POSITIVE_INFINITY): Promise<Buffer | null> {
     const { abortSignal: signal } = this.#options;
     for (let tried = 0; ; tried += 1) {
       try {
         const command = new GetObjectCommand(this.#objectAt(path));
         const { Body } = await this.#client.send(command, this.#options);
-        return Buffer.from(await Body!.transformToByteArray());
+        const bytes = await readUpTo(Body as Readable, bytesMax);
+        if (bytes !== null) return bytes;
+        break;
       } catch (error) {
         if (error instanceof NoSuchKey) return null;
         const pauseMs = DOWNLOAD_PAUSES_MS[tried];
@@ -74,6 +77,7 @@ export class S3Store implements SharedStore {
         await sleep(pauseMs, null, { signal }).catch(() => {});
       }
     }
+    throw tooLarge(`${path} in ${this.name}`, bytesMax);
   }
 
   async put(path: string, bytes: Uint8Array): Promise<void> {
@@ -143,6 +147,18 @@ export class S3Store implements SharedStore {
   #objectAt(path: string) {
     return { Bucket: this.#bucket, Key: `${this.#prefix}${path}` };
   }
+}
+
+/** Gives null, and ends the download, if there are more bytes. */
+async function readUpTo(body: Readable, bytesMax: number): Promise<Buffer | null> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    length += chunk.length;
+    if (length > bytesMax) return null;
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 /** Gives 0 if the store has not answered with an error. */

@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 
 /**
  * The place of a backup. Files are only ever added, so whoever makes backups needs no right to
- * change or delete one. Paths have `/` between their parts. Every failure is `store_failed`.
+ * change or delete one. Paths have `/` between their parts. Failures are `store_failed`.
  */
 export interface Store {
   /** People know the place by this name. */
@@ -11,8 +11,8 @@ export interface Store {
   list(folder?: string): Promise<string[]>;
   /** Gives the names of all files and folders right within a folder. The place itself is ''. */
   names(folder: string): Promise<string[]>;
-  /** Gives null if there is no such file. */
-  get(path: string): Promise<Buffer | null>;
+  /** Gives null if there is no such file. Throws `backup_changed` instead of reading beyond `bytesMax`. */
+  get(path: string, bytesMax?: number): Promise<Buffer | null>;
   /** The file is durable when this resolves, and nobody ever sees a part of it. */
   put(path: string, bytes: Uint8Array): Promise<void>;
   close(): void;
@@ -31,6 +31,11 @@ export interface SharedStore extends Store {
 
 export function badStore(text: string): EvenkeelError {
   return new EvenkeelError('bad_store', `bad_store: ${text}`);
+}
+
+export function tooLarge(file: string, bytesMax: number): EvenkeelError {
+  const text = `backup_changed: ${file} has more than ${bytesMax} bytes, the limit for such a file; put the right one back`;
+  return new EvenkeelError('backup_changed', text);
 }
 
 export function storeFailed(what: string, cause: unknown, todo: string): EvenkeelError {
