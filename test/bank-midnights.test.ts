@@ -184,3 +184,15 @@ it("does not take a rehearsal's loans to the present unasked, and holds up no ot
   );
   expect([await closeEnded(), await totals()]).toEqual([[-1], [0n]]);
 });
+
+it('keeps the balances of a rehearsal that is closed together with a real bank', async () => {
+  const { institution, friday, goTo, lend, wrong } = await bankBeforeSummerTime(10);
+  const firstDay = formatDay(friday);
+  const real = await newBank([{ ...TERMS, from: firstDay }], { firstDay, timeZone: ZONE });
+  await real.lend(1_00n);
+  await closeDay([institution], { day: friday - 10, withMissed: false, nowMs: Date.now() });
+  goTo(1, 1);
+  await lend(7_00n);
+  await closeEndedDays([real.institution, institution], Date.now());
+  expect([await institution.today(), await wrong()]).toEqual([friday + 1, []]);
+});

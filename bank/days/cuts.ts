@@ -4,7 +4,7 @@ import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosingBalance, Cut } from '../diary/entries.ts';
-import { lastMomentOf } from '../institution/calendar.ts';
+import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
 import { assertClusterFits, type Institution } from '../institution/institution.ts';
 
 // A trial balance seals all units, so nothing more can be booked before its cut. A day that ended
@@ -94,8 +94,10 @@ function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {
 }
 
 function periodsOf({ institution, first, last }: Dates, sealed: readonly Cut[]): Period[] {
+  // A rehearsed day ends with the seal, so no later date can end before that.
+  const endsWithSeal = isRehearsed(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
-    const end = lastMomentOf(institution, first + i);
+    const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
     const cuts = sealed.map(({ unit, timestamp }) => ({
       unit,
       timestamp: earlier(timestamp, end ?? timestamp),
