@@ -12,6 +12,7 @@ import {
   formatDay,
   Institution,
   openInstitution,
+  openLoan,
   parseCharter,
   parseDay,
   repay,
@@ -195,4 +196,22 @@ it('keeps the balances of a rehearsal that is closed together with a real bank',
   await lend(7_00n);
   await closeEndedDays([real.institution, institution], Date.now());
   expect([await institution.today(), await wrong()]).toEqual([friday + 1, []]);
+});
+
+it("opens a loan of today's new product while earlier dates are not closed", async () => {
+  const { institution, file, friday, goTo, closeEnded, work, wrong } = await bankBeforeSummerTime();
+  const terms = [{ ...TERMS, product: 2, from: formatDay(friday + 2) }];
+  await openInstitution(client, parseCharter({ ...file, terms }));
+  const asked = { party: 7n, product: 2, margin: 0, dueDate: 20, limit: 1_000_00n };
+  goTo(1, 9);
+  expect(await refusal(openLoan(institution, asked))).toBe('product_unknown');
+  goTo(2, 9);
+  const { loan } = await openLoan(institution, asked);
+  await draw(loan, { id: id(), amount: 1_000_00n });
+  goTo(3, 9);
+  await closeEnded();
+  await work();
+  goTo(4, 9);
+  await closeEnded();
+  expect([(await standingOf(loan)).uncharged, await wrong()]).toEqual([2_00n, []]);
 });

@@ -5,7 +5,8 @@ import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { guardEntry } from '../diary/entries.ts';
-import type { Institution } from '../institution/institution.ts';
+import { overdueDays } from '../institution/calendar.ts';
+import type { Institution, Present } from '../institution/institution.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
 import { assertAmount, type Contract, Loan, needsGuard, principalIdsOf } from './loan.ts';
@@ -27,12 +28,14 @@ export async function openLoan(
   const { party, limit, product, margin, dueDate } = asked;
   assertValid(asked);
   let present = await institution.present();
-  if (termsOn(present.terms, product, present.today) === undefined)
+  // The loan counts from the date on the clock, also while earlier ones are not closed.
+  const dateOf = ({ today }: Present) => today + overdueDays(institution, today, Date.now());
+  if (termsOn(present.terms, product, dateOf(present)) === undefined)
     present = await institution.present({ isFresh: true });
-  if (termsOn(present.terms, product, present.today) === undefined)
+  if (termsOn(present.terms, product, dateOf(present)) === undefined)
     throw new BankError(
       'product_unknown',
-      `product: ${product} has no terms on ${formatDay(present.today)}; add some with 'evenkeel bank open'`,
+      `product: ${product} has no terms on ${formatDay(dateOf(present))}; add some with 'evenkeel bank open'`,
     );
   if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
   const contract = { product, margin, dueDate, firstDay: present.today };
