@@ -15,7 +15,8 @@ import {
   repay,
   workDays,
 } from '../bank/index.ts';
-import { AccountFlag, EvenkeelClient, id, pending, TransferFlag, voidOf } from '../client/index.ts';
+import { accountsOf, grantOf } from '../bank/loans/open.ts';
+import { AccountFlag, ClientError, EvenkeelClient, id, pending, TransferFlag, voidOf } from '../client/index.ts';
 import { institutionsOf } from '../cmd/bank/institutions.ts';
 import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
@@ -182,6 +183,29 @@ describe('a writer of another ledger', () => {
       await draw(loan, order);
       expect(await dayOfOrder(loan, order.id)).toBe(FIRST);
     }
+  });
+});
+
+describe('a loan that is opened again', () => {
+  it('keeps a limit that an earlier release granted after many burnt ids', async () => {
+    const { institution } = await newBank(operator, ++ledgers);
+    const loan = new Loan(institution, 8n, { ...PRICING, firstDay: FIRST });
+    const { once, granting } = grantOf(loan, PRICING.limit);
+    await spoil('burns', once.name);
+    await operator.createAccounts(accountsOf(loan));
+    await operator.transfer({ ...granting, id: derivedId(FIRST, once.name, 2 * ATTEMPTS_MAX) });
+    expect((await openLoan(institution, { ...PRICING, party: 8n })).isNew).toBe(false);
+    expect((await loan.balances()).undrawn).toBe(PRICING.limit);
+  });
+
+  it('keeps the spare ids that it got when its writer was denied for a moment', async () => {
+    const { institution } = await newBank(operator, ++ledgers);
+    const denied = new ClientError('permission_denied', 'the grant has yet to reach this server');
+    const denying = vi.spyOn(operator, 'createAccounts').mockRejectedValueOnce(denied);
+    const { loan } = await openLoan(institution, { ...PRICING, party: 8n });
+    denying.mockRestore();
+    const again = await openLoan(institution, { ...PRICING, party: 8n });
+    expect([again.isNew, again.loan.account('current')]).toEqual([false, loan.account('current')]);
   });
 });
 

@@ -2,7 +2,7 @@ import { formatId, type NewAccount } from '../../client/index.ts';
 import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
-import { bookOnce } from '../basics/derived-id.ts';
+import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { guardEntry } from '../diary/entries.ts';
 import { overdueDays } from '../institution/calendar.ts';
@@ -39,7 +39,13 @@ export async function openLoan(
     );
   if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
   const contract = { product, margin, dueDate, firstDay: present.today };
-  const loan = await createAccounts(institution, party, contract);
+  const known = await findSame(institution, party, contract);
+  const granted = known === null ? undefined : await limitOf(known);
+  if (granted !== undefined) {
+    if (granted !== limit) throw differs(party, 'limit');
+    return { loan: known!, isNew: false };
+  }
+  const loan = known ?? (await createAccounts(institution, party, contract));
   const { once, granting } = grantOf(loan, limit);
   const booked = await bookOnce(institution, once, granting);
   if (booked === 'differs') throw differs(party, 'limit');
@@ -96,18 +102,36 @@ async function createAccounts(
     const [what, isSpare] = ["the borrower's accounts", i > 0];
     if (await createUnlessTaken(institution.client, what, accountsOf(loan), { isSpare }))
       return loan;
-    const known = await Loan.find(institution, party);
-    if (known === null) continue;
-    const field = (['product', 'margin', 'dueDate'] as const).find(
-      (one) => known.contract[one] !== contract[one],
-    );
-    if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
-    return known;
+    const known = await findSame(institution, party, contract);
+    if (known !== null) return known;
   }
   throw new BankError(
     'ids_taken',
     `borrower: the ids of the accounts of ${formatId(party)} are taken; take another party`,
   );
+}
+
+/** Throws `loan_differs` if the borrower has a loan with another pricing. */
+async function findSame(
+  institution: Institution,
+  party: bigint,
+  asked: Pricing,
+): Promise<Loan | null> {
+  const known = await Loan.find(institution, party);
+  if (known === null) return null;
+  const field = (['product', 'margin', 'dueDate'] as const).find(
+    (one) => known.contract[one] !== asked[one],
+  );
+  if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
+  return known;
+}
+
+/** Gives the limit that was granted. Release 0.2.0 may have gone past more burnt ids than `bookOnce` tries. */
+async function limitOf(loan: Loan): Promise<bigint | undefined> {
+  const query = { code: TransferCode.limit, side: 'credits' } as const;
+  for await (const row of loan.institution.client.statement(loan.account('undrawn'), query))
+    if (isDerivedFrom(row.id, loan.openedOn)) return row.amount;
+  return undefined;
 }
 
 function differs(party: bigint, field: string): BankError {
