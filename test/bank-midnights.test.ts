@@ -177,7 +177,7 @@ it("does not take a rehearsal's loans to the present unasked, and holds up no ot
   const other = await newBank([{ ...TERMS, from: firstDay }], { firstDay, timeZone: ZONE });
   const { closed, refusals } = await closeEndedDays([institution, other.institution], Date.now());
   expect(closed).toMatchObject([{ closed: { day: friday - 1 } }]);
-  expect(refusals.get(institution)!.code).toBe('day_stale');
+  expect(refusals.get(institution)).toMatchObject({ code: 'day_stale' });
   const from = formatDay(friday - 1);
   await openInstitution(
     client,

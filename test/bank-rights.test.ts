@@ -1,12 +1,16 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { BorrowerCode, borrowerAccountId, OwnCode, ownAccountId } from '../bank/basics/chart.ts';
+import { DAY_MS } from '../bank/basics/dates.ts';
 import { ATTEMPTS_MAX, derivedId } from '../bank/basics/derived-id.ts';
+import { closedEntry, timeZoneEntries, transferOf, workedEntry } from '../bank/diary/entries.ts';
 import {
   checkDay,
   closeDay,
   correct,
   dayOfOrder,
   draw,
+  firstUnworkedDay,
+  formatDay,
   Institution,
   Loan,
   openInstitution,
@@ -16,12 +20,22 @@ import {
   workDays,
 } from '../bank/index.ts';
 import { accountsOf, grantOf } from '../bank/loans/open.ts';
-import { AccountFlag, ClientError, EvenkeelClient, id, pending, TransferFlag, voidOf } from '../client/index.ts';
-import { institutionsOf } from '../cmd/bank/institutions.ts';
+import {
+  AccountFlag,
+  ClientError,
+  EvenkeelClient,
+  id,
+  pending,
+  TransferFlag,
+  voidOf,
+} from '../client/index.ts';
+import { closeDays } from '../cmd/bank/day-close.ts';
+import { forEach, institutionsOf } from '../cmd/bank/institutions.ts';
+import { exitWith } from '../cmd/exit-with.ts';
 import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
 import { issueClient } from '../server/node/tls/issue.ts';
-import { chargesOf, FIRST, newBank, refusal } from './bank-setup.ts';
+import { chargesOf, FIRST, newBank, refusal, TERMS } from './bank-setup.ts';
 
 const EUR = 978;
 const cluster = await GuardedCluster.start(1);
@@ -273,5 +287,70 @@ describe('rights for one ledger', () => {
     const refused = await second;
     stopped.mockRestore();
     expect([await first, refused]).toEqual(['done', expect.stringContaining('a second')]);
+  });
+});
+
+describe('a runner of several institutions', () => {
+  /** Runs `day close` without a date, and gives what it has printed as errors. */
+  async function runOn(client: EvenkeelClient, numbers: readonly number[]) {
+    const all = await client.ledgers();
+    const listed = vi
+      .spyOn(client, 'ledgers')
+      .mockResolvedValue(all.filter(({ number }) => numbers.includes(number)));
+    const errors = vi.spyOn(console, 'error').mockImplementation(() => {});
+    const lines = vi.spyOn(console, 'log').mockImplementation(() => {});
+    try {
+      const flags = { all: true } as never;
+      const found = await institutionsOf(client, flags);
+      await closeDays(found, undefined, flags);
+      await forEach(found, flags, async (one) => void (await Array.fromAsync(workDays(one)))).catch(
+        exitWith,
+      );
+      return errors.mock.calls.join('\n');
+    } finally {
+      for (const spy of [listed, errors, lines]) spy.mockRestore();
+      process.exitCode = 0;
+    }
+  }
+
+  const first = Math.floor(Date.now() / DAY_MS) - 3;
+  const from = formatDay(first);
+  const recent = () =>
+    newBank(operator, ++ledgers, { firstDay: from, timeZone: 'UTC', terms: [{ ...TERMS, from }] });
+  const isDone = async (one: Institution) => (await firstUnworkedDay(one)) >= first + 3;
+
+  it.each([
+    ['a zone that does not exist', 'x', timeZoneEntries('Nowhere')],
+    ["another entry under a close's id", 'the close', [{ ...workedEntry(first), code: 77 }]],
+    ['a close without a cut', 'x', [closedEntry(first, first, 1)]],
+    [
+      'closes that name each other',
+      'x',
+      [closedEntry(first, first + 1, 1), closedEntry(first + 1, first, 1)],
+    ],
+  ])('serves the others if one has %s', async (_, name, entries) => {
+    const [bad, good] = [(await recent()).institution, (await recent()).institution];
+    await bad.diary.enter(first, name, entries);
+    expect(await runOn(operator, [ledgers - 1, ledgers])).toContain(bad.ledger.currency);
+    expect(await isDone(good)).toBe(true);
+  });
+
+  it('serves them if a writer of a currency has begun a diary there', async () => {
+    const { institution } = await recent();
+    const diary = ownAccountId(EUR, OwnCode.diary);
+    const ids = [diary, ownAccountId(EUR, OwnCode.diaryContra)];
+    await cards.createAccounts(
+      ids.map((id) => ({ id, ledger: EUR, code: 1, flags: AccountFlag.spread })),
+    );
+    await cards.transfer(transferOf(EUR, diary, workedEntry(0)));
+    expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has a diary');
+    expect(await isDone(institution)).toBe(true);
+  });
+
+  it('serves its own if it may only read another', async () => {
+    const [other, own] = [(await recent()).institution, (await recent()).institution];
+    await cluster.grant(`cert:own-${ledgers}`, 'reader', { ledgers: [other.ledger.number] });
+    const errors = await runOn((await asOwn(own)).client, [ledgers - 1, ledgers]);
+    expect([errors.includes(other.ledger.currency), await isDone(own)]).toEqual([true, true]);
   });
 });

@@ -1,12 +1,12 @@
 import type { TrialBalance } from '../../client/index.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
-import { BankError } from '../basics/error.ts';
+import { BankError, isOfOneInstitution } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosedDay } from '../diary/diary.ts';
 import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { cutsOfDates, type Dates, type DayCut, sealUnits } from './cuts.ts';
+import { assertShown, cutsOfDates, type Dates, type DayCut, sealUnits } from './cuts.ts';
 
 export interface Closing {
   readonly day: Day;
@@ -25,6 +25,9 @@ export interface Closed {
 
 /** Hears how many events since the first midnight were read. */
 type Tell = (events: number) => void;
+
+/** Hears why an institution's dates are not closed. The others go on unless it throws. */
+type Refuse = (institution: Institution, error: unknown) => void;
 
 const INSTITUTIONS_AT_ONCE = 32;
 /** Missed dates that share a cut are entered in one chain. */
@@ -45,7 +48,10 @@ export async function closeDay(
     await assertNext(institution, first, closing);
     if (closing.day >= first) due.push({ institution, first, last: closing.day });
   });
-  const won = due.length === 0 ? [] : await closeDates(due, await sealFor(due), tell);
+  const refuse: Refuse = (_, error) => {
+    throw error;
+  };
+  const won = due.length === 0 ? [] : await closeDates(due, await sealFor(due), refuse, tell);
   const winners = new Set(won.filter(({ isNew }) => isNew).map(({ institution }) => institution));
   return Promise.all(
     institutions.map(async (institution) => ({
@@ -64,23 +70,30 @@ export async function closeEndedDays(
   institutions: readonly Institution[],
   nowMs: number,
   tell?: Tell,
-): Promise<{ closed: Closed[]; refusals: Map<Institution, BankError> }> {
+): Promise<{ closed: Closed[]; refusals: Map<Institution, Error> }> {
   const due: Dates[] = [];
-  const refusals = new Map<Institution, BankError>();
+  const refusals = new Map<Institution, Error>();
+  const refuse: Refuse = (institution, error) => {
+    if (!isOfOneInstitution(error)) throw error;
+    refusals.set(institution, error);
+  };
   await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    const first = await institution.today();
-    const last = dateIn(institution.timeZone, nowMs) - 1;
-    if (last < first) return;
     try {
+      const first = await institution.today();
+      const last = dateIn(institution.timeZone, nowMs) - 1;
+      if (last < first) return;
       await assertNext(institution, first, { day: last, withMissed: true, nowMs });
       due.push({ institution, first, last });
     } catch (error) {
-      if (!(error instanceof BankError)) throw error;
-      refusals.set(institution, error);
+      refuse(institution, error);
     }
   });
   if (due.length === 0) return { closed: [], refusals };
-  const balance = await sealFor(due);
+  // The caller may lack the right to seal for these, and still have work to do for others.
+  const balance = await sealFor(due).catch((error: unknown) => {
+    for (const { institution } of due) refuse(institution, error);
+  });
+  if (balance === undefined) return { closed: [], refusals };
   // This machine's clock may be ahead of a unit's, in which the date has yet to end.
   const sealedMs = Math.min(...balance.cuts.map(({ timestamp }) => Number(timestamp / MS_NS)));
   const ended = due
@@ -89,7 +102,7 @@ export async function closeEndedDays(
       last: Math.min(one.last, dateIn(one.institution.timeZone, sealedMs) - 1),
     }))
     .filter(({ first, last }) => last >= first);
-  return { closed: ended.length === 0 ? [] : await closeDates(ended, balance, tell), refusals };
+  return { closed: await closeDates(ended, balance, refuse, tell), refusals };
 }
 
 async function assertNext(
@@ -132,15 +145,34 @@ function sealFor(due: readonly Dates[]): Promise<TrialBalance> {
 async function closeDates(
   due: readonly Dates[],
   balance: TrialBalance,
+  refuse: Refuse,
   tell: Tell | undefined,
 ): Promise<Closed[]> {
-  await inParallel(due, INSTITUTIONS_AT_ONCE, (one) => one.institution.fixOpening(one.first));
-  const cuts = await cutsOfDates(due, balance, tell);
-  const closed: Closed[] = [];
-  await inParallel([...due.entries()], INSTITUTIONS_AT_ONCE, async ([i, { institution, last }]) => {
-    const isNew = await enter(institution, cuts[i]!, balance.epoch);
-    closed[i] = { institution, closed: await institution.diary.closed(last), isNew };
+  const fixed: Dates[] = [];
+  await inParallel(due, INSTITUTIONS_AT_ONCE, async (one) => {
+    try {
+      assertShown(one.institution, balance);
+      await one.institution.fixOpening(one.first);
+      fixed.push(one);
+    } catch (error) {
+      refuse(one.institution, error);
+    }
   });
+  if (fixed.length === 0) return [];
+  const cuts = await cutsOfDates(fixed, balance, tell);
+  const closed: Closed[] = [];
+  await inParallel(
+    [...fixed.entries()],
+    INSTITUTIONS_AT_ONCE,
+    async ([i, { institution, last }]) => {
+      try {
+        const isNew = await enter(institution, cuts[i]!, balance.epoch);
+        closed.push({ institution, closed: await institution.diary.closed(last), isNew });
+      } catch (error) {
+        refuse(institution, error);
+      }
+    },
+  );
   return closed;
 }
 

@@ -85,8 +85,13 @@ export async function cutsOfDates(
 }
 
 function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {
-  const codes = ledgers.find((one) => one.ledger === ledger.number)?.codes;
-  if (codes !== undefined) return new Map(codes.map((one) => [one.code, debitBalance(one)]));
+  const { codes } = ledgers.find((one) => one.ledger === ledger.number)!;
+  return new Map(codes.map((one) => [one.code, debitBalance(one)]));
+}
+
+/** Must precede `cutsOfDates`: a trial balance has only the ledgers that its caller may see. */
+export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance): void {
+  if (ledgers.some((one) => one.ledger === ledger.number)) return;
   throw new BankError(
     'refused',
     `the trial balance lacks ${ledger.currency}; take a caller who is reader and writer of that whole ledger`,

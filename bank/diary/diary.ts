@@ -106,6 +106,12 @@ export class Diary {
         `day: ${formatDay(day)} is not closed; 'evenkeel day status' names the last one that is`,
       );
     const { cutDay, epoch } = closingOf(entry);
+    // Two days that named each other would wait for each other for ever.
+    if (cutDay > day)
+      throw new BankError(
+        'refused',
+        `the diary closes ${formatDay(day)} by the cut of a later day; find the program that booked that`,
+      );
     const { cuts, balances } =
       cutDay === day
         ? { cuts: cutsOf(page), balances: balancesOf(page) }

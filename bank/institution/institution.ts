@@ -43,7 +43,14 @@ export class Institution {
     units: Topology['units'],
   ): Promise<Institution | null> {
     const page = await readPage(client, ledger.number, SET_UP_PAGE);
-    return page.length === 0 ? null : new Institution(client, ledger, units, page);
+    if (page.length === 0) return null;
+    const has = (code: number) => page.some((entry) => entry.code === code);
+    if (has(TransferCode.opening) && has(TransferCode.timeZone))
+      return new Institution(client, ledger, units, page);
+    throw new BankError(
+      'refused',
+      `${ledger.currency} has a diary that lacks its opening; find the program that booked on its account ${page[0]!.debitAccountId}`,
+    );
   }
 
   static async load(client: EvenkeelClient, ledger: Ledger): Promise<Institution> {

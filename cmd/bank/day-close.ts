@@ -9,7 +9,7 @@ import {
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
-import { type InstitutionsFlags, namesOf } from './institutions.ts';
+import { faultOf, type InstitutionsFlags, namesOf } from './institutions.ts';
 
 /** Closes the day, or without one every date that has ended, and prints a line for each institution. */
 export async function closeDays(
@@ -31,7 +31,7 @@ export async function closeDays(
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];
     const name = institution.ledger.currency;
     if (done !== undefined) console.log(lineOf(done, json));
-    else if (refusal !== undefined) exitWith(refusal, json);
+    else if (refusal !== undefined) exitWith(faultOf(institution, all, refusal), json);
     else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
     else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
   }

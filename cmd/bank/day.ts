@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { isOfOneInstitution } from '../../bank/basics/error.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   checkDay,
@@ -14,12 +15,14 @@ import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
+import { exitWith } from '../exit-with.ts';
 import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { asList } from '../options/list.ts';
 import { closeDays } from './day-close.ts';
 import { runDays } from './day-run.ts';
 import {
   counted,
+  faultOf,
   forEach,
   type InstitutionsFlags,
   institutionsOf,
@@ -88,8 +91,15 @@ function forInstitutions(
 
 async function status(all: readonly Institution[], flags: InstitutionsFlags): Promise<void> {
   const found = new Map<Institution, Awaited<ReturnType<typeof statusOf>>>();
-  await inParallel(all, LEDGERS_AT_ONCE, async (one) => void found.set(one, await statusOf(one)));
-  const rows = all.map((one) => found.get(one)!);
+  await inParallel(all, LEDGERS_AT_ONCE, async (one) => {
+    try {
+      found.set(one, await statusOf(one));
+    } catch (error) {
+      if (all.length === 1 || !isOfOneInstitution(error)) throw error;
+      exitWith(faultOf(one, all, error), flags.json === true);
+    }
+  });
+  const rows = all.flatMap((one) => found.get(one) ?? []);
   console.log(
     flags.json
       ? rows.map(toJson).join('\n')

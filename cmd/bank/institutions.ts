@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { isOfOneInstitution } from '../../bank/basics/error.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { BankError, Institution } from '../../bank/index.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue, parseLedger } from '../../tools/terminal/parse.ts';
 import { amountText } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
@@ -50,11 +51,11 @@ export async function institutionOf(
 
 export async function institutionsOf(
   client: EvenkeelClient,
-  { institution: names, all }: InstitutionsFlags,
+  { institution: names, all, json }: InstitutionsFlags,
 ): Promise<Institution[]> {
   if (names === undefined) {
-    const found = await allInstitutions(client);
-    return all ? found : [theOnly(found)];
+    if (all) return allInstitutions(client, (fault) => exitWith(fault, json === true));
+    return [theOnly(await allInstitutions(client))];
   }
   if (all) throw new MisuseError('--institution and --all exclude each other');
   const ledgers = await client.ledgers();
@@ -68,18 +69,24 @@ export async function forEach(
   flags: InstitutionsFlags,
   job: (institution: Institution) => Promise<void>,
 ): Promise<void> {
-  const faults: BankError[] = [];
+  const faults: Error[] = [];
   await inParallel(institutions, JOBS_AT_ONCE, (institution) =>
     job(institution).catch((error: unknown) => {
-      if (!(error instanceof BankError)) throw error;
-      const name = institution.ledger.currency;
-      const isClear = institutions.length === 1 || error.message.startsWith(name);
-      faults.push(isClear ? error : new BankError(error.code, `${name}: ${error.message}`));
+      if (!isOfOneInstitution(error)) throw error;
+      faults.push(faultOf(institution, institutions, error));
     }),
   );
   const last = faults.pop();
   for (const fault of faults) exitWith(fault, flags.json === true);
   if (last !== undefined) throw last;
+}
+
+/** Gives an error that says which of several institutions it concerns. */
+export function faultOf({ ledger }: Institution, all: readonly Institution[], error: Error): Error {
+  if (all.length === 1 || error.message.startsWith(ledger.currency)) return error;
+  const message = `${ledger.currency}: ${error.message}`;
+  if (error instanceof BankError) return new BankError(error.code, message);
+  return new FailedError(message, { cause: error });
 }
 
 export function moneyText({ ledger }: Institution, minor: bigint): string {
@@ -95,12 +102,21 @@ export function namesOf({ ledger }: Institution) {
   return { institution: ledger.currency, ledger: ledger.number };
 }
 
-async function allInstitutions(client: EvenkeelClient): Promise<Institution[]> {
+/** A ledger whose diary can't be read is left out if `skip` is there to hear of it. */
+async function allInstitutions(
+  client: EvenkeelClient,
+  skip?: (fault: BankError) => void,
+): Promise<Institution[]> {
   const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
   const found: Institution[] = [];
   await inParallel(ledgers, LEDGERS_AT_ONCE, async (ledger) => {
-    const institution = await Institution.find(client, ledger, units);
-    if (institution !== null) found.push(institution);
+    try {
+      const institution = await Institution.find(client, ledger, units);
+      if (institution !== null) found.push(institution);
+    } catch (error) {
+      if (skip === undefined || !(error instanceof BankError)) throw error;
+      skip(error);
+    }
   });
   if (found.length > 0) return found.sort((a, b) => a.ledger.number - b.ledger.number);
   throw new BankError(
