@@ -5,6 +5,8 @@ import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
+import { Use } from '../tls/certificate.ts';
+import { issue, type Subject, validFor } from '../tls/issue.ts';
 import { GuardedCluster, type Limits, ROOT, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 
@@ -25,11 +27,30 @@ describe('a cluster that began without rights', () => {
   });
   afterAll(() => cluster.remove());
 
-  it('lets every certificate do all, and no mere token', async () => {
+  it('lets every common name do all, and no mere token', async () => {
     await read(await cluster.as('cert:any'));
     await expect(read(await cluster.as('token:any'))).rejects.toThrow(
       'only once rights are in force',
     );
+  });
+
+  it.each<[string, Partial<Subject>]>([
+    ['uri:spiffe://bank.example/any', { uris: ['spiffe://bank.example/any'] }],
+    ['dns:any.bank.example', { hosts: ['any.bank.example'] }],
+    ['dn:CN=any,CN=Users', { commonNames: ['Users', 'any'] }],
+  ])('lets %s in only while it has a role', async (name, subject) => {
+    const all = { commonNames: [], hosts: [], uses: [Use.client], ...subject };
+    const pair = issue(all, cluster.pki.ca, validFor(1));
+    const user = cluster.connect({ pair });
+    const refused = `UNAUTHENTICATED unauthenticated: ${name} has no role`;
+    await expect(read(user)).rejects.toThrow(refused);
+    await expect(user.call(Cluster.method.getTopology, {})).rejects.toThrow(refused);
+    const token = await cluster.provider.sign('any');
+    await expect(read(cluster.connect({ pair, token }))).rejects.toThrow(refused);
+    await cluster.grant(name, 'reader');
+    await read(user);
+    await cluster.revoke(name, 'reader');
+    await expect(read(user)).rejects.toThrow(refused);
   });
 
   it('puts them in force only when nobody can get round them, or be locked out', async () => {

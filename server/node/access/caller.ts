@@ -1,4 +1,4 @@
-import { LOCAL, type Role } from '../../core/access/grant.ts';
+import { isOfFirstForms, LOCAL, type Role } from '../../core/access/grant.ts';
 import { ALL_RIGHTS, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
 import type { IsInside } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
@@ -129,9 +129,16 @@ export class Caller {
       return refusal('certificate_lapsed', `connect again, because ${proof.why}`);
     }
     if (this.#token !== null && Date.now() >= this.#token.untilMs) return expired();
-    const { state, isKnown } = this.#deps.authority;
+    const { authority } = this.#deps;
+    const { state, isKnown } = authority;
+    const givesAllRights = isKnown && !state.isInForce;
+    // A CA for workloads or for staff signs for many who have nothing to do with this ledger.
+    if (givesAllRights && proof.kind === 'client' && !isOfFirstForms(proof.name)) {
+      const { roles } = authority.rightsOf(proof.name);
+      if (roles.size === 0) return refusal('unauthenticated', `${proof.name} ${NO_ROLE}`);
+    }
     // Without grants a token would let everybody whom the identity provider knows do everything.
-    const tokenCounts = this.#token !== null && (state.isInForce || !isKnown);
+    const tokenCounts = this.#token !== null && !givesAllRights;
     if (proof.kind === 'none' && this.line.isEncrypted && !tokenCounts) {
       const token = this.#token === null ? '' : '; a token counts only once rights are in force';
       return refusal('unauthenticated', `${NO_CERTIFICATE}${token}`);
@@ -157,6 +164,8 @@ export class Caller {
 
 const NO_CERTIFICATE =
   'no certificate was shown: connect with one that the CA for clients has signed';
+const NO_ROLE =
+  'has no role, which a certificate without exactly one common name needs until rights are in force: grant it one, or name it in access.administrators';
 const NO_NAME = 'plaintext from another machine has no name: connect with TLS';
 
 /** No grant can be for a server's name. */
