@@ -1,16 +1,21 @@
 import type { Browser, Page } from 'playwright-core';
-import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { TransferWord } from '../../ledger/layout.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
+import { UnitGateway } from '../../server/core/gateway/gateway.ts';
+import { CROSSING_WORDS, CrossingWord } from '../../server/core/unit/open-crossings.ts';
 import { GuardedCluster, u128 } from '../../server/node/access/testing/cluster.ts';
 import { TestProvider } from '../../server/node/access/testing/provider.ts';
 import { issueClient, validFor } from '../../server/node/tls/issue.ts';
+import { DAY_MS } from '../../server/node/tls/limits.ts';
 import { pemOf } from '../../server/node/tls/pem.ts';
 import {
   barriersOf,
   goTo,
   openPage,
   region,
+  rowsOf,
   sees,
   startBrowser,
   WITHOUT_BROWSER,
@@ -33,7 +38,7 @@ beforeAll(async () => {
   ports = await freePorts(3);
   cluster = await GuardedCluster.start(3, { consolePorts: ports });
   defer(() => cluster.remove());
-  cluster.pki.writeServer(2, cluster.pki.ca, validFor(9));
+  cluster.pki.writeServer(2, cluster.pki.ca, validFor(365, Date.now() - 356 * DAY_MS));
   await cluster.grant('cert:app', 'writer');
   await cluster.grant('cert:olga', 'operator');
   await cluster.grant('token:tom', 'reader', { ledgers: [978] });
@@ -81,6 +86,31 @@ describe('with rights in force the console', BUDGET, () => {
     await sees(page.locator('.alerts li')).toEqual([
       expect.stringMatching(/^The certificate of server 2 ends in 9 days/),
     ]);
+  });
+
+  test('shows an operator the amounts on their way only in ledgers that they may read', async () => {
+    // A real crossing is open for a moment only, so each unit reports one that stays.
+    const listing = vi.spyOn(UnitGateway.prototype, 'openCrossings');
+    onTestFinished(() => listing.mockRestore());
+    listing.mockImplementation(({ unit }, done) => {
+      const row = new Uint32Array(CROSSING_WORDS);
+      row[CrossingWord.record + TransferWord.id] = unit;
+      row[CrossingWord.record + TransferWord.ledger] = unit === 1 ? 978 : 840;
+      row[CrossingWord.record + TransferWord.amount] = 4711;
+      queueMicrotask(() => done(null, row));
+      return { cancel: () => {} };
+    });
+    await cluster.grant('token:otto', 'operator');
+    await cluster.grant('token:otto', 'reader', { ledgers: [978] });
+    const page = await openPage(browser, `https://127.0.0.1:${ports[0]}/`, TRUSTING);
+    await give(page, await cluster.provider.sign('otto'));
+    await sees(page.locator('.server .badge')).toEqual(['up', 'up', 'up']);
+    await page.getByRole('button', { name: 'List them now' }).click();
+    await sees(region(page, 'Money on its way between units').getByRole('status')).toEqual([
+      expect.stringContaining('€47.11 and amounts that you may not read (1) were on the way'),
+    ]);
+    const rows = await rowsOf(page, 'Transfers on their way');
+    expect(rows.map((cells) => cells[2])).toEqual(['€47.11', 'hidden']);
   });
 
   test('asks for a name, shows what its token may see, also by another server, and no longer', async () => {
