@@ -134,10 +134,15 @@ describe('a client', () => {
       issueServer(pki.ca, ['server-9']),
       odd({ commonNames: ['server-2'], uses: [Use.server, Use.client] }),
       odd({ hosts: ['server-2'] }),
+    ]) {
+      expect((await errorOf(clientOf(pair), COSIGN))?.code).toBe(status.PERMISSION_DENIED);
+    }
+    for (const pair of [
       odd({ commonNames: [], hosts: ['server-2'], uses: [Use.server, Use.client] }, apps),
       odd({ commonNames: [], uris: ['server-2'], uses: [Use.server, Use.client] }),
     ]) {
-      expect((await errorOf(clientOf(pair), COSIGN))?.code).toBe(status.PERMISSION_DENIED);
+      const error = await errorOf(clientOf(pair), COSIGN);
+      expect(error?.details).toMatch(/(dns|uri):server-2 has no role/);
     }
     const server = clientOf(issueServer(pki.ca, ['server-2']));
     expect((await errorOf(server, COSIGN))?.details).toMatch(/^audit_off/);
