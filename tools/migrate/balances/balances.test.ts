@@ -238,6 +238,12 @@ describe('a name that holds the delimiter', () => {
     ['in every row', header + shifted + shifted.replace('1', '2'), 2],
     ['where all rows end in one more', header + (other + shifted).replaceAll('\n', ';\n'), 3],
     ['where rows leave out empty cells', header + (shifted + other).replaceAll(';\n', '\n'), 2],
+    ['in every row, if some end in it', `${header}${shifted}2;20260131;Sonne AG;;0;-100;\n`, 2],
+    [
+      'where the shortest row has an empty cell',
+      `${header}2;20260131;A;;1\n3;20260131;B;5;7\n4;20260131;C;5;7;x\n${shifted.replace(';\n', '')}`,
+      5,
+    ],
     ['in the first row of a file without a header', shifted + other, 1, numbered],
   ])('is refused %s', async (_, content, line, form) => {
     expect(await amounts(content, form)).toMatch(new RegExp(`:${line}: expected . fields.*quotes`));
@@ -277,6 +283,41 @@ describe('a name that holds the delimiter', () => {
     });
     await fc.assert(property, { seed: 1, numRuns: 150 });
   });
+});
+
+test.each([
+  [
+    'a row that lacks a field before its balance',
+    'account;day;name;balance;available\n1;20260131;A;7;7\n2;20260131;250;100\n',
+    /:3: expected 5 fields as in line 2, got 4, .*needs its delimiter/,
+  ],
+  [
+    'thousands that fill an empty last column',
+    'account,day,balance,note\n1,20260131,5.00\n2,20260131,1,250.00\n',
+    /:3: expected 3 fields as in line 2, got 4: .*quotes/,
+  ],
+  [
+    'a second table with its columns in another order',
+    'account;day;available;balance\n1;20260131;5;7\naccount;day;balance;available\n2;20260131;250;100\n',
+    /:3: this header has other columns than that of line 1/,
+  ],
+  [
+    'a second table of something else',
+    `${HEADER}1;20260131;7\nAccount;Since;Limit\n2;20260131;100\n`,
+    /:3: this header has other columns/,
+  ],
+  [
+    'rows between two ditto marks',
+    'account;day;balance;name\n1;20260131;7;A\n2;20260131;8;"\n3;20260131;9;"\n',
+    /:3: this row has a quote that is not closed/,
+  ],
+])('%s is refused, not misread', async (_, content, refusal) => {
+  expect(await amounts(content)).toMatch(refusal);
+});
+
+test('rows may leave out their empty last cells, and an address may have lines', async () => {
+  const rows = '1,A,20260131,7\n2,,20260131,8,x\n3,B,20260131,9,"Flat\n12, Main St, Bath, UK"\n';
+  expect(await amounts(`account,name,day,balance,note\n${rows}`)).toEqual([700, 800, 900]);
 });
 
 describe('an encoding', () => {

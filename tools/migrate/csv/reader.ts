@@ -22,6 +22,7 @@ export class CsvReader {
   readonly #path: string;
   readonly #header: Header;
   readonly #isRowPerLine: boolean;
+  readonly #amountPlaces: readonly number[];
   readonly #take: (row: Row) => void;
   readonly #decoder: Decoder;
   /** The text that is not yet a whole row, and the line in which it begins. */
@@ -38,6 +39,7 @@ export class CsvReader {
     this.#path = path;
     this.#header = header;
     this.#isRowPerLine = form.isRowPerLine;
+    this.#amountPlaces = header.places.filter((_, i) => form.columns[i]!.role === 'amount');
     this.#take = take;
     this.#decoder = decoder;
   }
@@ -86,7 +88,11 @@ export class CsvReader {
     const text = this.#isRowPerLine ? lines.map((one) => withoutOpenQuote(one, delimiter)) : lines;
     const on_record = (cells: string[]) => {
       const height = cells.join('').split('\n').length;
-      if (height > 1 && this.#isRowPerLine) throw this.#refusal();
+      if (height > 1) {
+        const inner = lines.slice(this.#line - first + 1, this.#line - first + height);
+        if (this.#isRowPerLine || inner.some((line) => this.#isRowItself(line)))
+          throw this.#refusal();
+      }
       this.#takeRow(cells, height, isEnded);
       return null;
     };
@@ -97,6 +103,17 @@ export class CsvReader {
       if (cause.code !== 'CSV_QUOTE_NOT_CLOSED') throw this.#refusal({ cause });
     }
     return lines.slice(this.#line - first);
+  }
+
+  /** Two stray quotes, such as ditto marks, would hide all rows between them in one cell. */
+  #isRowItself(line: string): boolean {
+    const { delimiter, places } = this.#header;
+    const cells = line.split(delimiter);
+    return (
+      cells.length > Math.max(...places) &&
+      /^\s*\d+\s*$/.test(cells[places[0]!]!) &&
+      this.#amountPlaces.some((place) => /^\P{L}*\d/u.test(cells[place]!))
+    );
   }
 
   #takeRow(cells: readonly string[], height: number, isEnded: boolean): void {

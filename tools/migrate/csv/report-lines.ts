@@ -5,7 +5,15 @@ import { comparable } from './header.ts';
  * What a line below the header is. One that may be a row is a row, so that its faults are refused.
  * A `sum` has an amount, but neither a key nor a plain label: only adding up shows if it is a total.
  */
-export type LineKind = 'row' | 'sum' | 'total' | 'count' | 'header' | 'rule' | 'text';
+export type LineKind =
+  | 'row'
+  | 'sum'
+  | 'total'
+  | 'count'
+  | 'header'
+  | 'other header'
+  | 'rule'
+  | 'text';
 
 const TOTALS =
   'totals?|totale|totaal|totaux|sum|summe|summa|suma|somme|gesamt|insgesamt|celkem|spolu|razem|toplam|итого|всего';
@@ -51,6 +59,12 @@ export function kindOf(row: Row, header: Header, { columns }: Form, widthMax: nu
   if (filled.every((cell) => /^[-=_+*#~`.|\s\u2500-\u257f]+$/.test(cell))) return 'rule';
   if (filled.length === 1 && ROW_COUNT.test(filled[0]!)) return 'count';
   if (keys.some((key) => KEY.test(key)) || cells.some(hidesRow)) return 'row';
+  const isKeyName = (cell: string) =>
+    columns.some(({ role }, i) => role === 'key' && isNamed(cell, i));
+  // A later table may name its accounts differently, and still have the other names elsewhere.
+  const names = columns.filter((_, i) => filled.some((cell) => isNamed(cell, i)));
+  if (header.line > 0 && (names.length > 1 || (filled.length > 1 && filled.some(isKeyName))))
+    return 'other header';
   const hasAmount = ofRole('amount').some((cell) => /\d|^[-–—]$/.test(cell));
   const hasValues = ofRole(undefined).some((cell) => /\d/.test(cell));
   // A name with the delimiter in it may have pushed the key out of its column.

@@ -83,6 +83,10 @@ export class Table {
     // A spreadsheet that has read the file with another delimiter saves empty rows like this.
     if (!hasKey && row.cells.every((cell) => /^[\s,;"]*$/.test(cell))) return;
     const kind = hasKey ? 'row' : this.#kindOf(row);
+    if (kind === 'other header') {
+      const problem = `this header has other columns than that of line ${this.header.line}`;
+      throw new FileError(this.#path, row.line, `${problem}: give each table a file of its own`);
+    }
     if (kind === 'row') {
       this.#widths.add(row);
       this.#taker.row(row);
