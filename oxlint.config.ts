@@ -20,7 +20,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   sim: ['server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client'],
   'tools/backup': SERVER,
-  'tools/feed': ['tools/backup', 'client', 'proto'],
+  'tools/feed': ['tools/backup', 'server/node', 'client', 'proto'],
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/doctor': SERVER,
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank'],

@@ -17,14 +17,11 @@ export function preparePostgres(
   // A wrong file is told at once.
   password?.();
   const told = new Set<string>();
-  const onPlaintext = (host: string) => {
-    if (told.has(host)) return;
-    told.add(host);
-    console.error(
-      `${host} takes no TLS, so the events go there in plaintext: sslmode=verify-full refuses that, and sslmode=disable accepts it`,
-    );
+  const onWarning = (text: string) => {
+    if (!told.has(text)) console.error(`warning: ${text}`);
+    told.add(text);
   };
-  return postgresTarget(address, { password, onPlaintext });
+  return postgresTarget(address, { password, onWarning });
 }
 
 function passwordIn(file: string): string {

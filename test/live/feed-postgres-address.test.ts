@@ -161,6 +161,21 @@ describe.skipIf(BIN === undefined)(`the address of PostgreSQL${NEEDS}`, () => {
     expect(await byFeed(filled(`feed@P/postgres?${query}`), ENV)).toBe('refused');
   });
 
+  it.each([
+    ['feed@P/postgres', 'does not check its name'],
+    ['feed@P/postgres?sslmode=require', 'does not check its name'],
+    ['feed@P/postgres?sslmode=verify-ca&sslrootcert=./ca.crt', 'does not check its name'],
+    ['feed@P/postgres?sslmode=allow', 'in plaintext'],
+    ['plain@P/postgres', 'in plaintext'],
+    ['feed@P/postgres?sslmode=disable', null],
+    [`feed@P/postgres?${FULL}`, null],
+  ])('%s has the warning %j', async (text, warning) => {
+    const warnings: string[] = [];
+    const onWarning = (one: string) => warnings.push(one);
+    await (await postgresTarget(filled(text), { env: ENV, onWarning })(SOURCE)).close();
+    expect(warnings).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
+  });
+
   it("takes libpq's files from the home folder", async () => {
     const HOME = tempFolder(onTestFinished);
     mkdirSync(join(HOME, '.postgresql'));
@@ -209,14 +224,14 @@ describe.skipIf(BIN === undefined)(`the address of PostgreSQL${NEEDS}`, () => {
         WITHIN_MS,
         () => byPsql(through('feed', 'postgres'), ENV) !== 'refused',
       );
-      const plaintext: string[] = [];
+      const warnings: string[] = [];
       const open = (login: string, name: string) =>
         postgresTarget(through(login, name), {
           env: ENV,
-          onPlaintext: (host) => plaintext.push(host),
+          onWarning: (text) => warnings.push(text),
         })(SOURCE);
       await (await open('feed', 'postgres')).close();
-      expect(plaintext).toEqual([`127.0.0.1:${port}`]);
+      expect(warnings).toEqual([expect.stringMatching(`^127.0.0.1:${port} .* in plaintext`)]);
       for (const [login, name] of [
         ['feed:wrong', 'postgres'],
         ['nobody', 'postgres'],

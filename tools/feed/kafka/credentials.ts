@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { ConnectionOptions, SASLOptions } from '@platformatic/kafka';
+import { readSmallFile } from '../../../server/node/text/text-file.ts';
 import {
   type KafkaAddress,
   PASSWORD_ADVICE,
@@ -55,7 +55,7 @@ function saslOf({ mechanism, user }: Sasl, { passwordFile, env }: Secrets): SASL
 }
 
 function read(option: string, path: string): string {
-  return attempt(`${option}${path} can't be read`, () => readFileSync(path, 'utf8'));
+  return attempt(`${option}${path} can't be read`, () => readSmallFile(path).toString());
 }
 
 function attempt<T>(problem: string, action: () => T): T {

@@ -15,6 +15,13 @@ function refusal(text: string): object {
   });
 }
 
+it('refuses a password file that never ends', () => {
+  const address = parseAddress('kafka+tls://feed@broker:9093');
+  expect(() => credentialsOf(address, { passwordFile: '/dev/zero', env: {} })).toThrow(
+    'larger than 4 MiB',
+  );
+});
+
 describe('the address of a Kafka target', () => {
   it('needs only a broker', () => {
     const address = parseAddress('kafka://broker:9092');

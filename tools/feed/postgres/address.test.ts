@@ -28,6 +28,19 @@ test('the address comes before the variables, and is decoded as libpq does', () 
   });
 });
 
+test.each([
+  ['sslmode=verify-full&ssl=true', {}, 'verify-full'],
+  ['ssl=true', { PGSSLMODE: 'verify-full' }, 'verify-full'],
+  ['sslrootcert=ca.crt', {}, 'verify-full'],
+  ['sslrootcert=ca.crt', { PGSSLMODE: 'disable' }, 'verify-full'],
+  ['sslrootcert=ca.crt', { PGSSLMODE: 'verify-ca' }, 'verify-ca'],
+  ['sslrootcert=ca.crt&sslmode=prefer', {}, 'prefer'],
+  ['sslcert=own.crt&sslkey=own.key', {}, 'require'],
+  ['password=aGk=', {}, 'prefer'],
+])('%s with %o has sslmode=%s', (query, env, mode) => {
+  expect(parseAddress(`postgres://a@db/bank?${query}`, env).tls.mode).toBe(mode);
+});
+
 test('all hosts are tried within the time of one opening', () => {
   expect(parseAddress('postgres://a@1,2,3,4,5,6?connect_timeout=0', {}).hostMs).toBe(15_000);
 });
@@ -35,6 +48,9 @@ test('all hosts are tried within the time of one opening', () => {
 test.each([
   ['?sslmod=verify-full', {}, '"sslmod" is no option'],
   ['?sslmode', {}, 'NAME=VALUE'],
+  ['?application_name=a?sslmode=verify-full', {}, 'with "&" between two'],
+  ['?password=hunter2;sslmode=verify-full', {}, 'with "&" between two'],
+  ['?options=-c%20search_path=a?sslmode=verify-full', {}, 'with "&" between two'],
   ['?sslmode=', {}, 'sslmode (or PGSSLMODE) is ""'],
   ['?sslmode=no-verify', {}, 'is "no-verify"'],
   ['?ssl=1', {}, '"ssl" is no option'],

@@ -50,6 +50,21 @@ test.each([
 });
 
 test.each([
+  ['Kerberos', '\x07'],
+  ['SSPI', '\x09'],
+])('a server that asks for %s is a refused login', async (_, method) => {
+  const [error] = await logIn('', message('R', `\0\0\0${method}`));
+  expect(error).toMatchObject({ code: 'access_denied' });
+  expect((error as Error).message).toContain('Kerberos');
+});
+
+test('a certificate file that never ends is refused', () => {
+  expect(() => postgresTarget('postgres://a@db/bank?sslrootcert=/dev/zero', { env: {} })).toThrow(
+    "/dev/zero can't be read (it is larger than 64 MiB",
+  );
+});
+
+test.each([
   ['SASL authentication failed', 'access_denied'],
   ['no such database: bank', 'access_denied'],
   ['SSL required', 'access_denied'],

@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import type { ConnectionOptions } from 'node:tls';
 import pg from 'pg';
 import { FeedError } from '../error.ts';
@@ -12,8 +13,8 @@ export interface Login {
   readonly name: string;
   /** This comes before any password of the address or the variables. */
   readonly password: string | undefined;
-  /** Called if `sslmode=prefer` has ended in a connection without TLS. */
-  readonly onPlaintext: (host: string) => void;
+  /** Is told of each connection without TLS or without a check of the server's name. */
+  readonly onWarning: (text: string) => void;
 }
 
 const METHOD_OF: Readonly<Record<string, Method>> = {
@@ -53,20 +54,33 @@ export async function connect(login: Login): Promise<pg.Client> {
 async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.Client> {
   const { tls, hostMs } = login.address;
   const late = AbortSignal.timeout(Math.ceil(hostMs));
-  const plain = () => logIn(host, login, false, late);
-  const secure = () => logIn(host, login, tlsFor(host.name), late);
-  if (tls.mode === 'disable' || host.dial.startsWith('/')) return plain();
+  if (tls.mode === 'disable' || host.dial.startsWith('/')) return logIn(host, login, false, late);
+  const warn = (text: string) => login.onWarning(`${host.name}:${host.port} ${text}`);
+  const plain = async () => {
+    const client = await logIn(host, login, false, late);
+    warn(
+      'gets the events in plaintext: sslmode=verify-full refuses that, and sslmode=disable accepts it',
+    );
+    return client;
+  };
+  const secure = async () => {
+    const client = await logIn(host, login, tlsFor(host.name), late);
+    // With channel binding the server proves who it is by the password.
+    if (tls.mode !== 'verify-full' && login.address.channelBinding !== 'require')
+      warn(
+        `may be another server: sslmode=${tls.mode} does not check its name, as verify-full does`,
+      );
+    return client;
+  };
   if (tls.mode !== 'prefer' && tls.mode !== 'allow') return secure();
   const [first, second] = tls.mode === 'prefer' ? [secure, plain] : [plain, secure];
   try {
     return await first();
   } catch (error) {
     if (!mayTakeOtherWay(error as Error)) throw error;
-    const client = await second().catch((other: Error) => {
+    return second().catch((other: Error) => {
       throw lacksTls(other) ? error : other;
     });
-    if (second === plain) login.onPlaintext(`${host.name}:${host.port}`);
-    return client;
   }
 }
 
@@ -102,6 +116,7 @@ async function logIn(
   late.throwIfAborted();
   late.addEventListener('abort', onLate);
   guardLogin(client, address, ssl !== false, stop);
+  guardParser(client, stop);
   try {
     await Promise.race([stopped, client.connect()]);
     const asked = client.query('show transaction_read_only');
@@ -125,6 +140,28 @@ function passwordOf(address: PostgresAddress, host: Host): string {
   }
   if (password) return password;
   throw denied('it asks for a password');
+}
+
+/**
+ * The client's parser throws at a message that it doesn't know, such as a demand for Kerberos. It
+ * runs in a handler of the socket, where that would end the process.
+ */
+function guardParser(client: pg.Client, stop: (error: Error) => void): void {
+  const connection = client.connection as pg.Connection & {
+    attachListeners(stream: EventEmitter): void;
+  };
+  const attach = connection.attachListeners.bind(connection);
+  connection.attachListeners = (stream) => {
+    const parsed = new EventEmitter();
+    attach(parsed);
+    stream.on('data', (bytes: Buffer) => {
+      try {
+        parsed.emit('data', bytes);
+      } catch (error) {
+        stop(error as Error);
+      }
+    });
+  };
 }
 
 /**

@@ -48,6 +48,12 @@ export type Options = Readonly<Partial<Record<OptionName, string>>>;
 const OF_CONNECTIONS =
   /^PG(SSL|GSS|KRB|REQUIRE|CHANNEL|TARGET|OAUTH|(MIN|MAX)PROTOCOL|(SERVICE|REPLICATION|BINARY)$)/;
 
+/**
+ * A wrong sign between two options would make the second a part of the first one's value. Passwords
+ * may end in "=", and the server's settings are written with it.
+ */
+const PAIR = /^([^=]+)=([^=]*=*|(?<=^options=)[^?;]*)$/s;
+
 const FORM = 'postgres://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]';
 
 /**
@@ -64,12 +70,28 @@ export function optionsOf(address: string, env: Environment): Options {
   for (const [name, variable] of Object.entries(VARIABLES)) {
     if (variable !== null && env[variable]) options[name as OptionName] = env[variable];
   }
-  for (const [name, value] of pairsOf(address)) {
+  const pairs = pairsOf(address);
+  const has = (...names: string[]) => pairs.some(([name, value]) => value && names.includes(name));
+  for (const [name, value] of pairs) {
     if (Object.hasOwn(VARIABLES, name)) options[name as OptionName] = value;
-    else if (name === 'ssl' && value === 'true') options.sslmode = 'require';
+    else if (name === 'ssl' && value === 'true') requireTls(options);
     else refuse(`"${name}" is no option of the feed. It has ${Object.keys(VARIABLES).join(', ')}`);
   }
+  // libpq would go on in plaintext with these, where the address has plainly asked for TLS.
+  if (!has('sslmode')) {
+    if (has('sslrootcert') && mayBePlain(options)) options.sslmode = 'verify-full';
+    else if (has('sslcert', 'sslkey', 'sslcrl', 'sslcrldir')) requireTls(options);
+  }
   return options;
+}
+
+function mayBePlain({ sslmode = 'prefer' }: Options): boolean {
+  return ['disable', 'allow', 'prefer'].includes(sslmode);
+}
+
+/** Never lowers a mode that checks the server. */
+function requireTls(options: Partial<Record<OptionName, string>>): void {
+  if (mayBePlain(options)) options.sslmode = 'require';
 }
 
 export function refuse(problem: string, cause?: unknown): never {
@@ -127,7 +149,9 @@ function pairsOf(address: string): [name: string, value: string][] {
     .split('&')
     .filter((pair) => pair !== '')
     .map(
-      (pair) => /^([^=]+)=(.*)$/s.exec(pair)?.slice(1) ?? refuse('each option must be NAME=VALUE'),
+      (pair) =>
+        PAIR.exec(pair)?.slice(1) ??
+        refuse('each option must be NAME=VALUE, with "&" between two. Write "=" in a value as %3D'),
     );
   return [...Object.entries(before).filter(([, value]) => value !== ''), ...after].map(
     ([name = '', value = '']) => [decoded(name), decoded(value)],

@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { readSmallFile } from '../../../server/node/text/text-file.ts';
 import type { Host, PostgresAddress } from './address.ts';
 
 const FIELD = String.raw`((?:\\.|[^\\:])*)`;
@@ -19,7 +20,7 @@ export function passwordInPassfile(
   const hosts = name.startsWith('/') ? [name, 'localhost'] : [name];
   const wanted = [hosts, [`${port}`], [database], [user]];
   const plain = (field: string) => field.replace(/\\(.)/g, '$1');
-  for (const line of readFileSync(passfile!, 'utf8').split(/\r?\n/)) {
+  for (const line of readSmallFile(passfile!).toString().split(/\r?\n/)) {
     const fields = LINE.exec(line)?.slice(1);
     if (fields && wanted.every((all, i) => fields[i] === '*' || all.includes(plain(fields[i]!))))
       return plain(fields[4]!);

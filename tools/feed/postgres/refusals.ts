@@ -14,6 +14,7 @@ const POOLER_DENIED =
 const POOLER_BAD_SETTING = /^unsupported (options )?startup parameter/;
 const BAD_TLS =
   /CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^ERR_SSL_.*(PROTOCOL|VERSION|HANDSHAKE_FAILURE|UNKNOWN_CA)/;
+const UNKNOWN_METHOD = /^Unknown authenticationOk message type/;
 const NO_TLS = 'The server does not support SSL connections';
 
 /** Makes those errors final that another try would only repeat. */
@@ -36,6 +37,11 @@ export function explainedAtLogin(error: Error): Error {
   if (BAD_SETTING.test(code) || (code === POOLER && POOLER_BAD_SETTING.test(message))) {
     const text = `PostgreSQL refuses a setting (${message}): check options in the address, and PGOPTIONS`;
     return new FeedError('unknown_target', text, { cause: error });
+  }
+  if (UNKNOWN_METHOD.test(message)) {
+    const text =
+      'PostgreSQL asks for a login that the feed lacks, such as Kerberos: give its user scram-sha-256 or cert in pg_hba.conf';
+    return new FeedError('access_denied', text, { cause: error });
   }
   // The client itself refuses a server that can't prove that it knows the password.
   return message.startsWith('SASL: ') ? denied(message, error) : (explained(error) as Error);

@@ -18,12 +18,12 @@ export interface PostgresOptions {
   readonly env?: Environment;
   /** Gives the password anew at each opening. */
   readonly password?: (() => string) | undefined;
-  readonly onPlaintext?: Login['onPlaintext'];
+  readonly onWarning?: Login['onWarning'];
 }
 
 /** Writes events and positions into tables of the schema that has the feed's name. */
 export function postgresTarget(text: string, options: PostgresOptions = {}): OpenTarget {
-  const { env = process.env, password, onPlaintext = () => {} } = options;
+  const { env = process.env, password, onWarning = () => {} } = options;
   const address = parseAddress(text, env);
   // Later a file that can't be read may be one that is being renewed, and the feed tries again.
   try {
@@ -33,7 +33,7 @@ export function postgresTarget(text: string, options: PostgresOptions = {}): Ope
   }
   return async (source) => {
     const name = `evenkeel feed ${source.feedName}`;
-    const client = await connect({ address, name, password: password?.(), onPlaintext });
+    const client = await connect({ address, name, password: password?.(), onWarning });
     try {
       return new PostgresTarget(client, source.feedName, await takeOver(client, source));
     } catch (error) {

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import {
@@ -10,9 +10,12 @@ import {
   type PeerCertificate,
   type SecureVersion,
 } from 'node:tls';
+import { readSmallFile } from '../../../server/node/text/text-file.ts';
 import { type Environment, type Options, oneOf, refuse } from './options.ts';
 
 const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
+/** The revocation list of a large CA has tens of megabytes. */
+const FILE_BYTES_MAX = 64 * 2 ** 20;
 const VERSIONS = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 
 export interface TlsSettings {
@@ -98,7 +101,7 @@ export function readTls(settings: TlsSettings): TlsFor {
     crl: crls.flatMap((file) => blocksIn(file, 'X509 CRL')),
     ...(cert !== undefined && {
       cert: blocksIn(cert, 'CERTIFICATE').join('\n'),
-      key: readFileSync(key!),
+      key: read(key!),
       passphrase: files.sslpassword ?? '',
     }),
   });
@@ -125,9 +128,17 @@ function crlsIn(folder: string): string[] {
 
 function blocksIn(file: string, label: string): string[] {
   const block = new RegExp(`-----BEGIN ${label}-----[^-]+-----END ${label}-----`, 'g');
-  const blocks = readFileSync(file, 'latin1').match(block);
+  const blocks = read(file).toString('latin1').match(block);
   if (blocks === null) throw new Error(`${file} has no ${label} in PEM form`);
   return blocks;
+}
+
+function read(file: string): Buffer {
+  try {
+    return readSmallFile(file, FILE_BYTES_MAX);
+  } catch (cause) {
+    throw new Error(`${file} can't be read (${(cause as Error).message})`, { cause });
+  }
 }
 
 /** Unlike Node, libpq also takes an IP address as a DNS name, and as the common name. */
