@@ -19,8 +19,9 @@ export interface DemoInput {
   readonly expected: Expectation;
 }
 
-export async function readInput(path: string | undefined): Promise<DemoInput> {
-  const book = path === undefined ? generated() : await readBook(path, { note: console.error });
+export async function readInput(path: string | undefined, encoding?: string): Promise<DemoInput> {
+  const book =
+    path === undefined ? generated() : await readBook(path, { encoding, note: console.error });
   const { balancesExact, balanceOffMax } = compareBalances(book.rows, expectedBalances(book.rows));
   return { book, expected: { balancesExact, balanceOffMax: Number(balanceOffMax) } };
 }

@@ -69,6 +69,18 @@ describe.each(faults)('a book with %s', (_what, name, bytes, message) => {
   );
 });
 
+test(
+  'demo reads its book in the encoding that it is given',
+  async () => {
+    const file = join(tempFolder(onTestFinished), 'book.csv');
+    writeFileSync(file, Buffer.from(withLine(42, field(6, '\xe1')).toString(), 'latin1'));
+    const end = await run(onTestFinished, ['demo', '--input', file, '--encoding', 'iso-8859-7']);
+    expect(end.stderr).toMatch(/book\.csv:42: .*"α"/);
+    expect(end.code).toBe(2);
+  },
+  BUDGET_MS,
+);
+
 async function countConnections(): Promise<{ port: number; connections: () => number }> {
   let count = 0;
   const server = createServer((socket) => {
