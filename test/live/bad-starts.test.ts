@@ -264,6 +264,17 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
 const UNSHARE = ['unshare', '--pid', '--fork'];
 const canUnshare = spawnSync(UNSHARE[0]!, [...UNSHARE.slice(1), 'true']).status === 0;
 
+test.skipIf(!canUnshare)(
+  'process 1 reads a file given as /dev/fd/3 (needs root, and unshare)',
+  () => {
+    const file = join(tempFolder(onTestFinished), 'book.csv');
+    writeFileSync(file, 'one,two\n');
+    const command = [...UNSHARE, '--mount-proc', ...EVENKEEL, 'replay', '/dev/fd/3'];
+    const { status, stderr } = spawnSync('sh', ['-c', 'exec "$@" 3<"$0"', file, ...command]);
+    expect([status, stderr.toString()]).toEqual([2, expect.stringContaining('among "one", "two"')]);
+  },
+);
+
 describe.skipIf(!canUnshare)('SIGTERM to process 1 (needs root, and unshare)', () => {
   const asProcessOne = (...args: string[]) =>
     new Command(onTestFinished, args, {}, undefined, [...UNSHARE, ...EVENKEEL]);
