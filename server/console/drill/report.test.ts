@@ -21,6 +21,11 @@ it('reads runs between empty lines, and those that are spread over many', () => 
   expect(drillReportsOf(text).map(({ seed }) => seed)).toEqual([7, 8]);
 });
 
+it('takes no colon in a text for a key', () => {
+  const drill = '":"\\';
+  expect(drillReportsOf(line({ drill }))).toMatchObject([{ drill }]);
+});
+
 it.each([
   ['', /holds no JSON/],
   ['<html>hello</html>', /holds no JSON/],
@@ -28,6 +33,8 @@ it.each([
   ['{"format":"evenkeel run 1"}', /'evenkeel drill report' makes its report/],
   [line({ drill: { type: 'script' } }), /drill is no text/],
   [line({ availability: '1' }), /availability is no number/],
+  [line({}).replace(/}$/, ',"verdict":"pass"}'), /a key twice/],
+  [line({}).replace('"pass":false', '"pass":false,"pass":true'), /a key twice/],
   [line({ checks: 3 }), /checks are no list/],
 ])('refuses %j', (text, why) => {
   expect(() => drillReportsOf(text)).toThrow(why);

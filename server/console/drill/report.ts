@@ -53,9 +53,9 @@ export function drillReportsOf(text: string): DrillReport[] {
     const hypothesis = between(text, '<blockquote>', '<');
     return [
       {
-        ...reportOf(JSON.parse(line)),
+        ...reportOf(parsed(line)),
         hypothesis,
-        timeline: series === null ? null : timelineOf(JSON.parse(series)),
+        timeline: series === null ? null : timelineOf(parsed(series)),
       },
     ];
   } catch (cause) {
@@ -69,7 +69,20 @@ export function drillReportsOf(text: string): DrillReport[] {
 function runsOf(text: string): DrillReport[] {
   // An object begins at the start of a line, also where a tool such as jq has spread it over many.
   const runs = list(text.trim().split(/\n(?=\{)/), 'runs', RUNS_MAX);
-  return runs.map((run) => reportOf(JSON.parse(run as string)));
+  return runs.map((run) => reportOf(parsed(run as string)));
+}
+
+/** `JSON.parse` keeps the last of two values, so the keys that it gives are held against the colons. */
+function parsed(json: string): unknown {
+  // The reviver is also called for the whole value.
+  let keys = -1;
+  const value: unknown = JSON.parse(json, function (this: unknown, _, one: unknown) {
+    if (!Array.isArray(this)) keys += 1;
+    return one;
+  });
+  const colons = json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[^":]+/g, '').length;
+  if (colons > keys) throw new Error('it gives a key twice in one object');
+  return value;
 }
 
 function between(text: string, start: string, end: string): string | null {
