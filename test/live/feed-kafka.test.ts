@@ -89,6 +89,15 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
     expect(timesOf(await open(running))).toEqual({ 1: 2n });
   });
 
+  it('resumes where a fetch must name its topic, as before Kafka 3.1', async () => {
+    const relay = await KafkaRelay.start(onTestFinished, kafka);
+    relay.fetchVersionMax = 12;
+    const anew = () => kafkaTarget(`kafka://${relay.address}/named?partitions=1`);
+    await (await open(anew())).write([run(1, 1, 3)]);
+    expect(timesOf(await open(anew()))).toEqual({ 1: 3n });
+    expect([...relay.fetchVersions]).toEqual([12]);
+  });
+
   it('passes over a silent first broker, and dials it once for an opening', async () => {
     await open(at('silent?partitions=1'));
     let dialled = 0;

@@ -6,8 +6,8 @@ import type { Kafka } from './kafka.ts';
 /** These are the keys that Kafka's protocol gives the requests of a transaction. */
 export const Request = { produce: 0, addPartitions: 24, endTransaction: 26 } as const;
 
-/** The keys of Fetch and ListOffsets. */
-const READS = [1, 2];
+const [FETCH, LIST_OFFSETS, API_VERSIONS] = [1, 2, 18];
+const READS = [FETCH, LIST_OFFSETS];
 
 /** With `unanswered` the broker does what was asked. With `late` it gets the request later. */
 export type Mishap = 'lost' | 'unanswered' | 'late';
@@ -23,6 +23,9 @@ export class KafkaRelay {
   readonly #answers = new Map<string, Buffer>();
   /** Reads get the answers that they got before, as from a deposed leader. Writes get through. */
   isStale = false;
+  /** The broker seems to know no later version of Fetch, as an older release would. */
+  fetchVersionMax: number | null = null;
+  readonly fetchVersions = new Set<number>();
 
   static async start(defer: Defer, kafka: Kafka): Promise<KafkaRelay> {
     const relay = new KafkaRelay(kafka);
@@ -55,7 +58,10 @@ export class KafkaRelay {
     client.on('close', () => broker.destroy());
     broker.on('close', () => client.destroy());
     const reads = new Map<number, string>();
+    const askedForVersions = new Set<number>();
     onFrames(broker, (answer) => {
+      if (this.fetchVersionMax !== null && askedForVersions.has(answer.readInt32BE(4)))
+        limitVersion(answer, FETCH, this.fetchVersionMax);
       const read = reads.get(answer.readInt32BE(4));
       if (read !== undefined) this.#answers.set(read, answer);
       client.write(answer);
@@ -63,6 +69,8 @@ export class KafkaRelay {
     onFrames(client, (request) => {
       const key = request.readInt16BE(4);
       if (key === this.#next?.key) return void this.#break(client, request, this.#next.mishap);
+      if (key === API_VERSIONS) askedForVersions.add(request.readInt32BE(8));
+      if (key === FETCH) this.fetchVersions.add(request.readInt16BE(6));
       if (READS.includes(key)) {
         const read = `${key} ${request.toString('hex', 12)}`;
         const old = this.#answers.get(read);
@@ -98,6 +106,13 @@ export class KafkaRelay {
     this.#sockets.add(socket);
     socket.setNoDelay().on('error', () => {});
     return socket.on('close', () => this.#sockets.delete(socket));
+  }
+}
+
+/** In ApiVersions 3 each entry has a key, its first and last version, and a byte for no tags. */
+function limitVersion(answer: Buffer, key: number, versionMax: number): void {
+  for (let at = 11; at + 7 <= answer.length; at += 7) {
+    if (answer.readInt16BE(at) === key) return void answer.writeInt16BE(versionMax, at + 4);
   }
 }
 
