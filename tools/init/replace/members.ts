@@ -9,7 +9,10 @@ import { FailedError } from '../../terminal/exit.ts';
 import type { Progress } from '../../terminal/progress.ts';
 
 const POLL_MS = 250;
-/** Servers up to 0.2.0 don't tell which ids were used, so this many are tried. */
+/**
+ * This many ids are tried. Another replacement may take one first, and servers up to 0.2.0 don't
+ * tell which were used.
+ */
 const IDS_TRIED_MAX = 64;
 
 export interface Changing {
@@ -40,19 +43,24 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
   const { servers, roster } = await client.topology();
   const used = [former.id, ...servers.map(({ id }) => id), ...(roster?.removedServerIds ?? [])];
   const first = Math.max(...used) + 1;
-  for (let id = first; ; id += 1) {
+  for (let id = first; id < first + IDS_TRIED_MAX; id += 1) {
     try {
       const now = await change(
         changing,
         `server ${id} is added at ${former.address}`,
         () => client.addServer({ ...former, id }),
-        (topology) => successorIn(topology) !== undefined,
+        (topology) =>
+          successorIn(topology) !== undefined || topology.servers.some((one) => one.id === id),
       );
-      return successorIn(now)!.id;
+      const successor = successorIn(now);
+      if (successor !== undefined) return successor.id;
     } catch (error) {
-      if (reasonOf(error) !== 'server_id_used' || id === first + IDS_TRIED_MAX) throw error;
+      if (reasonOf(error) !== 'server_id_used') throw error;
     }
   }
+  throw new FailedError(
+    `server_id_used: the ${IDS_TRIED_MAX} ids from ${first} on are used; upgrade the other servers, which then tell a free one`,
+  );
 }
 
 /** Asks for a change unless it is made, and gives the first topology that shows it. */

@@ -166,6 +166,21 @@ test.each([true, false])('no id is used again (roster: %s)', async (tellsRoster)
   expect(names).toEqual(['server-1', 'server-2', 'server-3']);
 });
 
+test.each(['member_exists: server 4 is a member already', 'approval_needed: request 7 waits'])(
+  'the next id is taken if another replacement gets the first (%s)',
+  async (refusal) => {
+    const { file, state, client, replace, ids } = world();
+    const addServer = (added: ClusterServer) => {
+      if (added.id !== 4) return client.addServer(added);
+      const other = { address: '10.0.0.9:7401', peerAddress: '10.0.0.9:7501', certName: 'other' };
+      state.servers.push({ ...added, ...other });
+      return refuse(refusal);
+    };
+    expect(await replace(3, { client: { ...client, addServer } })).toBe(5);
+    expect([ids(), loadConfig(file, {}, {}).server]).toEqual([[1, 2, 4, 5], 5]);
+  },
+);
+
 test('a rejected request ends the wait, and is not made again', async () => {
   const { client, replace, ids } = world();
   let asked = 0;
