@@ -26,7 +26,7 @@ export interface Changing {
 export async function removeMember(changing: Changing, id: number): Promise<void> {
   await change(
     changing,
-    `server ${id} is removed`,
+    `removing server ${id}`,
     () => changing.client.removeServers([id]),
     ({ servers }) => servers.every((server) => server.id !== id),
   );
@@ -47,7 +47,7 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
     try {
       const now = await change(
         changing,
-        `server ${id} is added at ${former.address}`,
+        `adding server ${id} at ${former.address}`,
         () => client.addServer({ ...former, id }),
         (topology) =>
           successorIn(topology) !== undefined || topology.servers.some((one) => one.id === id),
@@ -118,6 +118,12 @@ async function outcomeOf(ask: () => Promise<void>, isMade: () => Promise<boolean
     if (reason === 'approval_needed') {
       const request = Number(/request (\d+)/.exec((error as Error).message)![1]);
       return { waitsFor: `somebody else must run 'evenkeel access approve ${request}'`, request };
+    }
+    if (error instanceof ClientError && ['unavailable', 'outcome_unknown'].includes(error.code)) {
+      throw new FailedError('the other servers have not confirmed the change', {
+        cause: error,
+        hint: "they must be able to commit without this one, which 'evenkeel status' shows; then run this again",
+      });
     }
     // A try whose answer was lost may have made the change.
     if (!['member_exists', 'member_unknown'].includes(reason) || !(await isMade())) throw error;

@@ -181,6 +181,21 @@ test.each(['member_exists: server 4 is a member already', 'approval_needed: requ
   },
 );
 
+test('servers that commit nothing are named as the cause, and no step is called done', async () => {
+  const { client, replace } = world();
+  const steps: string[] = [];
+  const cause = new ClientError('outcome_unknown', 'it may be booked: ask again with the same id');
+  const failed = replace(3, {
+    client: { ...client, removeServers: () => Promise.reject(cause) },
+    progress: { step: (text) => void steps.push(text), update() {}, note() {} },
+  });
+  await expect(failed).rejects.toMatchObject({
+    message: 'the other servers have not confirmed the change',
+    cause,
+  });
+  expect(steps).toEqual(['removing server 3']);
+});
+
 test('a rejected request ends the wait, and is not made again', async () => {
   const { client, replace, ids } = world();
   let asked = 0;

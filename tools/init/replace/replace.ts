@@ -53,7 +53,7 @@ export async function replaceServer(replacing: Replacing): Promise<number> {
 
   await removeMember(replacing, formerId);
   const id = await addSuccessor(replacing, { ...own, id: formerId });
-  progress.step(`${file} is made that of server ${id}`);
+  progress.step(`preparing ${file} for server ${id}`);
   if (!isConfigured) rewriteConfig(file, config, id, await client.topology());
   // A supervisor may have started the new server already.
   if (folder !== null && (identityOf(folder)?.server ?? id) !== id) await setAside(folder);
