@@ -175,7 +175,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     const { root, config } = await copy();
     const folder = join(config.dataDir, 'log');
     for (const name of readdirSync(folder)) rmSync(join(folder, name));
-    await expectRefused(root, config, 'log_lost', 'add it under a new id');
+    await expectRefused(root, config, 'log_lost', "a new id with 'evenkeel member replace'");
   });
 
   test('C142 whose log and books were deleted, though all were down', async () => {

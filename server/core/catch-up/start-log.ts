@@ -5,6 +5,9 @@ import { EvenkeelError } from '../error.ts';
 import type { Log } from '../log/log.ts';
 import type { UnitLog } from '../log/unit-log.ts';
 
+const REPLACE =
+  "move the content of this server's data folder elsewhere, and add it under a new id with 'evenkeel member replace'";
+
 const LOG_LOST = 'log_lost';
 
 /**
@@ -23,7 +26,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     throw new EvenkeelError(
       LOG_LOST,
       `${LOG_LOST}: the books of unit ${unit} end at entry ${index}, but there is no log: what this server had promised ` +
-        'is gone with it; remove this server and add it under a new id, with an empty data folder',
+        `is gone with it; ${REPLACE}`,
     );
   }
   const stored = log.unit(unit);
@@ -33,8 +36,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     throw new EvenkeelError(
       'books_behind',
       `books_behind: the books of unit ${unit} end at entry ${index}, the log begins after ` +
-        `${stored.firstIndex() - 1}: one of the two was put back from an older copy; ` +
-        'remove this server and add it again with an empty data folder',
+        `${stored.firstIndex() - 1}: one of the two was put back from an older copy; ${REPLACE}`,
     );
   }
   if (index <= stored.lastIndex() && stored.term(index) === term) {
@@ -47,8 +49,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
       'books_ahead',
       `books_ahead: the books of unit ${unit} end at entry ${index} of term ${term}, which the log, up to entry ` +
         `${stored.lastIndex()} of term ${stored.term(stored.lastIndex())}, does not have: the log was put back from an ` +
-        'older copy, or the books from elsewhere, and what this server has promised is gone; remove this server and ' +
-        'add it under a new id, with an empty data folder',
+        `older copy, or the books from elsewhere, and what this server has promised is gone; ${REPLACE}`,
     );
   }
   if (membership === null) throw new Error(`unit ${unit}: the books don't say who replicates it`);
@@ -70,8 +71,7 @@ export function logForgot(
   return new EvenkeelError(
     LOG_LOST,
     `${LOG_LOST}: server ${leader} has counted on entries of unit ${unit} up to ${commit} that this one acknowledged, and its ` +
-      `log ends at ${last}: the disk lost what it had called synced; replace the disk, remove this server and add it under ` +
-      'a new id, with an empty data folder',
+      `log ends at ${last}: the disk lost what it had called synced; check the disk, ${REPLACE}`,
   );
 }
 

@@ -16,6 +16,6 @@ export function assertRestoredBooks(config: ServerConfig, keys: AuditKeys): void
   // Units may have moved away from a server that has run, which leaves the folder of their books.
   const hasRun = existsSync(folder) && existsSync(join(dataDir, 'log'));
   if (hasRun || existsSync(booksFile(folder, 1))) return;
-  const text = `restored_books_missing: this cluster was restored from a backup, but ${dataDir} has no books; move there the data folder that 'evenkeel restore' made for server ${server}. If that server has run before, replace it by a new one`;
+  const text = `restored_books_missing: this cluster was restored from a backup, but ${dataDir} has no books; move there the data folder that 'evenkeel restore' made for server ${server}. If that server has run before, run 'evenkeel member replace ${server}'`;
   throw new EvenkeelError('restored_books_missing', text);
 }

@@ -119,7 +119,7 @@ export class ServerPeers {
       this.#knownLogs.hasOlder(serverId, logEnd);
     if (!hasOlder) return null;
     return otherDisk(
-      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Empty the folder, and add it under a new id with 'evenkeel member replace ${serverId}'`,
+      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Move the folder's content elsewhere, and add it under a new id with 'evenkeel member replace ${serverId}'`,
     );
   }
 }
