@@ -11,6 +11,9 @@ import { timeText, toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
 import { faultOf, type InstitutionsFlags, namesOf } from './institutions.ts';
 
+/** Fewer are read within seconds, and need no line of progress. */
+const MANY_EVENTS = 50_000;
+
 /** Closes the day, or without one every date that has ended, and prints a line for each institution. */
 export async function closeDays(
   all: readonly Institution[],
@@ -19,7 +22,9 @@ export async function closeDays(
 ): Promise<void> {
   const json = flags.json === true;
   const progress = new Progress({ plain: true });
-  const tell = (events: number) => progress.update(`closing: ${events} events since midnight`);
+  const tell = (events: number) => {
+    if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
+  };
   if (day !== undefined) {
     const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
     for (const closed of await closeDay(all, closing, tell)) console.log(lineOf(closed, json));
