@@ -1,5 +1,3 @@
-import { ClientError } from '../../client/index.ts';
-
 export type BankErrorCode =
   | 'bad_input'
   | 'institution_unknown'
@@ -31,15 +29,6 @@ export class BankError extends Error {
     super(message);
     this.code = code;
   }
-}
-
-/**
- * False if the cluster or the connection has failed, as it would for any institution. A ledger's writers
- * can put anything into its diary, so every other error may come from one institution's books alone.
- */
-export function isOfOneInstitution(error: unknown): error is Error {
-  if (!(error instanceof ClientError)) return error instanceof Error;
-  return ['permission_denied', 'invalid_argument', 'not_found'].includes(error.code);
 }
 
 /** The ledger has refused something for a reason that the bank's own rules never bring about. */

@@ -1,7 +1,8 @@
 import type { TrialBalance } from '../../client/index.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
-import { BankError, isOfOneInstitution } from '../basics/error.ts';
+import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { isOfOneInstitution } from '../basics/own-fault.ts';
 import type { ClosedDay } from '../diary/diary.ts';
 import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { isOfOneInstitution } from '../../bank/basics/error.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
+import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
 import {
   checkDay,
   type Day,

@@ -1,0 +1,10 @@
+import { ClientError } from '../../client/index.ts';
+
+/**
+ * False if the cluster or the connection has failed, as it would for any institution. A ledger's writers
+ * can put anything into its diary, so every other error may come from one institution's books alone.
+ */
+export function isOfOneInstitution(error: unknown): error is Error {
+  if (!(error instanceof ClientError)) return error instanceof Error;
+  return ['permission_denied', 'invalid_argument', 'not_found'].includes(error.code);
+}
