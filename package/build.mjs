@@ -36,7 +36,9 @@ function isLinkedToTemporaryClone() {
 }
 
 if (isLinkedToTemporaryClone()) {
-  console.error('evenkeel: this npm needs --install-links to install with -g from a git URL.');
+  console.error(
+    "evenkeel: this npm can't install with -g from a git URL; run 'npm pack URL' and install its file.",
+  );
   process.exit(1);
 }
 

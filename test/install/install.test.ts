@@ -105,7 +105,10 @@ test.each(drawn(TOOLS))('npm $npm installs globally from git', async (tools) => 
   const user = new User();
   await user.gets(tools);
   const install = `npm install -g --allow-git=root ${released.git}`;
-  if (tools.npm !== '12') await expect(user.runs(install)).rejects.toThrow('needs --install-links');
-  await user.runs(`${install} --install-links`);
+  if (tools.npm === '12') await user.runs(install);
+  else {
+    await expect(user.runs(install)).rejects.toThrow("run 'npm pack URL'");
+    await user.runs(`npm install -g "$(npm pack --silent ${released.git})"`);
+  }
   await user.runs(`evenkeel drill run zone-loss ${SHORT_DRILL}`);
 });
