@@ -30,6 +30,9 @@ export const OwnCode = {
   diaryContra: 9902,
 } as const;
 
+/** The units' clearing accounts have this code. They hold what is between units, and no query lists them. */
+export const CLEARING = 0;
+
 /** These numbers stand in the books for ever, so none is ever used for something else. */
 export const TransferCode = {
   limit: 1,

@@ -1,5 +1,5 @@
 import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
-import { debitBalance, OwnCode } from '../basics/chart.ts';
+import { CLEARING, debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
@@ -20,9 +20,6 @@ export interface DayCheck {
 
 /** A product's totals went through this day at the cut, and left so many parts for the next. */
 type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
-
-/** The units' clearing accounts have this code, and no query lists them. */
-const CLEARING = 0;
 
 /**
  * Compares each code's sum over single accounts with what the day's cut kept, and the accrued interest

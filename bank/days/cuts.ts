@@ -1,5 +1,5 @@
 import type { EvenkeelClient, LedgerEvent, TrialBalance } from '../../client/index.ts';
-import { debitBalance } from '../basics/chart.ts';
+import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -33,8 +33,6 @@ interface Period extends Pick<DayCut, 'day' | 'cuts'> {
 }
 
 const UNITS_AT_ONCE = 8;
-/** The units' clearing accounts have this code. They hold what is on its way between units. */
-const CLEARING = 0;
 
 /** Seals all units once, and gives the sums of the institutions' ledgers. */
 export async function sealUnits(institutions: readonly Institution[]): Promise<TrialBalance> {
