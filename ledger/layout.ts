@@ -148,6 +148,11 @@ export const RuleVersion = {
   strictFourEyes: 19,
   /** Older servers take requests only for names with `cert:` or `token:` (access/grant.ts). */
   moreNames: 19,
+  /**
+   * No result rests on an open crossing, and no crossing has a `hold` (crossings/reserve.ts). Units
+   * adopt these rules only once every server of the cluster knows them.
+   */
+  serializable: 20,
   /** This release can apply no newer rules. */
   last: 19,
 } as const;
