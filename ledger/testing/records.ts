@@ -1,77 +1,7 @@
 import { AccountWord, RECORD_WORDS, TransferWord } from '../layout.ts';
+import type { AccountFields, TransferFields } from '../model/fields.ts';
 
-// Plain objects with BigInt stand in place of packed words. They are for tests only, where speed is
-// no matter.
-
-export interface TransferFields {
-  readonly id: bigint;
-  readonly debit: bigint;
-  readonly credit: bigint;
-  readonly amount: bigint;
-  readonly pendingId: bigint;
-  readonly userData128: bigint;
-  readonly userData64: bigint;
-  readonly userData32: number;
-  readonly timeout: number;
-  readonly ledger: number;
-  readonly code: number;
-  readonly flags: number;
-  readonly timestamp: bigint;
-}
-
-export interface AccountFields {
-  readonly id: bigint;
-  readonly debitsPending: bigint;
-  readonly debitsPosted: bigint;
-  readonly creditsPending: bigint;
-  readonly creditsPosted: bigint;
-  readonly userData128: bigint;
-  readonly userData64: bigint;
-  readonly userData32: number;
-  readonly reserved: number;
-  readonly ledger: number;
-  readonly code: number;
-  readonly flags: number;
-  readonly timestamp: bigint;
-}
-
-export function transferOf(fields: Partial<TransferFields>): TransferFields {
-  return {
-    id: 1n,
-    debit: 1n,
-    credit: 2n,
-    amount: 10n,
-    pendingId: 0n,
-    userData128: 0n,
-    userData64: 0n,
-    userData32: 0,
-    timeout: 0,
-    ledger: 1,
-    code: 1,
-    flags: 0,
-    timestamp: 0n,
-    ...fields,
-  };
-}
-
-export function accountOf(fields: Partial<AccountFields>): AccountFields {
-  return {
-    id: 1n,
-    debitsPending: 0n,
-    debitsPosted: 0n,
-    creditsPending: 0n,
-    creditsPosted: 0n,
-    userData128: 0n,
-    userData64: 0n,
-    userData32: 0,
-    reserved: 0,
-    ledger: 1,
-    code: 1,
-    flags: 0,
-    timestamp: 0n,
-    ...fields,
-  };
-}
+export { type AccountFields, accountOf, type TransferFields, transferOf } from '../model/fields.ts';
 
 export function packTransfers(transfers: readonly TransferFields[]): Uint32Array {
   const W = TransferWord;

@@ -1,0 +1,166 @@
+import { AccountStatus, TransferStatus as S } from '../status.ts';
+import { createAccount } from './accounts.ts';
+import {
+  AccountBit,
+  type AccountFields,
+  Flag,
+  has,
+  type Request,
+  type TransferFields,
+} from './fields.ts';
+import { type Booking, ModelState, type Pending } from './state.ts';
+import { createTransfer } from './transfers.ts';
+import { expirePending } from './two-phase.ts';
+
+export interface AccountResult {
+  readonly status: number;
+  /** The stored time for `created` and `exists`, else the time of the event. */
+  readonly timestamp: bigint;
+}
+
+export interface TransferResult extends AccountResult {
+  /** Set for `created` and `exists`: the transfer as stored, and its accounts right after it. */
+  readonly booked: {
+    readonly record: TransferFields;
+    readonly debit: AccountFields;
+    readonly credit: AccountFields;
+  } | null;
+}
+
+/** These statuses burn the id. */
+const TRANSIENT: readonly number[] = [
+  S.debit_account_not_found,
+  S.credit_account_not_found,
+  S.pending_transfer_not_found,
+  S.debit_account_already_closed,
+  S.credit_account_already_closed,
+  S.exceeds_credits,
+  S.exceeds_debits,
+];
+
+/**
+ * The reference: one sequential ledger of maps and bigints. It has no units, so whatever a cluster
+ * answers must be what this ledger answers for some order of the transactions.
+ */
+export class ModelLedger {
+  readonly #state = new ModelState();
+  /** In the order of their creation. */
+  readonly accounts: ReadonlyMap<bigint, AccountFields> = this.#state.accounts;
+  readonly transfers: ReadonlyMap<bigint, TransferFields> = this.#state.transfers;
+  /** Every transfer that was ever pending, by its id. */
+  readonly pendings: ReadonlyMap<bigint, Pending> = this.#state.pendings;
+  /** Ids that failed for good, with the time of the failure. */
+  readonly burnt: ReadonlyMap<bigint, bigint> = this.#state.burnt;
+  readonly bookings: readonly Booking[] = this.#state.bookings;
+
+  /** Applies one event, one chain or a whole request. Event `i` happens at `at + i`. */
+  createAccounts(
+    events: readonly AccountFields[],
+    at: bigint,
+    imported = events.length > 0 && has(events[0]!, AccountBit.imported),
+  ): AccountResult[] {
+    const state = this.#state;
+    const request: Request = { timestamp: at, imported };
+    return this.#inChains(
+      events,
+      at,
+      (event, time) => createAccount(state, event, time, request),
+      (event, time, status) => {
+        const isStored = status === AccountStatus.created || status === AccountStatus.exists;
+        return { status, timestamp: isStored ? state.accounts.get(event.id)!.timestamp : time };
+      },
+      (result) => result,
+    );
+  }
+
+  /** Applies one event, one chain or a whole request. Event `i` happens at `at + i`. */
+  createTransfers(
+    events: readonly TransferFields[],
+    at: bigint,
+    imported = events.length > 0 && has(events[0]!, Flag.imported),
+  ): TransferResult[] {
+    const state = this.#state;
+    const request: Request = { timestamp: at, imported };
+    const withAccounts = (record: TransferFields) => ({
+      record,
+      debit: state.accounts.get(record.debit)!,
+      credit: state.accounts.get(record.credit)!,
+    });
+    return this.#inChains(
+      events,
+      at,
+      (event, time) => createTransfer(state, event, time, request),
+      (event, time, status): TransferResult => {
+        const isStored = status === S.created || status === S.exists;
+        if (!isStored) return { status, timestamp: time, booked: null };
+        const record = state.transfers.get(event.id)!;
+        return { status, timestamp: record.timestamp, booked: withAccounts(record) };
+      },
+      (result, event) => {
+        if (TRANSIENT.includes(result.status)) state.set(state.burnt, event.id, result.timestamp);
+        return { ...result, booked: result.booked && withAccounts(result.booked.record) };
+      },
+    );
+  }
+
+  /**
+   * Books the expiry of a pending transfer, and returns false if it is not pending or has no
+   * timeout. The caller decides whether it is due.
+   */
+  expire(pendingId: bigint, at: bigint): boolean {
+    const pending = this.pendings.get(pendingId);
+    if (pending?.state !== 'pending' || pending.deadline === null) return false;
+    expirePending(this.#state, pending, at);
+    return true;
+  }
+
+  /** Returns a point that `undo` can go back to. */
+  mark(): number {
+    return this.#state.journal.length;
+  }
+
+  undo(mark: number): void {
+    const { journal } = this.#state;
+    while (journal.length > mark) journal.pop()!();
+  }
+
+  /** Frees the journal. Earlier marks are no longer valid. */
+  forgetMarks(): void {
+    this.#state.journal.length = 0;
+  }
+
+  /**
+   * A chain is a run of events with `linked`, ended by the first without it. It stops at its first
+   * failure and is undone; `afterUndo` then does what that failure leaves for good.
+   */
+  #inChains<E extends { readonly flags: number }, R extends AccountResult>(
+    events: readonly E[],
+    timestamp: bigint,
+    apply: (event: E, at: bigint) => number,
+    resultOf: (event: E, at: bigint, status: number) => R,
+    afterUndo: (result: R, event: E) => R,
+  ): R[] {
+    const results: R[] = [];
+    const at = (i: number) => timestamp + BigInt(i);
+    const isOpen = (i: number) => i === events.length - 1 && has(events[i]!, Flag.linked);
+    let first = 0;
+    let mark = this.mark();
+    let hasFailed = false;
+    for (const [i, event] of events.entries()) {
+      let status: number = S.linked_event_failed;
+      if (isOpen(i)) status = S.linked_event_chain_open;
+      else if (!hasFailed) status = apply(event, at(i));
+      results.push(resultOf(event, at(i), status));
+      if (status !== S.created && !hasFailed) {
+        hasFailed = true;
+        this.undo(mark);
+        results[i] = afterUndo(results[i]!, event);
+        for (let j = first; j < i; j += 1) {
+          results[j] = resultOf(events[j]!, at(j), S.linked_event_failed);
+        }
+      }
+      if (!has(event, Flag.linked)) [first, mark, hasFailed] = [i + 1, this.mark(), false];
+    }
+    return results;
+  }
+}

@@ -1,0 +1,193 @@
+import { TransferStatus as S } from '../status.ts';
+import {
+  AccountBit,
+  type AccountFields,
+  Flag,
+  has,
+  isSpread,
+  RESERVED_IDS_FROM,
+  type Request,
+  SECOND_NS,
+  TIMESTAMP_MAX,
+  TRANSFER_FLAGS,
+  type TransferFields,
+  U128_MAX,
+} from './fields.ts';
+import type { ModelState } from './state.ts';
+import { inherited, resolvePending } from './two-phase.ts';
+
+/**
+ * Applies the rules of create_transfers in the order of their statuses, and returns the status. The
+ * caller burns the id where that is due.
+ */
+export function createTransfer(
+  state: ModelState,
+  event: TransferFields,
+  at: bigint,
+  request: Request,
+): number {
+  const early = statusBeforeExists(event, request);
+  if (early !== null) return early;
+  const known = state.transfers.get(event.id);
+  if (known !== undefined) return compare(event, known, state.transfers.get(event.pendingId));
+  if (state.burnt.has(event.id)) return S.id_already_failed;
+  const timed = has(event, Flag.imported) ? event : { ...event, timestamp: at };
+  if (has(event, Flag.post | Flag.void)) return resolvePending(state, timed, at);
+  return statusOfFields(event) ?? createNew(state, timed);
+}
+
+function createNew(state: ModelState, event: TransferFields): number {
+  const debit = state.accounts.get(event.debit);
+  if (debit === undefined) return S.debit_account_not_found;
+  const credit = state.accounts.get(event.credit);
+  if (credit === undefined) return S.credit_account_not_found;
+  const record = { ...event, amount: balancedAmount(event, debit, credit) };
+  const status = statusOfAccounts(state, record, debit, credit);
+  if (status !== null) return status;
+  const { id, amount, timestamp, timeout } = record;
+  if (has(record, Flag.closingDebit)) state.setClosed(debit.id, true);
+  if (has(record, Flag.closingCredit)) state.setClosed(credit.id, true);
+  state.set(state.transfers, id, record);
+  const booking = { kind: 'transfer', timestamp, record, requested: event.amount } as const;
+  if (has(record, Flag.pending)) {
+    const deadline = timeout === 0 ? null : timestamp + BigInt(timeout) * SECOND_NS;
+    state.set(state.pendings, id, { record, state: 'pending', deadline });
+    state.book({ ...booking, pending: { id, state: 'pending' } }, amount, 0n);
+  } else {
+    state.book({ ...booking, pending: null }, 0n, amount);
+  }
+  return S.created;
+}
+
+function statusBeforeExists(event: TransferFields, request: Request): number | null {
+  const { timestamp, id } = event;
+  const imported = has(event, Flag.imported);
+  if (request.imported && !imported) return S.imported_event_expected;
+  if (!request.imported && imported) return S.imported_event_not_expected;
+  if (!imported && timestamp !== 0n) return S.timestamp_must_be_zero;
+  if (imported && (timestamp === 0n || timestamp > TIMESTAMP_MAX)) {
+    return S.imported_event_timestamp_out_of_range;
+  }
+  if (imported && timestamp >= request.timestamp)
+    return S.imported_event_timestamp_must_not_advance;
+  if ((event.flags & ~TRANSFER_FLAGS) !== 0) return S.reserved_flag;
+  if (id === 0n) return S.id_must_not_be_zero;
+  if (id === U128_MAX) return S.id_must_not_be_int_max;
+  return null;
+}
+
+/**
+ * Compares an event with the stored transfer of its id, but for the timestamps. A post or void takes
+ * what it leaves out from `pending`.
+ */
+function compare(
+  event: TransferFields,
+  known: TransferFields,
+  pending: TransferFields | undefined,
+): number {
+  if (event.flags !== known.flags) return S.exists_with_different_flags;
+  if (event.pendingId !== known.pendingId) return S.exists_with_different_pending_id;
+  if (event.timeout !== known.timeout) return S.exists_with_different_timeout;
+  const isPlain = pending === undefined || !has(event, Flag.post | Flag.void);
+  const asked = isPlain ? event : inherited(event, pending);
+  if (asked.debit !== known.debit) return S.exists_with_different_debit_account_id;
+  if (asked.credit !== known.credit) return S.exists_with_different_credit_account_id;
+  const isBalancing = has(known, Flag.balancingDebit | Flag.balancingCredit);
+  const isAmount = isBalancing ? asked.amount >= known.amount : asked.amount === known.amount;
+  if (!isAmount) return S.exists_with_different_amount;
+  if (asked.userData128 !== known.userData128) return S.exists_with_different_user_data_128;
+  if (asked.userData64 !== known.userData64) return S.exists_with_different_user_data_64;
+  if (asked.userData32 !== known.userData32) return S.exists_with_different_user_data_32;
+  if (asked.ledger !== known.ledger) return S.exists_with_different_ledger;
+  if (asked.code !== known.code) return S.exists_with_different_code;
+  return S.exists;
+}
+
+function statusOfFields(event: TransferFields): number | null {
+  const { debit, credit } = event;
+  if (debit === 0n) return S.debit_account_id_must_not_be_zero;
+  if (debit >= RESERVED_IDS_FROM) return S.debit_account_id_must_not_be_int_max;
+  if (credit === 0n) return S.credit_account_id_must_not_be_zero;
+  if (credit >= RESERVED_IDS_FROM) return S.credit_account_id_must_not_be_int_max;
+  if (debit === credit) return S.accounts_must_be_different;
+  if (event.pendingId !== 0n) return S.pending_id_must_be_zero;
+  const isPending = has(event, Flag.pending);
+  if (event.timeout !== 0 && !isPending) return S.timeout_reserved_for_pending_transfer;
+  if (has(event, Flag.closingDebit | Flag.closingCredit) && !isPending) {
+    return S.closing_transfer_must_be_pending;
+  }
+  if (event.ledger === 0) return S.ledger_must_not_be_zero;
+  if (event.code === 0) return S.code_must_not_be_zero;
+  const ofDebit = isSpread(debit) ? Flag.balancingDebit | Flag.closingDebit : 0;
+  const ofCredit = isSpread(credit) ? Flag.balancingCredit | Flag.closingCredit : 0;
+  return has(event, ofDebit | ofCredit) ? S.spread_account_must_not_balance_or_close : null;
+}
+
+function statusOfAccounts(
+  state: ModelState,
+  event: TransferFields,
+  debit: AccountFields,
+  credit: AccountFields,
+): number | null {
+  const { timestamp, amount } = event;
+  if (debit.ledger !== credit.ledger) return S.accounts_must_have_the_same_ledger;
+  if (debit.ledger !== event.ledger) return S.transfer_must_have_the_same_ledger_as_accounts;
+  if (has(event, Flag.imported)) {
+    if (state.regresses(timestamp)) return S.imported_event_timestamp_must_not_regress;
+    if (timestamp <= debit.timestamp) {
+      return S.imported_event_timestamp_must_postdate_debit_account;
+    }
+    if (timestamp <= credit.timestamp) {
+      return S.imported_event_timestamp_must_postdate_credit_account;
+    }
+    if (event.timeout !== 0) return S.imported_event_timeout_must_be_zero;
+  }
+  if (has(debit, AccountBit.closed)) return S.debit_account_already_closed;
+  if (has(credit, AccountBit.closed)) return S.credit_account_already_closed;
+  const overflow = overflowStatus(debit, credit, amount, has(event, Flag.pending));
+  if (overflow !== null) return overflow;
+  if (timestamp + BigInt(event.timeout) * SECOND_NS > TIMESTAMP_MAX) return S.overflows_timeout;
+  return limitStatus(debit, credit, amount);
+}
+
+/** Tests each column, and pending and posted together. */
+function overflowStatus(
+  debit: AccountFields,
+  credit: AccountFields,
+  amount: bigint,
+  isPending: boolean,
+): number | null {
+  if (isPending && debit.debitsPending + amount > U128_MAX) return S.overflows_debits_pending;
+  if (isPending && credit.creditsPending + amount > U128_MAX) return S.overflows_credits_pending;
+  if (debit.debitsPosted + amount > U128_MAX) return S.overflows_debits_posted;
+  if (credit.creditsPosted + amount > U128_MAX) return S.overflows_credits_posted;
+  if (debit.debitsPending + debit.debitsPosted + amount > U128_MAX) return S.overflows_debits;
+  if (credit.creditsPending + credit.creditsPosted + amount > U128_MAX) return S.overflows_credits;
+  return null;
+}
+
+function limitStatus(debit: AccountFields, credit: AccountFields, amount: bigint): number | null {
+  const debits = debit.debitsPending + debit.debitsPosted + amount;
+  if (has(debit, AccountBit.debitsLimited) && debits > debit.creditsPosted) {
+    return S.exceeds_credits;
+  }
+  const credits = credit.creditsPending + credit.creditsPosted + amount;
+  if (has(credit, AccountBit.creditsLimited) && credits > credit.debitsPosted) {
+    return S.exceeds_debits;
+  }
+  return null;
+}
+
+/** A balancing transfer moves at most what brings the account's two sides level. */
+function balancedAmount(
+  event: TransferFields,
+  debit: AccountFields,
+  credit: AccountFields,
+): bigint {
+  let { amount } = event;
+  const toDebit = debit.creditsPosted - debit.debitsPosted - debit.debitsPending;
+  const toCredit = credit.debitsPosted - credit.creditsPosted - credit.creditsPending;
+  if (has(event, Flag.balancingDebit) && toDebit < amount) amount = toDebit;
+  if (has(event, Flag.balancingCredit) && toCredit < amount) amount = toCredit;
+  return amount < 0n ? 0n : amount;
+}

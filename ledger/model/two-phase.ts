@@ -1,0 +1,104 @@
+import { TransferStatus as S } from '../status.ts';
+import { AccountBit, Flag, has, type TransferFields, U128_MAX } from './fields.ts';
+import type { Booking, ModelState, Pending, PendingName } from './state.ts';
+
+/** Applies a post or a void with a new id at `at`. The event has the timestamp to be stored. */
+export function resolvePending(state: ModelState, event: TransferFields, at: bigint): number {
+  const early = statusOfFields(event);
+  if (early !== null) return early;
+  if (!state.transfers.has(event.pendingId)) return S.pending_transfer_not_found;
+  const pending = state.pendings.get(event.pendingId);
+  if (pending === undefined) return S.pending_transfer_not_pending;
+  const record = inherited(event, pending.record);
+  const status = statusAgainst(record, pending) ?? statusOfState(state, record, pending, at);
+  if (status !== null) return status;
+  state.set(state.transfers, record.id, record);
+  const { timestamp, amount: requested } = event;
+  const name = has(record, Flag.post) ? 'posted' : 'voided';
+  release(state, pending, name, { kind: 'transfer', timestamp, record, requested });
+  return S.created;
+}
+
+export function expirePending(state: ModelState, pending: Pending, timestamp: bigint): void {
+  const { record } = pending;
+  const booking = { kind: 'expiry', timestamp, record, requested: record.amount } as const;
+  release(state, pending, 'expired', booking);
+}
+
+/** Takes the whole pending amount off. A void or an expiry opens what the transfer had closed. */
+function release(
+  state: ModelState,
+  pending: Pending,
+  name: PendingName,
+  booking: Omit<Booking, 'debit' | 'credit' | 'pending'>,
+): void {
+  const { record } = pending;
+  const isPost = name === 'posted';
+  if (!isPost && has(record, Flag.closingDebit)) state.setClosed(record.debit, false);
+  if (!isPost && has(record, Flag.closingCredit)) state.setClosed(record.credit, false);
+  state.set(state.pendings, record.id, { ...pending, state: name });
+  const posted = isPost ? booking.record.amount : 0n;
+  state.book({ ...booking, pending: { id: record.id, state: name } }, -record.amount, posted);
+}
+
+/** Returns a post or void with what it leaves out taken from its pending transfer. */
+export function inherited(event: TransferFields, pending: TransferFields): TransferFields {
+  const all = has(event, Flag.post) ? U128_MAX : 0n;
+  return {
+    ...event,
+    debit: event.debit || pending.debit,
+    credit: event.credit || pending.credit,
+    amount: event.amount === all ? pending.amount : event.amount,
+    userData128: event.userData128 || pending.userData128,
+    userData64: event.userData64 || pending.userData64,
+    userData32: event.userData32 || pending.userData32,
+    ledger: event.ledger || pending.ledger,
+    code: event.code || pending.code,
+  };
+}
+
+function statusOfFields(event: TransferFields): number | null {
+  const others = Flag.pending | Flag.balancingDebit | Flag.balancingCredit;
+  const closing = Flag.closingDebit | Flag.closingCredit;
+  if (has(event, others | closing)) return S.flags_are_mutually_exclusive;
+  if (has(event, Flag.post) && has(event, Flag.void)) return S.flags_are_mutually_exclusive;
+  if (event.pendingId === 0n) return S.pending_id_must_not_be_zero;
+  if (event.pendingId === U128_MAX) return S.pending_id_must_not_be_int_max;
+  if (event.pendingId === event.id) return S.pending_id_must_be_different;
+  if (event.timeout !== 0) return S.timeout_reserved_for_pending_transfer;
+  return null;
+}
+
+function statusAgainst(asked: TransferFields, pending: Pending): number | null {
+  const { record, state } = pending;
+  if (asked.debit !== record.debit) return S.pending_transfer_has_different_debit_account_id;
+  if (asked.credit !== record.credit) return S.pending_transfer_has_different_credit_account_id;
+  if (asked.ledger !== record.ledger) return S.pending_transfer_has_different_ledger;
+  if (asked.code !== record.code) return S.pending_transfer_has_different_code;
+  if (asked.amount > record.amount) return S.exceeds_pending_transfer_amount;
+  if (has(asked, Flag.void) && asked.amount !== record.amount) {
+    return S.pending_transfer_has_different_amount;
+  }
+  if (state === 'posted') return S.pending_transfer_already_posted;
+  if (state === 'voided') return S.pending_transfer_already_voided;
+  if (state === 'expired') return S.pending_transfer_expired;
+  return null;
+}
+
+function statusOfState(
+  state: ModelState,
+  asked: TransferFields,
+  { deadline }: Pending,
+  at: bigint,
+): number | null {
+  if (has(asked, Flag.imported) && state.regresses(asked.timestamp)) {
+    return S.imported_event_timestamp_must_not_regress;
+  }
+  // The expiry may be booked late, so the deadline itself counts too.
+  if (deadline !== null && deadline <= at) return S.pending_transfer_expired;
+  if (has(asked, Flag.void)) return null;
+  const isClosed = (id: bigint) => has(state.accounts.get(id)!, AccountBit.closed);
+  if (isClosed(asked.debit)) return S.debit_account_already_closed;
+  if (isClosed(asked.credit)) return S.credit_account_already_closed;
+  return null;
+}
