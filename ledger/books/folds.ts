@@ -18,7 +18,7 @@
  *
  * trial-balance.ts adds up the seals that all units have made of one epoch (state/seals.ts). It
  * checks that debits equal credits in each unit, and that the clearing accounts of two units differ
- * by exactly the crossings that were open at that cut (crossings-under-way.ts).
+ * by exactly the crossings that were open at that cut (settle-cut.ts).
  */
 import type { Fold } from '../fold.ts';
 import type { RoomFor } from '../ids/row-ring.ts';

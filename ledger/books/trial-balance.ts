@@ -1,14 +1,9 @@
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { readSeal, type Seal } from '../state/seals.ts';
-import { type Ahead, crossingsUnderWay, type UnitOf, u128At } from './crossings-under-way.ts';
+import { crossingsUnderWay } from './crossings-under-way.ts';
+import { type Settlement, type Sums, settleCut, type UnitOf, u128At } from './settle-cut.ts';
 
-/** Sums are in minor units. */
-export interface Sums {
-  debitsPending: bigint;
-  debitsPosted: bigint;
-  creditsPending: bigint;
-  creditsPosted: bigint;
-}
+export type { Sums };
 
 /**
  * The sums of all accounts of a ledger that have one code. Clearing accounts are by themselves,
@@ -62,7 +57,8 @@ export interface TrialBalance {
 }
 
 interface Pair extends ClearingPair {
-  readonly ahead: Ahead;
+  /** By the open crossings the sender has booked this much more than the receiver. */
+  readonly ahead: { pending: bigint; posted: bigint };
 }
 
 interface Book {
@@ -84,12 +80,10 @@ export function trialBalance(
     addTotals(books, i + 1, seal);
     for (const text of unbalanced(seal.totals)) wrong.push(`unit ${i + 1}, ${text}`);
   }
-  for (const { ledger, fromUnit, toUnit, crossings, ahead } of crossingsUnderWay(seals, unitOf)) {
-    const pair = pairOf(bookOf(books, ledger), fromUnit, toUnit);
-    pair.crossings += crossings;
-    pair.ahead.pending += ahead.pending;
-    pair.ahead.posted += ahead.posted;
+  for (const { ledger, fromUnit, toUnit } of crossingsUnderWay(seals, unitOf)) {
+    pairOf(bookOf(books, ledger), fromUnit, toUnit).crossings += 1;
   }
+  for (const settlement of settleCut(seals, unitOf)) explain(books, settlement);
   const ledgers = [...books].sort(([a], [b]) => a - b);
   for (const [ledger, { pairs }] of ledgers) wrong.push(...uncleared(ledger, pairs));
   return {
@@ -175,6 +169,16 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
     back.receivedPending = u160At(totals, at + TotalRowWord.debitsPending);
     back.receivedPosted = u160At(totals, at + TotalRowWord.debitsPosted);
   }
+}
+
+/** Once both sides of all transfers are settled, what was sent is what has arrived. */
+function explain(books: Map<number, Book>, settlement: Settlement): void {
+  const { unit, otherUnit, side } = settlement;
+  if (unit === otherUnit) return;
+  const [fromUnit, toUnit] = side === 'debit' ? [unit, otherUnit] : [otherUnit, unit];
+  const { ahead } = pairOf(bookOf(books, settlement.ledger), fromUnit, toUnit);
+  ahead.pending += settlement.creditsPending - settlement.debitsPending;
+  ahead.posted += settlement.creditsPosted - settlement.debitsPosted;
 }
 
 function uncleared(ledger: number, pairs: ReadonlyMap<string, Pair>): string[] {

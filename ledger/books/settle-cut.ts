@@ -1,0 +1,234 @@
+/**
+ * The seals of one epoch are a consistent cut, but a transaction over units may be booked in some
+ * of them only. A transfer or chain takes effect when the last unit of its route decides it. This
+ * file tells what each account still lacks of the transactions that had taken effect in the cut,
+ * and what it already shows of those that had not.
+ */
+import { isEarmarking, kindOf } from '../crossing-kind.ts';
+import {
+  CrossingKind,
+  DECISION_ROW_WORDS,
+  DecisionRowWord,
+  OPEN_ROW_WORDS,
+  OpenRowWord,
+  RECORD_WORDS,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
+import { balancesBoth, startsAtCredit } from '../leg.ts';
+import { creditHome, debitHome } from '../spread.ts';
+import type { Seal } from '../state/seals.ts';
+import { readU64 } from '../words.ts';
+
+/** Returns the unit of the account whose id is at that offset. */
+export type UnitOf = (words: Uint32Array, at: number) => number;
+
+/** Amounts are in minor units. */
+export interface Sums {
+  debitsPending: bigint;
+  debitsPosted: bigint;
+  creditsPending: bigint;
+  creditsPosted: bigint;
+}
+
+/** The sums are to be added to one account's sealed balances. They may be negative. */
+export interface Settlement extends Readonly<Sums> {
+  /** The account, or this part of a spread account, exists in the seal of this unit. */
+  readonly unit: number;
+  readonly accountId: bigint;
+  readonly side: 'debit' | 'credit';
+  /** The transfer's other side is in that unit, which may be the same one. */
+  readonly otherUnit: number;
+  readonly ledger: number;
+  /**
+   * With `voids` the account is reopened if the pending transfer had closed it, which only that
+   * transfer's own flags tell.
+   */
+  readonly closing: 'closes' | 'reopens' | 'voids' | null;
+  /** If this is false the transfer had not taken effect, and its `hold` is taken out. */
+  readonly counts: boolean;
+  /** The record is that of the pending transfer which has expired. */
+  readonly isExpiry: boolean;
+  /**
+   * The transfer's record has the amount that is booked. That of a post or void may have 0 in the
+   * code and user data that it inherits.
+   */
+  readonly record: Uint32Array;
+}
+
+/** An OPEN row of a seal. */
+export interface OpenRow {
+  readonly unit: number;
+  readonly row: Uint32Array;
+}
+
+type Side = Settlement['side'];
+type Change = Pick<Settlement, 'closing' | 'counts'> & { pending: bigint; posted: bigint };
+
+const F = TransferFlag;
+/** A post with this amount takes all that was reserved. */
+const ALL = 2n ** 128n - 1n;
+
+/**
+ * Returns what turns the sealed accounts into those after whole transactions. `seals` are of one
+ * epoch, and of all units from 1 on. Where several settlements close or reopen one account the last
+ * one counts.
+ */
+export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] {
+  const decisionOf = decisionsIn(seals);
+  const prepared: Settlement[] = [];
+  // These come last, since a pending transfer may have ended at home before its far unit books it.
+  const followed: Settlement[] = [];
+  for (const open of openRows(seals)) {
+    const kind = kindOf(open.row);
+    const told = decisionOf(open);
+    if (kind === CrossingKind.transfer) {
+      const record = recordOf(open.row, null);
+      const side = startsAtCredit(record) ? 'credit' : 'debit';
+      const change = ofHold(record, side, told !== null);
+      prepared.push(settlementOf(open.row, record, side, change, unitOf));
+    } else if (isEarmarking(kind)) {
+      if (told === null) continue;
+      const record = recordOf(open.row, told);
+      for (const side of ['debit', 'credit'] as const) {
+        if (unitOfSide(record, side, unitOf) !== open.unit) continue;
+        prepared.push(
+          settlementOf(open.row, record, side, ofBooking(open.row, record, side), unitOf),
+        );
+      }
+    } else if (told === null) {
+      // The home unit has booked a post, a void or an expiry, and the far unit can't refuse it.
+      const record = recordOf(open.row, null);
+      const change = ofBooking(open.row, record, 'credit');
+      followed.push(settlementOf(open.row, record, 'credit', change, unitOf));
+    }
+  }
+  return prepared.concat(followed);
+}
+
+export function* openRows(seals: readonly Seal[]): Generator<OpenRow> {
+  for (const [i, { opened }] of seals.entries()) {
+    for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
+      yield { unit: i + 1, row: opened.subarray(at, at + OPEN_ROW_WORDS) };
+    }
+  }
+}
+
+/**
+ * Returns a function that follows an open crossing along its route. If a unit there has booked it,
+ * the result is the decision's amount (DecisionRowWord.amount), and else null. Seals list no
+ * refusals.
+ */
+function decisionsIn(seals: readonly Seal[]): (open: OpenRow) => bigint | null {
+  const booked = new Map<string, bigint>();
+  for (const [i, { decisions }] of seals.entries()) {
+    for (let at = 0; at < decisions.length; at += DECISION_ROW_WORDS) {
+      const asker = decisions[at + DecisionRowWord.homeUnit]!;
+      const key = keyOf(asker, i + 1, decisions, at + DecisionRowWord.sequence);
+      booked.set(key, u128At(decisions, at + DecisionRowWord.amount));
+    }
+  }
+  const passedOn = new Map<string, string>();
+  for (const open of openRows(seals)) {
+    const asker = open.row[OpenRowWord.askedBy]!;
+    if (asker === 0) continue;
+    passedOn.set(keyOf(asker, open.unit, open.row, OpenRowWord.askedSequence), ownKeyOf(open));
+  }
+  return (open) => {
+    let key = ownKeyOf(open);
+    while (passedOn.has(key)) key = passedOn.get(key)!;
+    return booked.get(key) ?? null;
+  };
+}
+
+function ownKeyOf({ unit, row }: OpenRow): string {
+  return keyOf(unit, row[OpenRowWord.farUnit]!, row, OpenRowWord.sequence);
+}
+
+function keyOf(asker: number, asked: number, words: Uint32Array, sequenceAt: number): string {
+  return `${asker}/${asked}/${readU64(words, sequenceAt)}`;
+}
+
+/** Copies the row's record, with the amount that is booked. `told` is the decision's amount. */
+function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
+  const record = row.slice(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
+  const flags = flagsOf(record);
+  const takesAll =
+    (flags & F.voidPendingTransfer) !== 0 ||
+    ((flags & F.postPendingTransfer) !== 0 && u128At(record, TransferWord.amount) === ALL);
+  if (takesAll) {
+    record.set(row.subarray(OpenRowWord.released, OpenRowWord.released + 4), TransferWord.amount);
+  } else if (told !== null && kindOf(row) === CrossingKind.earmarked && balancesBoth(record)) {
+    record.set(u128Words(told), TransferWord.amount);
+  }
+  return record;
+}
+
+/** A `hold` has made the amount pending where the crossing started, and closed the account. */
+function ofHold(record: Uint32Array, side: Side, counts: boolean): Change {
+  const amount = u128At(record, TransferWord.amount);
+  const closing = closes(record, side) ? (counts ? 'closes' : 'reopens') : null;
+  if (!counts) return { pending: -amount, posted: 0n, closing, counts };
+  const posted = (flagsOf(record) & F.pending) === 0 ? amount : 0n;
+  return { pending: -posted, posted, closing, counts };
+}
+
+/** Returns what a side books that shows nothing of the row yet. */
+function ofBooking(row: Uint32Array, record: Uint32Array, side: Side): Change {
+  const flags = flagsOf(record);
+  const amount = u128At(record, TransferWord.amount);
+  const change: Change = { pending: 0n, posted: 0n, closing: null, counts: true };
+  const pending = -u128At(row, OpenRowWord.released);
+  if (kindOf(row) === CrossingKind.expiry) {
+    return { ...change, pending, closing: closes(record, side) ? 'reopens' : null };
+  }
+  if ((flags & F.voidPendingTransfer) !== 0) return { ...change, pending, closing: 'voids' };
+  if ((flags & F.postPendingTransfer) !== 0) return { ...change, pending, posted: amount };
+  if ((flags & F.pending) === 0) return { ...change, posted: amount };
+  return { ...change, pending: amount, closing: closes(record, side) ? 'closes' : null };
+}
+
+function settlementOf(
+  row: Uint32Array,
+  record: Uint32Array,
+  side: Side,
+  { pending, posted, closing, counts }: Change,
+  unitOf: UnitOf,
+): Settlement {
+  const isDebit = side === 'debit';
+  return {
+    unit: unitOfSide(record, side, unitOf),
+    accountId: u128At(record, isDebit ? TransferWord.debitAccountId : TransferWord.creditAccountId),
+    side,
+    otherUnit: unitOfSide(record, isDebit ? 'credit' : 'debit', unitOf),
+    ledger: record[TransferWord.ledger]!,
+    debitsPending: isDebit ? pending : 0n,
+    debitsPosted: isDebit ? posted : 0n,
+    creditsPending: isDebit ? 0n : pending,
+    creditsPosted: isDebit ? 0n : posted,
+    closing,
+    counts,
+    isExpiry: kindOf(row) === CrossingKind.expiry,
+    record,
+  };
+}
+
+function unitOfSide(record: Uint32Array, side: Side, unitOf: UnitOf): number {
+  return unitOf(record, side === 'debit' ? debitHome(record, 0) : creditHome(record, 0));
+}
+
+function closes(record: Uint32Array, side: Side): boolean {
+  return (flagsOf(record) & (side === 'debit' ? F.closingDebit : F.closingCredit)) !== 0;
+}
+
+function flagsOf(record: Uint32Array): number {
+  return record[TransferWord.codeAndFlags]! >>> 16;
+}
+
+export function u128At(words: Uint32Array, at: number): bigint {
+  return readU64(words, at) | (readU64(words, at + 2) << 64n);
+}
+
+function u128Words(value: bigint): number[] {
+  return [0n, 32n, 64n, 96n].map((shift) => Number(BigInt.asUintN(32, value >> shift)));
+}
