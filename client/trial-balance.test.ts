@@ -14,6 +14,7 @@ it('a trial balance decodes to what it holds, sums longer than 16 bytes too', ()
       {
         ledger: 978,
         codes: [{ code: 10, accounts: 2, ...bytesOf(sums), creditsPosted: long }, { code: 0 }],
+        settled: [{ code: 10, accounts: 2, ...bytesOf(sums) }],
         pairs: [{ fromUnitId: 1, toUnitId: 256, crossings: 3, ...bytesOf(sent) }],
       },
     ],
@@ -31,9 +32,16 @@ it('a trial balance decodes to what it holds, sums longer than 16 bytes too', ()
           { code: 10, accounts: 2, ...sums, creditsPosted: 2n ** 136n },
           { code: 0, accounts: 0, ...none },
         ],
+        settled: [{ code: 10, accounts: 2, ...sums }],
         pairs: [{ fromUnitId: 1, toUnitId: 256, crossings: 3, ...sent }],
       },
     ],
     wrong: ['this', 'that'],
   });
+});
+
+it('the settled sums are absent, not empty, in the answer of an older server', () => {
+  const ledgers = [{ ledger: 978, codes: [{ code: 10, accounts: 2 }] }];
+  const balance = decodeTrialBalance(encode('GetTrialBalanceResponse', { epoch: 9, ledgers }));
+  expect(Object.keys(balance.ledgers[0]!)).toEqual(['ledger', 'codes', 'pairs']);
 });

@@ -27,7 +27,15 @@ export interface ClearingPair {
 
 export interface LedgerBalance {
   readonly ledger: number;
-  /** The sums are in the order of their codes. Over all of them debits equal credits. */
+  /**
+   * The sums after whole transfers and chains, without clearing accounts, in the order of their
+   * codes. Over all of them debits equal credits. Absent if a server up to 0.2.0 has answered.
+   */
+  readonly settled?: readonly CodeBalance[];
+  /**
+   * The sums as the units had booked them, with their clearing accounts, in the order of their
+   * codes. Over all of them debits equal credits.
+   */
   readonly codes: readonly CodeBalance[];
   readonly pairs: readonly ClearingPair[];
 }
@@ -52,5 +60,11 @@ export function decodeTrialBalance(bytes: Uint8Array): TrialBalance {
   const response = fromBinary(GetTrialBalanceResponseSchema, bytes);
   const { epoch, ledgers, wrong } = plain(response);
   const cuts = response.cuts.map(({ unit, timestamp }) => ({ unit, timestamp }));
-  return { epoch, cuts, ledgers, wrong };
+  return { epoch, cuts, ledgers: ledgers.map(withoutUnknown), wrong };
+}
+
+/** An older server gives no settled sums, which must not look like a ledger without accounts. */
+function withoutUnknown({ ledger, settled, codes, pairs }: Required<LedgerBalance>): LedgerBalance {
+  const isUnknown = settled.length === 0 && codes.some(({ code }) => code !== 0);
+  return isUnknown ? { ledger, codes, pairs } : { ledger, settled, codes, pairs };
 }

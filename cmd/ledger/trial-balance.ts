@@ -1,10 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import {
   type ClearingPair,
   ClientError,
+  type CodeBalance,
   type EvenkeelClient,
   type Ledger,
-  type LedgerBalance,
   type TrialBalance,
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
@@ -67,25 +68,54 @@ function tellEpoch(error: unknown): never {
   throw isMisuse ? new MisuseError(`--at: ${error.message}`, { cause: error }) : error;
 }
 
-/** `only` is the ledger that was asked for, or null for all. */
+/**
+ * Shows the settled sums of all ledgers, and then those of the units' own books where they differ.
+ * `only` is the ledger that was asked for, or null for all.
+ */
 export function balanceText(
   balance: Pick<TrialBalance, 'epoch' | 'ledgers'>,
   ledgers: readonly Ledger[],
   only: Ledger | null = null,
 ): string {
-  const parts = balance.ledgers.map((ledger) => ledgerText(ledger, ledgers));
-  if (parts.length === 0) {
-    const where = only === null ? '' : ` in ledger ${only.number} (${only.currency})`;
-    parts.push(`there is no account${where}`);
+  const [first, later]: [string[], string[]] = [[], []];
+  for (const { ledger, settled, codes, pairs } of balance.ledgers) {
+    const amount: Amount = (minor) => amountText({ ledgers }, ledger, minor);
+    const currency = ledgers.find(({ number }) => number === ledger)?.currency ?? 'unknown';
+    const name = `ledger ${ledger} (${currency})`;
+    first.push(
+      settled === undefined
+        ? `${name}: the server that answered is too old to give settled sums`
+        : `${name}, settled\n${codesText(settled, amount)}\n${verdictOf(settled)}`,
+    );
+    if (!isDeepStrictEqual(settled, codes)) {
+      later.push(`${name}, as the units have booked it\n${codesText(codes, amount)}`);
+    }
+    if (pairs.length > 0) later.push(pairsText(pairs, amount));
   }
-  return [`trial balance of epoch ${balance.epoch}`, ...parts].join('\n\n');
+  if (first.length === 0) {
+    const where = only === null ? '' : ` in ledger ${only.number} (${only.currency})`;
+    first.push(`there is no account${where}`);
+  }
+  return [`trial balance of epoch ${balance.epoch}`, ...first, ...later].join('\n\n');
 }
+
+type Amount = (minor: bigint) => string;
 
 const COLUMNS = ['debitsPosted', 'creditsPosted', 'debitsPending', 'creditsPending'] as const;
 
-function ledgerText({ ledger, codes, pairs }: LedgerBalance, ledgers: readonly Ledger[]): string {
-  const amount = (minor: bigint) => amountText({ ledgers }, ledger, minor);
-  const name = ledgers.find(({ number }) => number === ledger)?.currency ?? 'unknown';
+function totalOf(codes: readonly CodeBalance[], column: (typeof COLUMNS)[number]): bigint {
+  return codes.reduce((sum, sums) => sum + sums[column], 0n);
+}
+
+/** Where they differ the server has a line in `wrong` too, so that the command fails. */
+function verdictOf(codes: readonly CodeBalance[]): string {
+  const isEven =
+    totalOf(codes, 'debitsPosted') === totalOf(codes, 'creditsPosted') &&
+    totalOf(codes, 'debitsPending') === totalOf(codes, 'creditsPending');
+  return isEven ? 'debits equal credits' : 'DEBITS DO NOT EQUAL CREDITS';
+}
+
+function codesText(codes: readonly CodeBalance[], amount: Amount): string {
   const header = [
     'code',
     'accounts',
@@ -102,14 +132,13 @@ function ledgerText({ ledger, codes, pairs }: LedgerBalance, ledgers: readonly L
   const total = [
     'total',
     `${codes.reduce((sum, { accounts }) => sum + accounts, 0)}`,
-    ...COLUMNS.map((column) => amount(codes.reduce((sum, sums) => sum + sums[column], 0n))),
+    ...COLUMNS.map((column) => amount(totalOf(codes, column))),
   ];
-  const books = `ledger ${ledger} (${name})\n${table([header, ...lines, total])}`;
-  return pairs.length === 0 ? books : `${books}\n\n${pairsText(pairs, amount)}`;
+  return table([header, ...lines, total]);
 }
 
 /** Shows each amount as both units have it. The receiver posts first. */
-function pairsText(pairs: readonly ClearingPair[], amount: (minor: bigint) => string): string {
+function pairsText(pairs: readonly ClearingPair[], amount: Amount): string {
   const header = [
     'from',
     'to',

@@ -18,7 +18,7 @@ import {
 import { balancesBoth, startsAtCredit } from '../leg.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { Seal } from '../state/seals.ts';
-import { readU64 } from '../words.ts';
+import { readSafeU64, readU64 } from '../words.ts';
 
 /** Returns the unit of the account whose id is at that offset. */
 export type UnitOf = (words: Uint32Array, at: number) => number;
@@ -146,7 +146,7 @@ function ownKeyOf({ unit, row }: OpenRow): string {
 }
 
 function keyOf(asker: number, asked: number, words: Uint32Array, sequenceAt: number): string {
-  return `${asker}/${asked}/${readU64(words, sequenceAt)}`;
+  return `${asker}/${asked}/${readSafeU64(words, sequenceAt)}`;
 }
 
 /** Copies the row's record, with the amount that is booked. `told` is the decision's amount. */
@@ -229,6 +229,6 @@ export function u128At(words: Uint32Array, at: number): bigint {
   return readU64(words, at) | (readU64(words, at + 2) << 64n);
 }
 
-function u128Words(value: bigint): number[] {
+export function u128Words(value: bigint): number[] {
   return [0n, 32n, 64n, 96n].map((shift) => Number(BigInt.asUintN(32, value >> shift)));
 }

@@ -36,6 +36,11 @@ export interface LedgerBalance {
   readonly ledger: number;
   /** The codes ascend. */
   readonly codes: readonly CodeBalance[];
+  /**
+   * These are the same codes but for the clearing accounts, after whole transfers and chains. A
+   * gateway's trial balance always has them (settled-balance.ts).
+   */
+  readonly settled?: readonly CodeBalance[];
   /** The pairs ascend by both units. */
   readonly pairs: readonly ClearingPair[];
 }
@@ -56,6 +61,11 @@ export interface TrialBalance {
   readonly wrong: readonly string[];
 }
 
+/** The seals alone give no settled sums, because they lack the codes of the settlements' accounts. */
+export interface SealedBalance extends TrialBalance {
+  readonly settlements: readonly Settlement[];
+}
+
 interface Pair extends ClearingPair {
   /** By the open crossings the sender has booked this much more than the receiver. */
   readonly ahead: { pending: bigint; posted: bigint };
@@ -66,13 +76,14 @@ interface Book {
   readonly pairs: Map<string, Pair>;
 }
 
-const CLEARING = 0;
+export const CLEARING = 0;
+
 /** Adds up the seals of one epoch, of all units from 1 on, as `Machine.sealOf` gives them. */
 export function trialBalance(
   epoch: number,
   units: readonly Uint32Array[],
   unitOf: UnitOf,
-): TrialBalance {
+): SealedBalance {
   const seals = units.map((words) => readSeal(words));
   const books = new Map<number, Book>();
   const wrong: string[] = [];
@@ -83,7 +94,8 @@ export function trialBalance(
   for (const { ledger, fromUnit, toUnit } of crossingsUnderWay(seals, unitOf)) {
     pairOf(bookOf(books, ledger), fromUnit, toUnit).crossings += 1;
   }
-  for (const settlement of settleCut(seals, unitOf)) explain(books, settlement);
+  const settlements = settleCut(seals, unitOf);
+  for (const settlement of settlements) explain(books, settlement);
   const ledgers = [...books].sort(([a], [b]) => a - b);
   for (const [ledger, { pairs }] of ledgers) wrong.push(...uncleared(ledger, pairs));
   return {
@@ -95,6 +107,7 @@ export function trialBalance(
       pairs: [...pairs.values()].sort((a, b) => a.fromUnit - b.fromUnit || a.toUnit - b.toUnit),
     })),
     wrong,
+    settlements,
   };
 }
 
@@ -108,11 +121,17 @@ export function unbalanced(totals: Uint32Array): string[] {
     addSums(sums, totals, at);
   }
   return [...byLedger].flatMap(([ledger, sums]) => {
-    const { debitsPending, creditsPending, debitsPosted, creditsPosted } = sums;
-    if (debitsPending === creditsPending && debitsPosted === creditsPosted) return [];
-    const posted = `debits ${debitsPosted}, credits ${creditsPosted}`;
-    return [`ledger ${ledger}: ${posted}, pending ${debitsPending} and ${creditsPending}`];
+    const imbalance = imbalanceOf(sums);
+    return imbalance === null ? [] : [`ledger ${ledger}: ${imbalance}`];
   });
+}
+
+/** Returns a text with the sums, or null if debits equal credits. */
+export function imbalanceOf(sums: Readonly<Sums>): string | null {
+  const { debitsPending, creditsPending, debitsPosted, creditsPosted } = sums;
+  if (debitsPending === creditsPending && debitsPosted === creditsPosted) return null;
+  const posted = `debits ${debitsPosted}, credits ${creditsPosted}`;
+  return `${posted}, pending ${debitsPending} and ${creditsPending}`;
 }
 
 const NOTHING: Sums = {

@@ -199,11 +199,16 @@ describe('the console', BUDGET, () => {
     await page.getByLabel('Epoch').selectOption(`${epoch}`);
     await page.getByRole('button', { name: 'Show' }).click();
     const sums = ['debitsPosted', 'creditsPosted', 'debitsPending', 'creditsPending'] as const;
-    const { codes } = ledgers[0]!;
-    await seesRows(page, 'Ledger 978 (EUR)', (row) => row.slice(2)).toEqual([
-      ...codes.map((code) => sums.map((sum) => euros(code[sum]))),
-      sums.map((sum) => euros(codes.reduce((all, code) => all + code[sum], 0n))),
-    ]);
+    await page.getByText('As the units have booked it').first().click();
+    for (const [name, codes] of [
+      ['Ledger 978 (EUR)', ledgers[0]!.settled!],
+      ['Ledger 978 (EUR) as booked', ledgers[0]!.codes],
+    ] as const) {
+      await seesRows(page, name, (row) => row.slice(2)).toEqual([
+        ...codes.map((code) => sums.map((sum) => euros(code[sum]))),
+        sums.map((sum) => euros(codes.reduce((all, code) => all + code[sum], 0n))),
+      ]);
+    }
     await goTo(page, '#/trial-balance?epoch=999');
     await sees(page.getByRole('alert')).toEqual([expect.stringContaining('no epoch 999 yet')]);
   });

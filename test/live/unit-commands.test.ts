@@ -17,6 +17,11 @@ test(
     const servers = ['--servers', cluster.addresses.join()];
     const evenkeel = (...args: string[]) => run(onTestFinished, [...args, ...servers]);
 
+    // The README's first transfer, which goes from one unit to another.
+    for (const account of ['1', '2'])
+      await evenkeel('account', 'create', account, '--ledger', 'USD', '--code', '1');
+    await evenkeel('transfer', '1', '2', '12.50', '--ledger', 'USD');
+
     const accounts = Array.from({ length: 8 }, () => accountId());
     await client.createAccounts(accounts.map((account) => ({ id: account, ledger: 978, code: 7 })));
     const [debitAccountId, ...others] = accounts as [bigint, ...bigint[]];
@@ -34,6 +39,22 @@ test(
     expect(first.stdout).toMatch(/^trial balance of epoch 1\n/);
     expect(first.stdout).toMatch(/^7 +8 +7\.00 EUR +7\.00 EUR +0\.00 EUR +0\.00 EUR$/m);
     expect((await evenkeel('trial-balance', '--at', '1')).stdout).toBe(first.stdout);
+    const dollars = ['trial-balance', '--at', '1', '--ledger', 'USD'];
+    const { stdout } = await evenkeel(...dollars);
+    expect(stdout.match(/^(ledger|total|debits) .*/gm)!.map((line) => line.split(/ {2,}/))).toEqual(
+      [
+        ['ledger 840 (USD), settled'],
+        ['total', '2', '12.50 USD', '12.50 USD', '0.00 USD', '0.00 USD'],
+        ['debits equal credits'],
+        ['ledger 840 (USD), as the units have booked it'],
+        ['total', '4', '25.00 USD', '25.00 USD', '0.00 USD', '0.00 USD'],
+      ],
+    );
+    const sums = { code: 1, accounts: 2, debitsPosted: '1250', creditsPosted: '1250' };
+    expect(JSON.parse((await evenkeel(...dollars, '--json')).stdout)).toMatchObject({
+      ledgers: [{ settled: [sums], codes: [{ ...sums, code: 0 }, sums] }],
+      ok: true,
+    });
     expect(await evenkeel('trial-balance', '--at', '9')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('no epoch 9 yet, the newest is 1'),

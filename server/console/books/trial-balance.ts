@@ -75,6 +75,7 @@ function Choice(props: Props): Markup {
 
 interface Book {
   readonly ledger: number;
+  readonly settled: CodeBalance[];
   readonly codes: CodeBalance[];
   readonly pairs: ClearingPair[];
 }
@@ -97,6 +98,7 @@ async function read({ session, epoch, ledger }: Props, signal: AbortSignal) {
   const books = [...parts].map(
     ([number, own]): Book => ({
       ledger: number,
+      settled: own.flatMap(({ settled }) => settled),
       codes: own.flatMap(({ codes }) => codes),
       pairs: own.flatMap(({ pairs }) => pairs),
     }),
@@ -131,7 +133,8 @@ function Sums(props: Props): Markup {
   );
 }
 
-function bookSection({ format, ledgers }: Session, { ledger, codes, pairs }: Book): Markup {
+function bookSection({ format, ledgers }: Session, book: Book): Markup {
+  const { ledger, settled, codes, pairs } = book;
   const currency = ledgers.of(ledger);
   const title = `Ledger ${ledger} (${currency.currency})`;
   // A row stands for one code, and the total for all of them.
@@ -168,13 +171,24 @@ function bookSection({ format, ledgers }: Session, { ledger, codes, pairs }: Boo
       }),
     ),
   ];
-  const rows = codes.map((code) => ({
-    name: code.code === 0 ? 'clearing' : `${code.code}`,
-    of: [code],
-  }));
+  const codesTable = (name: string, of: readonly CodeBalance[]) => {
+    const rows = of.map((one) => ({
+      name: one.code === 0 ? 'clearing' : `${one.code}`,
+      of: [one],
+    }));
+    return longTable({ name, columns, rows, total: { name: 'Total', of } }, format);
+  };
+  // The page may have gone on with a server of an older release.
+  const isSettled = settled.length === codes.filter(({ code }) => code !== 0).length;
   return section(
     title,
-    longTable({ name: title, columns, rows, total: { name: 'Total', of: codes } }, format),
+    isSettled
+      ? codesTable(title, settled)
+      : html`<p class="note">The server that answered is too old to give settled sums.</p>`,
+    html`<details open=${!isSettled}>
+      <summary>As the units have booked it, with clearing accounts</summary>
+      ${codesTable(`${title} as booked`, codes)}
+    </details>`,
     pairs.length > 0 &&
       html`<details>
         <summary>What went from unit to unit</summary>

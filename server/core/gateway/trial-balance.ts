@@ -1,3 +1,4 @@
+import { settledBalance } from '../../../ledger/books/settled-balance.ts';
 import { trialBalance } from '../../../ledger/books/trial-balance.ts';
 import { sealSubBatch } from '../../../ledger/entry-builder.ts';
 import { RuleVersion, SEALS_KEPT } from '../../../ledger/layout.ts';
@@ -6,19 +7,21 @@ import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
 import { SEAL_HEAD_WORDS, SEAL_QUERY_WORDS, SealHeadWord, SealQueryWord } from '../reads/seal.ts';
 import { concat } from '../words.ts';
+import { AccountCodes } from './account-codes.ts';
 import type { RequestHandle, TrialBalanceDone } from './api.ts';
 import type { GatewayContext } from './context.ts';
 
 /**
  * Takes a trial balance. It asks all units for their epochs, then has all of them seal the next
- * one, and then reads their seals. An epoch that only some units have sealed is completed and read
- * again. All units must answer, because there is no partial trial balance.
+ * one, reads their seals, and looks up the codes of the accounts that are to be settled. An epoch
+ * that only some units have sealed is completed and read again. All units must answer, because there
+ * is no partial trial balance.
  */
 export class TrialBalanceRequest implements RequestHandle {
   readonly #context: GatewayContext;
   readonly #units: readonly number[];
   readonly #done: TrialBalanceDone;
-  #sent: SentRequest[] = [];
+  #sent: RequestHandle[] = [];
 
   /** An `epoch` of 0 takes a new one. */
   constructor(context: GatewayContext, epoch: number, done: TrialBalanceDone) {
@@ -61,10 +64,11 @@ export class TrialBalanceRequest implements RequestHandle {
     const gone = answers.findIndex((answer) => answer[SealHeadWord.length] === 0);
     if (gone < 0) {
       const seals = answers.map((answer) => answer.subarray(SEAL_HEAD_WORDS));
-      this.#done(
-        null,
-        trialBalance(epoch, seals, (words, at) => this.#context.unitOf(words, at)),
+      const sealed = trialBalance(epoch, seals, (words, at) => this.#context.unitOf(words, at));
+      const lookup = new AccountCodes(this.#context, sealed.settlements, (codeOf) =>
+        this.#done(null, settledBalance(sealed, codeOf)),
       );
+      this.#sent = [lookup];
       return;
     }
     const text = `unit ${this.#units[gone]} keeps its newest ${SEALS_KEPT} seals, and that of epoch ${epoch} no longer`;

@@ -3,10 +3,12 @@ import type { LedgerBalance, TrialBalance } from '../../../ledger/books/trial-ba
 import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 const NO_TOKEN = new Uint8Array(0);
+/** Only ledger 156 has a first code without settled sums, as that of clearing accounts is. */
 const ledger = (number: number, codes: number, pairs: number): LedgerBalance =>
   ({
     ledger: number,
     codes: Array.from({ length: codes }, (_, code) => ({ code })),
+    settled: Array.from({ length: codes }, (_, code) => ({ code })).slice(number === 156 ? 1 : 0),
     pairs: Array.from({ length: pairs }, (_, toUnit) => ({ toUnit })),
   }) as unknown as LedgerBalance;
 const WHOLE: TrialBalance = {
@@ -33,6 +35,9 @@ describe('a trial balance in pages', () => {
     expect(pages).toHaveLength(Math.ceil(ROWS / limit));
     expect(pages.flatMap(rowsOf)).toEqual(rowsOf(WHOLE));
     expect(pages.map(({ wrong }) => wrong.length)).toEqual([1_001, ...pages.slice(1).map(() => 0)]);
+    for (const { ledger: number, codes, settled } of pages.flatMap(({ ledgers }) => ledgers)) {
+      expect(settled).toEqual(codes.filter(({ code }) => number !== 156 || code !== 0));
+    }
     expect(pages[0]!.wrong.at(-1)).toBe('and 200 more');
   });
 

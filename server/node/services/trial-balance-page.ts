@@ -3,7 +3,8 @@ import { invalid } from '../../core/codec/reader.ts';
 import { CHECK_BYTES, isChecksumRight, putChecksum } from '../../core/reads/checksum.ts';
 
 /**
- * A row, be it a code or a pair, has some 100 bytes: a full page stays far below what clients take.
+ * A pair has some 100 bytes, and a code with its settled sums twice as many: a full page stays far
+ * below what clients take.
  */
 export const TRIAL_BALANCE_ROWS_MAX = 8_190;
 /** The first page has at most so many lines of what is wrong. */
@@ -56,11 +57,13 @@ export function trialBalancePage(
   const to = from + limit;
   const shown: LedgerBalance[] = [];
   let before = 0;
-  for (const { ledger, codes, pairs } of ledgers) {
+  for (const { ledger, codes, settled = [], pairs } of ledgers) {
     const pairsFrom = before + codes.length;
     const part = {
       ledger,
       codes: cut(codes, before, from, to),
+      // Settled sums go with their codes, of which they lack only the first: that of clearing accounts.
+      settled: cut(settled, pairsFrom - settled.length, from, to),
       pairs: cut(pairs, pairsFrom, from, to),
     };
     if (part.codes.length + part.pairs.length > 0) shown.push(part);

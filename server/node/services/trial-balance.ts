@@ -1,8 +1,9 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { handleUnaryCall } from '@grpc/grpc-js';
-import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
+import type { CodeBalance, TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import {
   Cluster,
+  type CodeBalanceSchema,
   type GetTrialBalanceResponseSchema,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { ALL_LEDGERS } from '../../core/access/grant.ts';
@@ -92,16 +93,10 @@ export function trialBalanceMessage({
     epoch,
     cuts: [...cuts],
     wrong: [...wrong],
-    ledgers: ledgers.map(({ ledger, codes, pairs }) => ({
+    ledgers: ledgers.map(({ ledger, codes, settled = [], pairs }) => ({
       ledger,
-      codes: codes.map((one) => ({
-        code: one.code,
-        accounts: BigInt(one.accounts),
-        debitsPending: bytesOf(one.debitsPending),
-        debitsPosted: bytesOf(one.debitsPosted),
-        creditsPending: bytesOf(one.creditsPending),
-        creditsPosted: bytesOf(one.creditsPosted),
-      })),
+      codes: codes.map(codeMessage),
+      settled: settled.map(codeMessage),
       pairs: pairs.map((one) => ({
         fromUnitId: one.fromUnit,
         toUnitId: one.toUnit,
@@ -112,5 +107,16 @@ export function trialBalanceMessage({
         receivedPosted: bytesOf(one.receivedPosted),
       })),
     })),
+  };
+}
+
+function codeMessage(one: CodeBalance): MessageInitShape<typeof CodeBalanceSchema> {
+  return {
+    code: one.code,
+    accounts: BigInt(one.accounts),
+    debitsPending: bytesOf(one.debitsPending),
+    debitsPosted: bytesOf(one.debitsPosted),
+    creditsPending: bytesOf(one.creditsPending),
+    creditsPosted: bytesOf(one.creditsPosted),
   };
 }

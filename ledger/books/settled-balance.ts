@@ -1,0 +1,53 @@
+import type { Settlement, Sums } from './settle-cut.ts';
+import {
+  CLEARING,
+  type CodeBalance,
+  imbalanceOf,
+  type SealedBalance,
+  type TrialBalance,
+} from './trial-balance.ts';
+
+const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
+
+/**
+ * Adds the settled sums to each ledger, and a line to `wrong` where they don't balance. `codeOf`
+ * returns the code of a settlement's account, which a seal does not have.
+ */
+export function settledBalance(
+  { settlements, ...balance }: SealedBalance,
+  codeOf: (settlement: Settlement) => number | undefined,
+): TrialBalance {
+  const books = new Map<number, Map<number | undefined, CodeBalance>>();
+  for (const { ledger, codes } of balance.ledgers) {
+    const own = codes.filter(({ code }) => code !== CLEARING);
+    books.set(ledger, new Map(own.map((sums) => [sums.code, { ...sums }])));
+  }
+  const wrong = [...balance.wrong];
+  for (const settlement of settlements) {
+    const { ledger, unit, accountId } = settlement;
+    const sums = books.get(ledger)?.get(codeOf(settlement));
+    if (sums !== undefined) add(sums, settlement);
+    else
+      wrong.push(`ledger ${ledger}: unit ${unit} lacks account ${accountId} of an open crossing`);
+  }
+  const ledgers = balance.ledgers.map((one) => {
+    const settled = [...books.get(one.ledger)!.values()];
+    for (const text of faultsOf(settled)) wrong.push(`ledger ${one.ledger}, settled: ${text}`);
+    return { ...one, settled };
+  });
+  return { ...balance, ledgers, wrong };
+}
+
+function* faultsOf(settled: readonly CodeBalance[]): Generator<string> {
+  const total = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
+  for (const sums of settled) {
+    add(total, sums);
+    if (COLUMNS.some((column) => sums[column] < 0n)) yield `code ${sums.code} has a sum below 0`;
+  }
+  const imbalance = imbalanceOf(total);
+  if (imbalance !== null) yield imbalance;
+}
+
+function add(sums: Sums, more: Readonly<Sums>): void {
+  for (const column of COLUMNS) sums[column] += more[column];
+}

@@ -1,0 +1,55 @@
+import { type Settlement, u128At, u128Words } from '../../../ledger/books/settle-cut.ts';
+import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { READ_ROWS_MAX } from '../limits.ts';
+import { RequestKind } from '../peers/messages.ts';
+import type { SentRequest } from '../peers/router.ts';
+import type { RequestHandle } from './api.ts';
+import type { GatewayContext } from './context.ts';
+
+type Account = Pick<Settlement, 'unit' | 'accountId'>;
+type Done = (codeOf: (account: Account) => number | undefined) => void;
+
+/**
+ * Looks up the codes of accounts in a cut. Codes never change, so those of now will do. Each account
+ * is asked for in the unit that is named, since the other parts of a spread account may be yet to
+ * come. Without accounts `done` is called at once.
+ */
+export class AccountCodes implements RequestHandle {
+  readonly #context: GatewayContext;
+  readonly #done: Done;
+  readonly #codes = new Map<bigint, number>();
+  /** Each unit that has ids left is asked for one batch at a time. */
+  readonly #sent = new Map<number, SentRequest>();
+
+  constructor(context: GatewayContext, accounts: readonly Account[], done: Done) {
+    this.#context = context;
+    this.#done = done;
+    for (const [unit, own] of Map.groupBy(accounts, (account) => account.unit)) {
+      this.#ask(unit, [...new Set(own.map(({ accountId }) => accountId))]);
+    }
+    this.#endIfAnswered();
+  }
+
+  cancel(): void {
+    for (const sent of this.#sent.values()) sent.cancel();
+  }
+
+  #ask(unit: number, left: bigint[]): void {
+    const ids = Uint32Array.from(left.splice(0, READ_ROWS_MAX).flatMap(u128Words));
+    const answered = (_outcome: number, records: Uint32Array) => {
+      for (let at = 0; at < records.length; at += RECORD_WORDS) {
+        const code = records[at + AccountWord.codeAndFlags]! & 0xffff;
+        this.#codes.set(u128At(records, at + AccountWord.id), code);
+      }
+      if (left.length > 0) this.#ask(unit, left);
+      else this.#sent.delete(unit);
+      this.#endIfAnswered();
+    };
+    const { router } = this.#context;
+    this.#sent.set(unit, router.request(unit, RequestKind.lookupAccounts, ids, answered));
+  }
+
+  #endIfAnswered(): void {
+    if (this.#sent.size === 0) this.#done(({ accountId }) => this.#codes.get(accountId));
+  }
+}
