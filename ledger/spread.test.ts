@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { AccountFlag, TransferFlag } from './layout.ts';
+import { spreadId } from './model/fields.ts';
 import { isSpreadId } from './spread.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from './status.ts';
-import { spreadId } from './testing/oracle-spread.ts';
 import { accountOf, idWords, type TransferFields, transferOf } from './testing/records.ts';
 import { accountIn, UNITS, unitOfAccount } from './testing/slots.ts';
 import { Units } from './testing/units.ts';

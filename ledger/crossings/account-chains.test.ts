@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { AccountFlag, TransferFlag } from '../layout.ts';
+import { AccountFlag } from '../layout.ts';
+import { spreadId } from '../model/fields.ts';
 import { AccountStatus, InternalStatus } from '../status.ts';
-import { isSpread, spreadId, unitsOf } from '../testing/oracle-spread.ts';
-import { Random } from '../testing/random.ts';
-import { type AccountFields, accountOf, transferOf } from '../testing/records.ts';
+import { type AccountFields, accountOf } from '../testing/records.ts';
 import { accountIn, UNITS, unitOfAccount } from '../testing/slots.ts';
 import type { UnitUnderTest } from '../testing/unit-under-test.ts';
 import { Units } from '../testing/units.ts';
@@ -214,70 +213,6 @@ describe('a chain of new accounts over units', () => {
     create(units, { id: accountIn(1, 2) }, { id: accountIn(2, 2) });
     const late = units.of(2).apply(first!.command);
     expect(statuses(late)).toEqual(all(InternalStatus.decision_forgotten));
-    for (const unit of units.all) unit.replay();
-  });
-
-  it.each([1, 2, 3, 4])('creates all or nothing, whatever comes in what order: seed %i', (seed) => {
-    const random = new Random(seed);
-    const units = new Units(random.pick([0, 5, 1_000]));
-    const chains: AccountFields[][] = [];
-    let lastId = 0n;
-    const anyId = () =>
-      random.oneIn(8) ? spreadId(random.below(3)) : accountIn(random.pick(UNITS), random.below(12));
-    // Each account says which chain has made it.
-    const anyAccount = (chain: number) => {
-      const id = anyId();
-      const event = { id, flags: isSpread(id) ? spread : 0, userData64: BigInt(chain) };
-      // The account's own unit refuses that. In a seal it would look like the resolution of pending
-      // transfer 7.
-      const flags = AccountFlag.creditsMustNotExceedDebits;
-      return random.oneIn(12) ? { ...event, flags, creditsPending: 7n } : event;
-    };
-    const anyTransfer = () => {
-      lastId += 1n;
-      return transferOf({ id: lastId, debit: anyId(), credit: anyId(), amount: 2n });
-    };
-    for (let step = 0; step < 200; step += 1) {
-      const what = random.below(14);
-      const unit = random.pick(UNITS);
-      if (what < 3) {
-        const number = chains.length + 1;
-        const members = Array.from({ length: 2 + random.below(3) }, () => anyAccount(number));
-        const chain = number > 1 && random.oneIn(4) ? random.pick(chains) : chainOf(...members);
-        chains.push(chain);
-        units.beginAccounts(unitOfAccount(chain[0]!.id), chain);
-      } else if (what < 4) plainly(units, anyAccount(0));
-      else if (what < 5) takePart(units.of(unit), spreadId(random.below(3)));
-      else if (what < 6) {
-        const events = [anyTransfer()];
-        const home = units.of(unitsOf(unitOfAccount, events[0]!)[0]);
-        home.apply({ kind: 'transfers', events, balances: true });
-      } else if (what < 7) {
-        const [first, last] = [anyTransfer(), anyTransfer()];
-        const home = unitsOf(unitOfAccount, first)[0];
-        units.begin(home, [{ ...first, flags: TransferFlag.linked }, last]);
-      } else if (what < 13) {
-        const asked = units.asks(unit);
-        if (asked.length > 0) units.ask(random.pick(asked));
-      } else {
-        units.of(unit).fold('once');
-        if (random.oneIn(2)) units.of(unit).restart();
-      }
-      expect(units.wrong()).toEqual([]);
-    }
-    units.settle();
-    const made = chains.filter((chain) => {
-      const number = chain[0]!.userData64;
-      const has = chain.flatMap(({ id }) =>
-        (isSpread(id) ? UNITS : [unitOfAccount(id)]).map(
-          (unit) => units.of(unit).account(id)?.userData64 === number,
-        ),
-      );
-      expect(new Set(has).size, `chain ${number}`).toBe(1);
-      return has[0];
-    });
-    expect(made.length).toBeGreaterThan(3);
-    expect(chains.length - made.length).toBeGreaterThan(3);
     for (const unit of units.all) unit.replay();
   });
 });

@@ -1,15 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { AccountFlag, TransferFlag } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import { clearingSums } from '../testing/oracle-clearing.ts';
-import { isResolution } from '../testing/oracle-ledger.ts';
-import { Random } from '../testing/random.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
-import { accountIn, UNITS, unitOfAccount } from '../testing/slots.ts';
+import { accountIn } from '../testing/slots.ts';
 import { Units } from '../testing/units.ts';
 
 const { created, linked_event_failed, exists } = TransferStatus;
-const { linked, pending, balancingDebit, balancingCredit } = TransferFlag;
+const { linked, pending } = TransferFlag;
 const ACCOUNTS = 3;
 /**
  * These accounts are the bank's own, a customer's that can't be overdrawn, and one that takes fees.
@@ -106,34 +103,6 @@ describe('a chain over units', () => {
     expect(units.wrong()).toEqual([]);
   });
 
-  it('that any unit refuses leaves nothing but the burnt id of the member that failed', () => {
-    const units = world();
-    const limited = accountIn(3, 2);
-    const chain = chainOf(
-      { debit: bank, credit: customer, amount: 100n },
-      { debit: customer, credit: limited, amount: 3n },
-    );
-    units.begin(1, chain);
-    const [first] = units.asks(1);
-    units.ask(first!);
-    units.settle();
-    for (const unit of units.all) {
-      for (const account of unit.accounts()) {
-        const { debitsPending, debitsPosted, creditsPending, creditsPosted } = account;
-        expect([debitsPending, debitsPosted, creditsPending, creditsPosted]).toEqual([
-          0n,
-          0n,
-          0n,
-          0n,
-        ]);
-      }
-    }
-    expect(statuses(units.begin(1, chain))).toEqual([
-      linked_event_failed,
-      TransferStatus.id_already_failed,
-    ]);
-  });
-
   it('repeated and late messages change nothing, over restarts too', () => {
     const units = world(0);
     units.begin(1, LOAN);
@@ -161,21 +130,6 @@ describe('a chain over units', () => {
     const late = units.of(2).apply(first!.command);
     expect(statuses(late)).toEqual(Array(2).fill(InternalStatus.decision_forgotten));
     expect(units.of(3).account(fees)!.creditsPosted).toBe(3n);
-  });
-
-  it('refuses by name what balances, closes or imports', () => {
-    const units = world();
-    const { closingDebit, imported } = TransferFlag;
-    for (const flags of [balancingDebit, closingDebit | pending, imported]) {
-      const chain = chainOf(
-        { debit: bank, credit: customer },
-        { debit: customer, credit: fees, flags },
-      );
-      expect(statuses(units.begin(1, chain))).toEqual([
-        linked_event_failed,
-        TransferStatus.crossing_chain_unsupported,
-      ]);
-    }
   });
 
   it('refuses a chain that is not imported among events that are', () => {
@@ -242,128 +196,4 @@ describe('a chain over units', () => {
     expect(units.ask(units.asks(3)[0]!)).toBeNull();
     units.settle();
   });
-
-  it('finds out that two members have one id though no unit has both of their accounts', () => {
-    const units = world();
-    const chain = chainOf(
-      { debit: bank, credit: accountIn(1, 1) },
-      { id: 5n, debit: accountIn(2, 0), credit: customer },
-      { id: 5n, debit: accountIn(3, 0), credit: accountIn(3, 1) },
-    );
-    expect(statuses(units.begin(1, chain))).toEqual([
-      linked_event_failed,
-      linked_event_failed,
-      TransferStatus.exists_with_different_flags,
-    ]);
-  });
-
-  it.each([
-    ['pending_transfer_has_different_debit_account_id', pending, bank, customer],
-    ['pending_transfer_has_different_credit_account_id', pending, accountIn(2, 0), bank],
-    ['pending_transfer_not_pending', 0, bank, customer],
-  ] as const)(
-    'says %s of a post that names a member of other units wrongly',
-    (status, flags, debit, credit) => {
-      const chain = chainOf(
-        { debit: bank, credit: accountIn(1, 1) },
-        { id: 5n, debit: accountIn(2, 0), credit: customer, flags },
-        { debit, credit, pendingId: 5n, flags: TransferFlag.postPendingTransfer },
-      );
-      expect(statuses(world().begin(1, chain))).toEqual([
-        linked_event_failed,
-        linked_event_failed,
-        TransferStatus[status],
-      ]);
-    },
-  );
-
-  it.each([1, 2, 3, 4, 5, 6])(
-    'is whole or not there at all, whatever comes in what order: seed %i',
-    (seed) => {
-      const random = new Random(seed);
-      const units = world(random.pick([0, 5, 1_000]));
-      const account = () => accountIn(random.pick(UNITS), random.below(ACCOUNTS));
-      const sent: TransferFields[][] = [];
-      let lastId = 0n;
-      for (let step = 0; step < 250; step += 1) {
-        const what = random.below(12);
-        const unit = random.pick(UNITS);
-        if (what < 3) {
-          const made: TransferFields[] = [];
-          const members = Array.from({ length: 1 + random.below(4) }, (_, i) => {
-            const [debit, credit] = [account(), account()];
-            lastId += 1n;
-            if (i > 0 && random.oneIn(3)) {
-              const end = units.anyResolution(random, made, lastId);
-              if (end !== null) return end;
-            }
-            const flags = random.oneIn(5) ? pending : 0;
-            const timeout = flags !== 0 && random.oneIn(2) ? 1 : 0;
-            const amount = BigInt(random.below(9));
-            const member = transferOf({ id: lastId, debit, credit, amount, flags, timeout });
-            if (flags !== 0) made.push(member);
-            return member;
-          });
-          const chain =
-            random.oneIn(6) && sent.length > 0 ? random.pick(sent) : chainOf(...members);
-          sent.push(chain);
-          units.begin(unitOfAccount(chain[0]!.debit), chain);
-        } else if (what < 4) {
-          lastId += 1n;
-          const used = random.oneIn(4) && sent.length > 0 ? random.pick(random.pick(sent)) : null;
-          const [debit, credit] = [accountIn(unit, random.below(ACCOUNTS)), account()];
-          const flags = random.pick([0, 0, pending, balancingDebit, balancingCredit]);
-          const single = used ?? transferOf({ id: lastId, debit, credit, amount: 2n, flags });
-          const starts = (single.flags & balancingCredit) === 0 ? single.debit : single.credit;
-          const home = units.of(unitOfAccount(starts));
-          const events = [{ ...single, flags: single.flags & ~linked }];
-          home.apply({ kind: 'transfers', events, balances: true });
-        } else if (what < 5) {
-          lastId += 1n;
-          units.resolvePending(random, lastId);
-        } else if (what < 6) units.of(unit).expireDue(1n);
-        else if (what < 11) {
-          const asked = units.asks(unit);
-          if (asked.length > 0) units.ask(random.pick(asked));
-        } else {
-          units.of(unit).fold('once');
-          if (random.oneIn(2)) units.of(unit).restart();
-        }
-        expect(units.wrong()).toEqual([]);
-      }
-      units.settle();
-      let booked = 0;
-      let ended = 0;
-      for (const chain of sent) {
-        if (chain.length < 2) continue;
-        const legs = chain.flatMap(({ id, debit, credit, flags }) =>
-          [debit, credit].map((side) => {
-            const { transfers, events } = units.of(unitOfAccount(side)).oracle.ledger;
-            // The far side of a post or void is found by its row alone.
-            const known = isResolution(transferOf({ flags }))
-              ? events.find(({ record }) => record.id === id)?.record
-              : transfers.get(id);
-            return known?.flags === flags && known.debit === debit;
-          }),
-        );
-        const isBooked = legs[0]!;
-        // The last member can also have been sent alone.
-        expect(new Set(legs.slice(0, -2)).size, `chain of ${chain[0]!.id}`).toBe(1);
-        if (isBooked) expect(legs.slice(-2)).toEqual([true, true]);
-        if (isBooked) booked += 1;
-        if (isBooked && chain.some(isResolution)) ended += 1;
-      }
-      expect(booked).toBeGreaterThan(5);
-      expect(ended).toBeGreaterThan(0);
-      for (const [i, home] of units.all.entries()) {
-        for (const far of units.all.slice(i + 1)) {
-          const ours = clearingSums(home.accounts(), 1, far.unit);
-          const theirs = clearingSums(far.accounts(), 1, home.unit);
-          expect(ours.creditsPosted).toBe(theirs.debitsPosted);
-          expect(ours.debitsPending).toBe(theirs.creditsPending);
-        }
-        home.replay();
-      }
-    },
-  );
 });

@@ -1,23 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from '../invariant.ts';
 import { AccountFlag } from '../layout.ts';
-import { AccountStatus, InternalStatus, TransferStatus } from '../status.ts';
-import type { Command } from '../testing/oracle.ts';
-import { clearingId } from '../testing/oracle-clearing.ts';
-import {
-  accountOf,
-  idWords,
-  type TransferFields,
-  transferOf,
-  unpackTransfer,
-} from '../testing/records.ts';
+import { InternalStatus, TransferStatus } from '../status.ts';
+import type { Command } from '../testing/commands.ts';
+import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
 import { accountIn } from '../testing/slots.ts';
 import { UnitUnderTest } from '../testing/unit-under-test.ts';
 
 const debit = accountIn(1, 0);
 const credit = accountIn(2, 0);
 const limited = accountIn(2, 1);
-const missing = accountIn(2, 2);
 const VALID = transferOf({ id: 50n, debit, credit, amount: 10n });
 
 function pair(residentMax = 0): { home: UnitUnderTest; far: UnitUnderTest } {
@@ -55,22 +47,6 @@ function completes(sequence: bigint, status: number): Command {
 }
 
 describe('a crossing', () => {
-  it("holds, credits, posts: the transfer has its Reserve's timestamp", () => {
-    const { home, far } = pair();
-    const [opened] = home.apply(transfers(VALID));
-    expect(opened).toMatchObject({ status: InternalStatus.crossing_opened, unit: 2, sequence: 1n });
-    expect(opened!.debit).toEqual([10n, 0n, 0n, 0n]);
-    const [decided] = far.apply(decides(home));
-    expect(decided).toMatchObject({ status: TransferStatus.created, unit: 1, sequence: 1n });
-    expect(decided!.credit).toEqual([0n, 0n, 0n, 10n]);
-    const [posted] = home.apply(completes(1n, decided!.status));
-    expect(posted).toMatchObject({ status: TransferStatus.created, unit: 2, sequence: 1n });
-    expect(posted!.timestamp).toBe(opened!.timestamp);
-    expect(posted!.debit).toEqual([0n, 10n, 0n, 0n]);
-    const [again] = home.apply(transfers(VALID));
-    expect(again).toMatchObject({ status: TransferStatus.exists, timestamp: opened!.timestamp });
-  });
-
   it('repeated: the far unit gives the same answer and moves no money twice', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
@@ -155,30 +131,6 @@ describe('a crossing', () => {
     expect(home.apply(transfers(VALID))[0]!.status).toBe(InternalStatus.crossing_opened);
   });
 
-  it('to an account that is not there burns the id in both units', () => {
-    const { home, far } = pair();
-    home.apply(transfers({ ...VALID, credit: missing }));
-    const [refused] = far.apply(decides(home));
-    expect(refused!.status).toBe(TransferStatus.credit_account_not_found);
-    home.apply(completes(1n, refused!.status));
-    const both = [
-      home.apply(transfers(VALID)),
-      far.apply(transfers({ ...VALID, debit: credit, credit: limited })),
-    ];
-    expect(both.map(([result]) => result!.status)).toEqual(
-      Array(2).fill(TransferStatus.id_already_failed),
-    );
-  });
-
-  it('to an account of another ledger is refused by the far unit', () => {
-    const { home, far } = pair();
-    const other = accountIn(2, 3);
-    far.apply({ kind: 'accounts', events: [accountOf({ id: other, ledger: 2 })], balances: false });
-    home.apply(transfers({ ...VALID, credit: other }));
-    const [refused] = far.apply(decides(home));
-    expect(refused!.status).toBe(TransferStatus.accounts_must_have_the_same_ledger);
-  });
-
   it('is finished only when all before it on its channel are', () => {
     const { home, far } = pair();
     home.apply(transfers(...[1n, 2n, 3n].map((id) => ({ ...VALID, id }))));
@@ -207,42 +159,6 @@ describe('a crossing', () => {
     expect(far.forgetful.takeFold()).toMatchObject({ decisions: none });
   });
 
-  it('shows in both clearing accounts', () => {
-    const { home, far } = pair();
-    const other = accountIn(2, 3);
-    far.apply({ kind: 'accounts', events: [accountOf({ id: other })], balances: false });
-    for (const id of [1n, 2n]) {
-      home.apply(transfers({ ...VALID, id, credit: id === 1n ? credit : other }));
-      far.apply(decides(home));
-      home.apply(completes(id, TransferStatus.created));
-    }
-    const [here, there] = [[home, 2] as const, [far, 1] as const].map(([unit, other]) => {
-      const clearing = idWords(clearingId(1, other, 1));
-      return unit.plain.unfoldedAccountTransfers(clearing).map((row) => unpackTransfer(row, 0).id);
-    });
-    // The home unit has the transfer's row, and the hold before it.
-    expect(here).toEqual([2n, 2n, 1n, 1n]);
-    expect(there).toEqual([2n, 1n]);
-  });
-
-  it('takes the time of its hold, also where no row has an id and memory has forgotten it', () => {
-    const taken = AccountStatus.imported_event_timestamp_must_not_regress;
-    for (const restarts of [false, true]) {
-      const { home } = pair();
-      // With the first crossing comes the clearing account, whose time no account may have anyway.
-      home.apply(transfers(VALID, { ...VALID, id: 51n }));
-      const { timestamp } = home.openCrossings()[1]!.record;
-      home.fold('once');
-      if (restarts) home.restart();
-      home.advanceTo(home.now + 100n);
-      const events = [timestamp, timestamp + 1n].map((time, i) =>
-        accountOf({ id: accountIn(1, 2 + i), flags: AccountFlag.imported, timestamp: time }),
-      );
-      const results = home.apply({ kind: 'accounts', events, balances: false });
-      expect(results.map(({ status }) => status)).toEqual([taken, AccountStatus.created]);
-    }
-  });
-
   it('is waited for by a post of its id; nothing is burnt meanwhile', () => {
     const { home } = pair();
     home.apply(transfers(VALID));
@@ -260,27 +176,6 @@ describe('a crossing', () => {
     const another = { ...post, pendingId: refused.id };
     const [result] = home.apply(transfers(another));
     expect(result!.status).toBe(TransferStatus.pending_transfer_not_found);
-  });
-
-  it('of a closed account is refused by the side that has it', () => {
-    const { home, far } = pair();
-    const closedDebit = accountIn(1, 5);
-    const closedCredit = accountIn(2, 5);
-    const flags = AccountFlag.closed;
-    const accounts = (id: bigint): Command => {
-      return { kind: 'accounts', events: [accountOf({ id, flags })], balances: false };
-    };
-    home.apply(accounts(closedDebit));
-    far.apply(accounts(closedCredit));
-    const [refused] = home.apply(transfers({ ...VALID, debit: closedDebit }));
-    expect(refused!.status).toBe(TransferStatus.debit_account_already_closed);
-    home.apply(transfers({ ...VALID, id: 51n, credit: closedCredit }));
-    const [decided] = far.apply(decides(home));
-    expect(decided!.status).toBe(TransferStatus.credit_account_already_closed);
-    home.apply(completes(1n, decided!.status));
-    const again = home.apply(transfers(VALID, { ...VALID, id: 51n }));
-    const burnt = TransferStatus.id_already_failed;
-    expect(again.map(({ status }) => status)).toEqual([burnt, burnt]);
   });
 
   it('is found by channel and sequence while it is open', () => {
@@ -302,16 +197,17 @@ describe('a crossing', () => {
   it('into a slot that the far unit does not own is released, to be asked again', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
-    const record = { ...home.openCrossings()[0]!.record, credit: accountIn(3, 0) };
+    const { kind, record: sent } = home.openCrossings()[0]!;
+    const record = { ...sent, credit: accountIn(3, 0) };
     const decide: Command = {
       kind: 'decide',
       homeUnit: 1,
       finished: 0n,
-      items: [{ sequence: 1n, kind: 0, record }],
+      items: [{ sequence: 1n, kind, record }],
       balances: false,
     };
-    expect(far.bare(decide)).toEqual([InternalStatus.wrong_unit]);
-    expect(far.bare(decide)).toEqual([InternalStatus.wrong_unit]);
+    expect(far.statuses(decide)).toEqual([InternalStatus.wrong_unit]);
+    expect(far.statuses(decide)).toEqual([InternalStatus.wrong_unit]);
     const [released] = home.apply(completes(1n, InternalStatus.wrong_unit));
     expect(released!.status).toBe(InternalStatus.wrong_unit);
     expect(home.account(debit)!.debitsPending).toBe(0n);

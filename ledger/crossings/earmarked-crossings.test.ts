@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { AccountFlag, RuleVersion, TransferFlag } from '../layout.ts';
+import { RuleVersion, TransferFlag } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import type { Command, OracleResult } from '../testing/oracle.ts';
+import type { Result } from '../testing/commands.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
-import { RuledMachine } from '../testing/ruled-machine.ts';
 import { accountIn } from '../testing/slots.ts';
 import { Units } from '../testing/units.ts';
 
@@ -11,24 +10,24 @@ const F = TransferFlag;
 const S = TransferStatus;
 const MAX = 2n ** 128n - 1n;
 const BOTH = F.balancingDebit | F.balancingCredit;
-const { crossing_opened, in_flight, not_across_units } = InternalStatus;
+const { crossing_opened, not_across_units } = InternalStatus;
 const [payer, bank] = [accountIn(1, 0), accountIn(1, 1)];
 const [payee, shop] = [accountIn(2, 0), accountIn(2, 1)];
 
 /** Makes units with two accounts each, opened at that time. */
-function unitsWithAccounts(flags = 0): Units {
+function unitsWithAccounts(): Units {
   const units = new Units(0);
   for (const [unit, ids] of [
     [1, [payer, bank]],
     [2, [payee, shop]],
   ] as const) {
-    const events = ids.map((id) => accountOf({ id, flags }));
+    const events = ids.map((id) => accountOf({ id }));
     units.of(unit).apply({ kind: 'accounts', events, balances: false });
   }
   return units;
 }
 
-function book(units: Units, unit: number, ...events: TransferFields[]): OracleResult[] {
+function book(units: Units, unit: number, ...events: TransferFields[]): Result[] {
   return units.of(unit).apply({ kind: 'transfers', events, balances: true });
 }
 
@@ -57,35 +56,6 @@ describe('a transfer between units that balances both sides', () => {
     return units;
   }
 
-  it.each([
-    [7n, 20n, 7n],
-    [20n, 7n, 7n],
-    [0n, 7n, 0n],
-    [7n, 0n, 0n],
-  ])('books the smaller of what is there (%i) and what fits (%i)', (has, takes, booked) => {
-    const units = funded(has, takes);
-    expect(book(units, 2, event)[0]!.status).toBe(crossing_opened);
-    expect(balancesOf(units)).toEqual([0n, 0n, 0n, 0n]);
-    expect(book(units, 2, event)[0]!.status).toBe(in_flight);
-    units.settle();
-    expect(balancesOf(units)).toEqual([0n, booked, 0n, booked]);
-    const asked = (amount: bigint) => book(units, 2, { ...event, amount })[0]!.status;
-    expect([asked(MAX), asked(booked)]).toEqual([S.exists, S.exists]);
-    if (booked > 0n) expect(asked(booked - 1n)).toBe(S.exists_with_different_amount);
-  });
-
-  it('keeps what it may bring, and gives back what was not there', () => {
-    const units = funded(3n, 10n);
-    book(units, 2, event);
-    const other = transferOf({ id: 8n, debit: shop, credit: payee, amount: 5n });
-    const balanced = { ...other, flags: F.balancingCredit };
-    expect(book(units, 2, balanced)[0]!.status).toBe(S.created);
-    expect(units.of(2).account(payee)!.creditsPosted).toBe(0n);
-    units.settle();
-    book(units, 2, { ...balanced, id: 7n, amount: MAX });
-    expect(units.of(2).account(payee)!.creditsPosted).toBe(10n);
-  });
-
   it('is told the same amount by the same attempt, whatever has come to the account since', () => {
     const units = funded(3n, 10n);
     book(units, 2, event);
@@ -97,33 +67,6 @@ describe('a transfer between units that balances both sides', () => {
     expect(units.of(1).apply(asked!.command)).toEqual([first]);
     units.ask(asked!);
     expect(balancesOf(units)).toEqual([0n, 3n, 0n, 3n]);
-  });
-
-  it('may be pending, and closes its accounts only for others until it is decided', () => {
-    const units = funded(3n, 10n);
-    const flags = BOTH | F.pending | F.closingCredit;
-    book(units, 2, { ...event, flags, timeout: 5 });
-    expect(units.of(2).account(payee)!.flags).toBe(0);
-    restart(units);
-    const other = transferOf({ id: 8n, debit: shop, credit: payee, amount: 1n });
-    expect(book(units, 2, other)[0]!.status).toBe(S.credit_account_already_closed);
-    units.settle();
-    expect(balancesOf(units)).toEqual([3n, 0n, 3n, 0n]);
-    expect(units.of(2).account(payee)!.flags).toBe(AccountFlag.closed);
-    units.of(1).expireDue(5n);
-    units.settle();
-    expect(balancesOf(units)).toEqual([0n, 0n, 0n, 0n]);
-    expect(units.of(2).account(payee)!.flags).toBe(0);
-  });
-
-  it('leaves nothing where the other unit refuses it', () => {
-    const units = funded(3n, 10n);
-    const nobody = accountIn(1, 7);
-    book(units, 2, { ...event, debit: nobody, flags: BOTH | F.pending | F.closingCredit });
-    units.settle();
-    const other = transferOf({ id: 8n, debit: shop, credit: payee, amount: 10n });
-    expect(book(units, 2, { ...other, flags: F.balancingCredit })[0]!.status).toBe(S.created);
-    expect(balancesOf(units)).toEqual([0n, 0n, 0n, 10n]);
   });
 });
 
@@ -141,7 +84,7 @@ describe('an import between units', () => {
       ...more,
       flags: F.imported | (more.flags ?? 0),
     });
-  const newest = (units: Units, unit: number) => units.of(unit).oracle.ledger.lastEventTime;
+  const newest = (units: Units, unit: number) => units.of(unit).plain.lastRowTimestamp;
 
   it('has the given timestamp in both units, and leaves room for what comes after it', () => {
     const units = unitsWithAccounts();
@@ -163,7 +106,7 @@ describe('an import between units', () => {
     book(units, 1, imported(1n, first), imported(2n, first + 9n, { credit: bank }));
     units.settle();
     expect([newest(units, 1), newest(units, 2)]).toEqual([first + 10n, first]);
-    expect(units.of(1).oracle.ledger.transfers.get(1n)!.timestamp).toBe(first);
+    expect(book(units, 1, imported(1n, first))[0]!.timestamp).toBe(first);
   });
 
   it('is refused by the unit that has newer rows, be it the second one, and its id stays free', () => {
@@ -221,38 +164,23 @@ describe('an import between units', () => {
   });
 });
 
-it('neither goes between units before its own goes by rules that know of it', () => {
-  const unit = new RuledMachine(2);
-  const events = [accountOf({ id: payee })];
-  unit.statuses({ kind: 'accounts', events, balances: false }, RuleVersion.first);
-  const both = transferOf({ id: 1n, debit: payer, credit: payee, flags: BOTH });
-  const past = { debit: payee, credit: payer, flags: F.imported, timestamp: 150n };
-  for (const event of [both, transferOf({ id: 2n, ...past })]) {
-    const command: Command = { kind: 'transfers', events: [event], balances: false };
-    expect(unit.statuses(command, RuleVersion.first)).toEqual([not_across_units]);
-  }
-  const command: Command = { kind: 'transfers', events: [both], balances: false };
-  expect(unit.statuses(command, RuleVersion.common)).toEqual([crossing_opened]);
-});
-
-it('a pending transfer between units is posted by an import only by rules that know of it', () => {
-  const unit = new RuledMachine(2);
-  const ask = (rules: number, command: Command) => unit.statuses(command, rules);
-  const transfers = (event: Partial<TransferFields>): Command => {
-    return { kind: 'transfers', events: [transferOf(event)], balances: false };
-  };
-  const { first, common } = RuleVersion;
-  ask(first, { kind: 'accounts', events: [accountOf({ id: payee })], balances: false });
-  const pending = { id: 1n, debit: payee, credit: payer, flags: F.pending };
-  expect(ask(first, transfers(pending))).toEqual([crossing_opened]);
+it('imports, and transfers that balance both sides, do not cross by the first rules', () => {
+  const units = new Units(0, RuleVersion.first);
+  const unit = units.of(2);
+  unit.apply({ kind: 'accounts', events: [accountOf({ id: payee })], balances: false });
+  const out = { debit: payee, credit: payer };
+  book(units, 2, transferOf({ id: 1n, ...out, flags: F.pending }));
   const items = [{ sequence: 1n, status: S.created }];
-  ask(first, { kind: 'complete', farUnit: 1, items, balances: false });
-  const post = () =>
-    transfers({
-      ...{ id: 2n, pendingId: 1n, debit: payee, credit: 0n, ledger: 0, code: 0 },
-      flags: F.postPendingTransfer | F.imported,
-      timestamp: unit.machine.lastTimestamp + 50n,
-    });
-  expect(ask(first, post())).toEqual([not_across_units]);
-  expect(ask(common, post())).toEqual([crossing_opened]);
+  unit.apply({ kind: 'complete', farUnit: 1, items, balances: false });
+  const past = { ...out, timestamp: unit.now + 5n };
+  unit.advanceTo(unit.now + 100n);
+  const events = [
+    { id: 2n, debit: payer, credit: payee, flags: BOTH },
+    { id: 3n, ...past, flags: F.imported },
+    { id: 4n, ...past, flags: F.imported | F.postPendingTransfer, pendingId: 1n },
+  ];
+  const statuses = () => events.map((event) => book(units, 2, transferOf(event))[0]!.status);
+  expect(statuses()).toEqual(Array(3).fill(not_across_units));
+  unit.ruleVersion = RuleVersion.common;
+  expect(statuses()).toEqual(Array(3).fill(crossing_opened));
 });

@@ -14,11 +14,9 @@ import {
 } from '../layout.ts';
 import { Machine } from '../machine/machine.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import type { Command } from '../testing/oracle.ts';
-import { packCommand } from '../testing/pack-command.ts';
+import { type Command, packCommand, unpackResults } from '../testing/commands.ts';
 import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn, dealtSlots } from '../testing/slots.ts';
-import { unpackResults } from '../testing/unpack-results.ts';
 
 const OPEN_MAX = 1 << 18;
 const UNFINISHED_MAX = 1 << 24;

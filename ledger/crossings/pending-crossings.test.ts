@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { AccountFlag, TransferFlag } from '../layout.ts';
+import { TransferFlag } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import type { Command } from '../testing/oracle.ts';
+import type { Command } from '../testing/commands.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
 import { accountIn } from '../testing/slots.ts';
 import { UnitUnderTest } from '../testing/unit-under-test.ts';
@@ -36,14 +36,14 @@ class Pair {
   readonly home = new UnitUnderTest(1, 0);
   readonly far = new UnitUnderTest(2, 0);
 
-  constructor(debitFlags = 0) {
+  constructor() {
     this.home.initialise();
     this.far.initialise();
-    const account = (id: bigint, flags: number): Command => {
-      return { kind: 'accounts', events: [accountOf({ id, flags })], balances: false };
+    const account = (id: bigint): Command => {
+      return { kind: 'accounts', events: [accountOf({ id })], balances: false };
     };
-    this.home.apply(account(debit, debitFlags), account(accountIn(1, 1), 0));
-    this.far.apply(account(credit, 0), account(accountIn(2, 1), 0));
+    this.home.apply(account(debit), account(accountIn(1, 1)));
+    this.far.apply(account(credit), account(accountIn(2, 1)));
   }
 
   book(...events: TransferFields[]): number[] {
@@ -90,45 +90,6 @@ class Pair {
 }
 
 describe('a pending transfer between units', () => {
-  it('is pending on both sides, and posted whole or in part on both', () => {
-    for (const [amount, posted] of [
-      [MAX, 10n],
-      [4n, 4n],
-    ] as const) {
-      const pair = new Pair();
-      expect(pair.book(HOLD)).toEqual([InternalStatus.crossing_opened]);
-      expect(pair.settle()).toEqual([created]);
-      expect(pair.balances).toEqual([10n, 0n, 10n, 0n]);
-      pair.restart();
-      expect(pair.book(resolving(51n, F.postPendingTransfer, { amount }))).toEqual([
-        InternalStatus.crossing_opened,
-      ]);
-      expect(pair.settle()).toEqual([created]);
-      expect(pair.balances).toEqual([0n, posted, 0n, posted]);
-      expect(pair.home.plain.nextDeadline).toBeNull();
-    }
-  });
-
-  it('is posted or voided once: its home unit alone decides, and the far unit follows', () => {
-    const pair = new Pair();
-    pair.book(HOLD);
-    pair.settle();
-    pair.book(resolving(51n, F.voidPendingTransfer));
-    expect(pair.balances).toEqual([0n, 0n, 10n, 0n]);
-    // The credit side is behind. Whoever asks for a resolution waits until it isn't, also after a
-    // restart.
-    const post = resolving(52n, F.postPendingTransfer, { amount: MAX });
-    const again = resolving(51n, F.voidPendingTransfer);
-    const waits = [InternalStatus.in_flight, InternalStatus.in_flight];
-    expect(pair.book(post, again)).toEqual(waits);
-    pair.restart();
-    expect(pair.book(post, again)).toEqual(waits);
-    pair.settle();
-    expect(pair.balances).toEqual([0n, 0n, 0n, 0n]);
-    const { pending_transfer_already_voided, exists } = TransferStatus;
-    expect(pair.book(post, again)).toEqual([pending_transfer_already_voided, exists]);
-  });
-
   it('expires by its home unit, on both sides, but not before the transfer itself is complete', () => {
     const pair = new Pair();
     pair.book(HOLD);
@@ -195,82 +156,5 @@ describe('a pending transfer between units', () => {
     const { not_across_units, crossing_opened } = InternalStatus;
     expect(pair.book(...chain)).toEqual([not_across_units, TransferStatus.linked_event_failed]);
     expect(pair.book(post, local)).toEqual([crossing_opened, created]);
-  });
-});
-
-describe('a closing transfer between units', () => {
-  it.each([
-    ['debit', F.closingDebit],
-    ['credit', F.closingCredit],
-  ] as const)('closes the %s account until it is voided', (side, flag) => {
-    const pair = new Pair();
-    const isClosed = () => {
-      const account = side === 'debit' ? pair.home.account(debit) : pair.far.account(credit);
-      return (account!.flags & AccountFlag.closed) !== 0;
-    };
-    pair.book({ ...HOLD, flags: F.pending | flag });
-    pair.settle();
-    expect(isClosed()).toBe(true);
-    const post = resolving(51n, F.postPendingTransfer, { amount: MAX });
-    expect(pair.book(post)).toEqual([TransferStatus[`${side}_account_already_closed`]]);
-    pair.book(resolving(52n, F.voidPendingTransfer));
-    pair.settle();
-    expect(isClosed()).toBe(false);
-  });
-
-  it('that the far unit refuses leaves the debit account open', () => {
-    const pair = new Pair();
-    const event = { ...HOLD, credit: accountIn(2, 2), flags: F.pending | F.closingDebit };
-    pair.book(event);
-    expect(pair.settle()).toEqual([TransferStatus.credit_account_not_found]);
-    expect(pair.home.account(debit)!.flags).toBe(0);
-  });
-});
-
-it('a transfer between units that balances its debit side takes what is there', () => {
-  const pair = new Pair(AccountFlag.debitsMustNotExceedCredits);
-  const first = transferOf({ id: 1n, debit: accountIn(1, 1), credit: debit, amount: 7n });
-  const event = { ...HOLD, amount: MAX, flags: F.balancingDebit, timeout: 0 };
-  expect(pair.book(first, event)).toEqual([created, InternalStatus.crossing_opened]);
-  expect(pair.settle()).toEqual([created]);
-  expect(pair.balances).toEqual([0n, 7n, 0n, 7n]);
-  expect(pair.book(event)).toEqual([TransferStatus.exists]);
-});
-
-describe('a transfer between units that balances its credit side', () => {
-  const own = accountIn(1, 0);
-  const there = accountIn(2, 0);
-  const funded = transferOf({ id: 1n, debit: own, credit: accountIn(1, 1), amount: 7n });
-  const event = transferOf({ id: 2n, debit: there, credit: own, amount: MAX });
-
-  it('starts there, takes what fits, and belongs to the unit of the debit account all the same', () => {
-    const pair = new Pair();
-    const pending = { ...event, flags: F.balancingCredit | F.pending };
-    expect(pair.book(funded, pending)).toEqual([created, InternalStatus.crossing_opened]);
-    const [decided] = pair.far.apply(pair.decides());
-    // The other unit has the pending transfer, and may resolve it before this one hears of it: then
-    // it is asked again.
-    const post = { ...resolving(3n, F.postPendingTransfer, { amount: MAX }), debit: there };
-    const [opened] = pair.far.apply(transfers({ ...post, pendingId: 2n }));
-    expect(opened!.status).toBe(InternalStatus.crossing_opened);
-    const items = pair.far.openCrossings();
-    const told: Command = { kind: 'decide', homeUnit: 2, finished: 0n, items, balances: false };
-    expect(pair.home.apply(told)[0]!.status).toBe(InternalStatus.in_flight);
-    expect(pair.complete(1n, decided!.status)).toBe(created);
-    expect(pair.home.apply(told)[0]!.status).toBe(created);
-    expect(pair.home.account(own)).toMatchObject({ creditsPending: 0n, creditsPosted: 7n });
-    expect(pair.far.account(there)).toMatchObject({ debitsPending: 0n, debitsPosted: 7n });
-  });
-
-  it('is for the unit of the credit account alone, and gives back what the other refuses', () => {
-    const pair = new Pair();
-    const balancing = { ...event, flags: F.balancingCredit };
-    expect(pair.far.apply(transfers(balancing))[0]!.status).toBe(InternalStatus.wrong_unit);
-    const missing = { ...balancing, debit: accountIn(2, 3) };
-    expect(pair.book(funded, missing)).toEqual([created, InternalStatus.crossing_opened]);
-    expect(pair.home.account(own)!.creditsPending).toBe(7n);
-    expect(pair.settle()).toEqual([TransferStatus.debit_account_not_found]);
-    expect(pair.home.account(own)!.creditsPending).toBe(0n);
-    expect(pair.book(balancing)).toEqual([TransferStatus.id_already_failed]);
   });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AccountStatus, TransferStatus } from '../status.ts';
+import { ComparedUnit } from '../testing/compared-unit.ts';
 import {
   type AccountFields,
   accountOf,
@@ -7,7 +8,6 @@ import {
   type TransferFields,
   transferOf,
 } from '../testing/records.ts';
-import { UnitUnderTest } from '../testing/unit-under-test.ts';
 import { IdIndex } from './index.ts';
 
 /**
@@ -41,7 +41,7 @@ const { created, exists } = TransferStatus;
  * Asks for every event in a request of its own, so that all of them are folded and forgotten in
  * between.
  */
-function statuses(unit: UnitUnderTest, events: readonly TransferFields[]): number[] {
+function statuses(unit: ComparedUnit, events: readonly TransferFields[]): number[] {
   return events.map((event) => {
     const [result] = unit.apply({ kind: 'transfers', events: [event], balances: false });
     unit.fold('once');
@@ -55,8 +55,7 @@ describe('ids whose hashes are the same', () => {
   });
 
   it.each([0, 1_000])('are told apart, with %i transfers kept in memory', (residentMax) => {
-    const unit = new UnitUnderTest(1, residentMax, { units: 1 });
-    unit.initialise();
+    const unit = new ComparedUnit(residentMax);
     const first = pairs.map(([id]) => accountOf({ id }));
     unit.apply({ kind: 'accounts', events: first, balances: false });
     const [debit, credit] = [pairs[0]![0], pairs[1]![0]];
@@ -102,8 +101,7 @@ describe('ids whose hashes are the same', () => {
   });
 
   it('leave memory one by one when their chain is undone', () => {
-    const unit = new UnitUnderTest(1, 1_000, { units: 1 });
-    unit.initialise();
+    const unit = new ComparedUnit(1_000);
     const accounts = [1n, 2n].map((id) => accountOf({ id }));
     unit.apply({ kind: 'accounts', events: accounts, balances: false });
     const chain = pairs.map(([id]) => transferOf({ id, debit: 1n, credit: 2n, flags: 1 }));
@@ -119,8 +117,7 @@ describe('ids whose hashes are the same', () => {
   });
 
   it('leave memory one by one when a chain of accounts is undone', () => {
-    const unit = new UnitUnderTest(1, 1_000, { units: 1 });
-    unit.initialise();
+    const unit = new ComparedUnit(1_000);
     const apply = (events: readonly AccountFields[]) =>
       unit.apply({ kind: 'accounts', events, balances: false }).map(({ status }) => status);
     const kept = pairs.map(([id]) => accountOf({ id }));

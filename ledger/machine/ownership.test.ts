@@ -48,7 +48,7 @@ describe('an event', () => {
     const unit = new UnitUnderTest(1, 100);
     expect(unit.plain.initialised).toBe(false);
     const events = [accountOf({ id: accountIn(1, 0) })];
-    const statuses = unit.bare({ kind: 'accounts', events, balances: false });
+    const statuses = unit.statuses({ kind: 'accounts', events, balances: false });
     expect(statuses).toEqual([InternalStatus.wrong_unit]);
   });
 

@@ -2,8 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { AccountStatus, TransferStatus } from '../status.ts';
 import { parseTable } from '../testing/table.ts';
-import { OracleSubject, runCase, type Subject } from '../testing/table-run.ts';
-import { UnitUnderTest } from '../testing/unit-under-test.ts';
+import { runCase } from '../testing/table-run.ts';
 
 const FOLDER = new URL('../testdata/', import.meta.url);
 const tables = readdirSync(FOLDER)
@@ -11,18 +10,10 @@ const tables = readdirSync(FOLDER)
   .sort()
   .map((name) => ({ name, cases: parseTable(readFileSync(new URL(name, FOLDER), 'utf8')) }));
 
-/** The machine runs beside the oracle, and forgets all that its books have. */
-function machine(): Subject {
-  const unit = new UnitUnderTest(1, 0, { units: 1 });
-  unit.initialise();
-  return unit;
-}
-
 for (const { name, cases } of tables) {
   describe(name, () => {
     it.each(cases.map((one) => [one.name, one] as const))('%s', (_name, one) => {
-      runCase(one, new OracleSubject());
-      runCase(one, machine());
+      runCase(one);
     });
   });
 }

@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest';
 import { AUDIT_RECORD_WORDS, RECORD_KIND, SealBodyWord } from '../audit-layout.ts';
 import { CrossingKind, DecisionRowWord, KEYS_WORDS, RuleVersion, TransferFlag } from '../layout.ts';
+import { AccountBit, spreadId } from '../model/fields.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
-import type { Command } from '../testing/oracle.ts';
-import { AccountBit } from '../testing/oracle-flags.ts';
-import { spreadId } from '../testing/oracle-spread.ts';
+import type { Command } from '../testing/commands.ts';
 import {
   accountOf,
   getWords,

@@ -1,4 +1,4 @@
-import type { Command } from './oracle.ts';
+import type { Command } from './commands.ts';
 import { accountOf, transferOf } from './records.ts';
 import { shown } from './same.ts';
 

@@ -7,7 +7,6 @@ import {
   HISTORY_ROW_WORDS,
   HistoryRowWord,
   Leg,
-  LegFlag,
   PENDING_ROW_WORDS,
   PendingRowWord,
   PendingState,
@@ -16,22 +15,10 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../layout.ts';
-import { CLOSED_IDS_FROM, type OracleLedger } from './oracle-ledger.ts';
-import type { Balances, OracleEvent } from './oracle-types.ts';
+import type { ModelLedger } from '../model/ledger.ts';
+import type { Booking } from '../model/state.ts';
+import { balancesOf } from './commands.ts';
 import { packTransfers, putWords } from './records.ts';
-import { RowsReplay } from './rows-replay.ts';
-import { same } from './same.ts';
-
-const LEGS = {
-  transfer: Leg.both,
-  home: Leg.home,
-  far: Leg.far,
-  hold: Leg.hold,
-  release: Leg.release,
-  expiry: Leg.expiry,
-  homeExpiry: Leg.homeExpiry,
-  farExpiry: Leg.farExpiry,
-} as const;
 
 /** The books must be given this for a run of events, in packed form. */
 export interface ExpectedRows {
@@ -43,22 +30,18 @@ export interface ExpectedRows {
   readonly history: readonly Uint32Array[];
 }
 
-/**
- * The check follows the oracle's events and says for each what rows a machine must make of it. Then
- * it plays the rows back, to see that the balances after each event can be told from them alone.
- */
+/** Follows the model's bookings, and says for each what rows a machine must make of it. */
 export class FeedCheck {
-  readonly #ledger: OracleLedger;
+  readonly #ledger: ModelLedger;
   /** Each account's newest row has this row timestamp. */
   readonly #latest = new Map<bigint, bigint>();
   readonly #handles = new Map<bigint, number>();
-  readonly #replay = new RowsReplay();
   #next = 0;
   #burnt = 0;
   /** Each account has so many rows by then. */
   readonly #counts = new Map<bigint, number>();
 
-  constructor(ledger: OracleLedger) {
+  constructor(ledger: ModelLedger) {
     this.#ledger = ledger;
   }
 
@@ -69,8 +52,8 @@ export class FeedCheck {
 
   /** Returns what is expected of the events since the last call. */
   takeExpected(): ExpectedRows {
-    const events = this.#ledger.events.slice(this.#next);
-    this.#next = this.#ledger.events.length;
+    const events = this.#ledger.bookings.slice(this.#next);
+    this.#next = this.#ledger.bookings.length;
     const resolving = events.filter(({ pending }) => pending !== null);
     const unlike = events.filter(({ requested, record }) => requested !== record.amount);
     return {
@@ -82,25 +65,13 @@ export class FeedCheck {
     };
   }
 
-  /** Compares the rows' own balances with the oracle's. `rows` are of the last events, in order. */
-  checkBalances(rows: Uint32Array): void {
-    const count = rows.length / TRANSFER_ROW_WORDS;
-    const events = count === 0 ? [] : this.#ledger.events.slice(this.#next - count, this.#next);
-    events.forEach(({ debit, credit, debitAfter, creditAfter }, i) => {
-      const row = rows.subarray(i * TRANSFER_ROW_WORDS, (i + 1) * TRANSFER_ROW_WORDS);
-      const after = this.#replay.apply(row, debit, credit);
-      same(after, [debitAfter, creditAfter], 'balances told from rows');
-    });
-  }
-
-  #row(event: OracleEvent): Uint32Array {
+  #row(event: Booking): Uint32Array {
     const row = new Uint32Array(TRANSFER_ROW_WORDS);
     row.set(packTransfers([event.record]));
-    const chained = event.isChained === true ? LegFlag.chained : 0;
-    row[TransferRowWord.leg] = clearingBits(event) | chained | LEGS[event.kind];
+    row[TransferRowWord.leg] = event.kind === 'expiry' ? Leg.expiry : Leg.both;
     putWords(row, TransferRowWord.rowTimestamp, 2, event.timestamp);
-    putWords(row, TransferRowWord.previousDebit, 2, this.#link(event.debit, event.timestamp));
-    putWords(row, TransferRowWord.previousCredit, 2, this.#link(event.credit, event.timestamp));
+    putWords(row, TransferRowWord.previousDebit, 2, this.#link(event.debit.id, event.timestamp));
+    putWords(row, TransferRowWord.previousCredit, 2, this.#link(event.credit.id, event.timestamp));
     return row;
   }
 
@@ -121,31 +92,27 @@ export class FeedCheck {
     return words;
   }
 
-  #pendingRow({ pending, timestamp }: OracleEvent): Uint32Array {
+  #pendingRow({ pending, timestamp }: Booking): Uint32Array {
     const { id, state } = pending!;
-    const { rowTimestamp, deadline } = this.#ledger.pendings.get(id)!;
+    const { record, deadline } = this.#ledger.pendings.get(id)!;
     const row = new Uint32Array(PENDING_ROW_WORDS);
-    putWords(row, PendingRowWord.timestamp, 2, rowTimestamp);
+    putWords(row, PendingRowWord.timestamp, 2, record.timestamp);
     row[PendingRowWord.state] = PendingState[state];
     putWords(row, PendingRowWord.deadline, 2, deadline ?? 0n);
     putWords(row, PendingRowWord.resolved, 2, state === 'pending' ? 0n : timestamp);
     return row;
   }
 
-  #historyRows(event: OracleEvent): Uint32Array[] {
-    const sides: [bigint, Balances][] = [
-      [event.debit, event.debitAfter],
-      [event.credit, event.creditAfter],
-    ];
-    return sides.flatMap(([account, balances]) => {
+  #historyRows(event: Booking): Uint32Array[] {
+    return [event.debit, event.credit].flatMap((after) => {
+      const { id: account, flags } = after;
       const count = (this.#counts.get(account) ?? 0) + 1;
       this.#counts.set(account, count);
-      const { flags } = this.#ledger.accounts.get(account)!;
       if (count % HISTORY_EVERY !== 0 && (flags & AccountFlag.history) === 0) return [];
       const row = new Uint32Array(HISTORY_ROW_WORDS);
       row[HistoryRowWord.handle] = this.#handleOf(account);
       putWords(row, HistoryRowWord.rowTimestamp, 2, event.timestamp);
-      balances.forEach((column, i) => {
+      balancesOf(after).forEach((column, i) => {
         putWords(row, HistoryRowWord.balances + (i * BALANCES_WORDS) / 4, 4, column);
       });
       return [row];
@@ -162,15 +129,7 @@ export class FeedCheck {
   }
 }
 
-/** Returns the bits of the other unit, and of the clearing account's number, from 0. */
-function clearingBits({ kind, debit, credit }: OracleEvent): number {
-  if (kind === 'transfer' || kind === 'expiry') return 0;
-  const clearing = debit >= CLOSED_IDS_FROM ? debit : credit;
-  const [otherUnit, number] = [(clearing >> 16n) & 0xffffn, (clearing & 0xffffn) - 1n];
-  return Number((otherUnit << 16n) | (number << 9n));
-}
-
-function requestedRow({ timestamp, requested }: OracleEvent): Uint32Array {
+function requestedRow({ timestamp, requested }: Booking): Uint32Array {
   const row = new Uint32Array(REQUESTED_ROW_WORDS);
   putWords(row, RequestedRowWord.timestamp, 2, timestamp);
   putWords(row, RequestedRowWord.amount, 4, requested);
@@ -178,9 +137,9 @@ function requestedRow({ timestamp, requested }: OracleEvent): Uint32Array {
 }
 
 function joined(
-  events: readonly OracleEvent[],
+  events: readonly Booking[],
   rowWords: number,
-  rowOf: (event: OracleEvent) => Uint32Array,
+  rowOf: (event: Booking) => Uint32Array,
 ): Uint32Array {
   const words = new Uint32Array(events.length * rowWords);
   events.forEach((event, i) => {

@@ -1,5 +1,4 @@
-import { AccountBit, has, TIMESTAMP_MAX, U128_MAX } from './oracle-flags.ts';
-import { spreadId } from './oracle-spread.ts';
+import { AccountBit, has, spreadId, TIMESTAMP_MAX, U128_MAX } from '../model/fields.ts';
 import type { Pool } from './pool.ts';
 import { type AccountFields, accountOf } from './records.ts';
 
@@ -45,27 +44,23 @@ const IMPORTED: readonly ((pool: Pool, event: AccountFields) => Change)[] = [
   () => ({ timestamp: 0n }),
   () => ({ timestamp: TIMESTAMP_MAX + 1n }),
   ({ now }) => ({ timestamp: now }),
-  ({ ledger }) => ({ timestamp: ledger.lastAccountTime }),
-  ({ ledger }) => ({ timestamp: ledger.lastEventTime }),
-  ({ ledger }) => ({ timestamp: ledger.lastEventTime + 1n }),
+  (pool) => ({ timestamp: pool.lastAccountTime }),
+  (pool) => ({ timestamp: pool.lastEventTime }),
+  (pool) => ({ timestamp: pool.lastEventTime + 1n }),
 ];
 
 /**
- * Makes an account with an id of the pool, one that a chain is to create, or one that no transfer
+ * Makes an account with an id of the pool, or one that no transfer
  * names. The last ids of the pool never come to be.
  */
 export function makeAccount(pool: Pool): AccountFields {
   const { random, accounts, ledger } = pool;
   if (random.oneIn(20)) return makeSpread(pool);
-  const { openAccounts } = ledger;
-  if (openAccounts.length > 0 && random.oneIn(6)) {
-    return { ...random.pick(openAccounts).account, timestamp: 0n };
-  }
   const id = random.oneIn(3) ? random.pick(accounts.slice(0, -2)) : pool.newId();
   const known = ledger.accounts.get(id);
   if (known !== undefined) {
     const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
-    const flags = (ledger.firstFlags.get(id) ?? 0) & ~AccountBit.imported;
+    const flags = known.flags & ~AccountBit.imported;
     return { ...known, ...none, flags, timestamp: 0n };
   }
   return accountOf({
@@ -76,7 +71,7 @@ export function makeAccount(pool: Pool): AccountFields {
   });
 }
 
-export function makeSpread({ random }: Pool): AccountFields {
+function makeSpread({ random }: Pool): AccountFields {
   return accountOf({
     id: spreadId(random.below(random.pick([9, 1_000_000]))),
     flags: AccountBit.spread,

@@ -1,4 +1,4 @@
-import { Flag, U128_MAX } from './oracle-flags.ts';
+import { Flag, U128_MAX } from '../model/fields.ts';
 import type { Pool } from './pool.ts';
 import type { Random } from './random.ts';
 import { type TransferFields, transferOf } from './records.ts';
@@ -13,7 +13,6 @@ export function makeTransfer(pool: Pool): TransferFields {
     [8, 'void'],
     [10, 'balancing'],
     [3, 'closing'],
-    [pool.foreign.length > 0 ? 16 : 0, 'crossing'],
   ] as const);
   switch (kind) {
     case 'plain':
@@ -41,33 +40,7 @@ export function makeTransfer(pool: Pool): TransferFields {
       ]);
       return { ...makePlain(pool), flags: Flag.pending | closing, timeout: timeout(random) };
     }
-    case 'crossing':
-      return makeCrossing(pool);
   }
-}
-
-function makeCrossing(pool: Pool): TransferFields {
-  const { random } = pool;
-  const flags = random.weighted([
-    [6, 0],
-    [6, Flag.pending],
-    [2, Flag.balancingDebit],
-    [1, Flag.balancingDebit | Flag.pending],
-    [2, Flag.balancingCredit],
-    [2, Flag.balancingCredit | Flag.pending],
-    [1, Flag.balancingCredit | Flag.balancingDebit],
-    [1, Flag.balancingCredit | Flag.pending | Flag.closingCredit],
-    [1, Flag.pending | Flag.closingDebit],
-    [1, Flag.pending | Flag.closingCredit],
-  ]);
-  const isPending = (flags & Flag.pending) !== 0;
-  const plain = makePlain(pool);
-  const startsAtCredit = (flags & Flag.balancingCredit) !== 0 && !random.oneIn(20);
-  const there = random.pick(pool.foreign);
-  const accounts = startsAtCredit
-    ? { debit: there, credit: plain.debit }
-    : { debit: plain.debit, credit: there };
-  return { ...plain, ...accounts, flags, timeout: isPending ? timeout(random) : 0 };
 }
 
 export function makePlain(pool: Pool): TransferFields {
@@ -107,7 +80,7 @@ function timeout(random: Random): number {
 }
 
 /**
- * Makes a post or void for a chain over units, which names both accounts: of a pending transfer of
+ * Makes a post or void for a chain, which names both accounts: of a pending transfer of
  * the chain's own, or of another. Now and then it names the wrong account or member.
  */
 export function makeResolution(pool: Pool, chain: readonly TransferFields[]): TransferFields {

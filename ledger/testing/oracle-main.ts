@@ -1,12 +1,11 @@
 import { parseArgs } from 'node:util';
 import { AccountStatus, TransferStatus } from '../status.ts';
 import { described } from './described.ts';
-import { isResolution } from './oracle-ledger.ts';
 import { Random } from './random.ts';
 import { RandomWorld } from './random-world.ts';
 import { shrink } from './shrink.ts';
 
-// Drives the machine and the oracle with random requests until so many events have been compared:
+// Drives the machine and the model with random requests until so many events have been compared:
 //     node ledger/testing/oracle-main.ts --events 1000000 --seed 1
 // Every run of one seed is the same. A failure prints the fewest steps that still fail.
 
@@ -41,48 +40,23 @@ class Counts {
   readonly accounts = new Map<number, number>();
   readonly transfers = new Map<number, number>();
   events = 0;
-  /** Chains over units have booked so many posts and voids. */
-  chainResolutions = 0;
-  /** This unit was the last one of a chain, and has agreed to so many new accounts. */
-  chainAccounts = 0;
 
   readonly watch: ConstructorParameters<typeof RandomWorld>[2] = (command, results) => {
     this.events += results.length;
-    if (command.kind === 'decide') {
-      const agreed = results.filter(({ status }, i) => {
-        return status === AccountStatus.created && 'account' in command.items[i]!;
-      });
-      this.chainAccounts += agreed.length;
-    }
     if (command.kind !== 'accounts' && command.kind !== 'transfers') return;
     const counts = this[command.kind];
     for (const { status } of results) counts.set(status, (counts.get(status) ?? 0) + 1);
   };
 
-  addWorld({ unit }: RandomWorld): void {
-    const { events } = unit.oracle.ledger;
-    this.chainResolutions += events.filter(
-      (event) => event.isChained && isResolution(event.record),
-    ).length;
-  }
-
   /** Returns how often each public status came, by the title of its table. */
   #tables(): [title: string, counts: [name: string, count: number][]][] {
     const named = (statuses: Record<string, number>, counts: Map<number, number>) =>
-      Object.entries(statuses).map(([name, status]): [string, number] => [
-        name,
-        counts.get(status) ?? 0,
-      ]);
+      Object.entries(statuses)
+        .filter(([name]) => name !== 'crossing_chain_unsupported')
+        .map(([name, status]): [string, number] => [name, counts.get(status) ?? 0]);
     return [
       ['create_accounts', named(AccountStatus, this.accounts)],
       ['create_transfers', named(TransferStatus, this.transfers)],
-      [
-        'in chains over units',
-        [
-          ['ends', this.chainResolutions],
-          ['accounts', this.chainAccounts],
-        ],
-      ],
     ];
   }
 
@@ -113,17 +87,11 @@ function stepsOf(worldSeed: number): number[] {
 }
 
 /** Returns the error of a world with these steps, or null. */
-function failureOf(
-  worldSeed: number,
-  steps: readonly number[],
-  watch?: Counts['watch'],
-  ended?: (world: RandomWorld) => void,
-) {
+function failureOf(worldSeed: number, steps: readonly number[], watch?: Counts['watch']) {
   try {
     const world = new RandomWorld(worldSeed, isLarge(worldSeed), watch);
     for (const step of steps) world.step(step);
     world.end();
-    ended?.(world);
     return null;
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
@@ -151,9 +119,7 @@ function main(): number {
   process.stdout.write(`seed ${seed}\n`);
   for (let world = 1; goesOn(); world += 1) {
     const worldSeed = worlds.next32();
-    const error = failureOf(worldSeed, stepsOf(worldSeed), counts.watch, (ended) =>
-      counts.addWorld(ended),
-    );
+    const error = failureOf(worldSeed, stepsOf(worldSeed), counts.watch);
     if (error !== null) {
       report(worldSeed, error);
       process.stdout.write(`\nDIFFERENT after ${counts.events} events, seed ${seed}\n`);

@@ -1,28 +1,27 @@
-import type { OracleLedger, Pending } from './oracle-ledger.ts';
+import type { TransferFields } from '../model/fields.ts';
+import type { ModelLedger } from '../model/ledger.ts';
+import type { Pending } from '../model/state.ts';
 import type { Random } from './random.ts';
-import type { TransferFields } from './records.ts';
 
 /** The events of one command are drawn from the state before it, and from new ids. */
 export class Pool {
   readonly random: Random;
-  readonly ledger: OracleLedger;
-  /** This unit may have accounts of these ids. Most exist; the last two never do. */
+  readonly ledger: ModelLedger;
+  /** Transfers name these accounts. Most exist; the last two never do. */
   readonly accounts: readonly bigint[];
-  /** These are accounts of other units. There are none if there is one unit. */
-  readonly foreign: readonly bigint[];
   /** The request's first event is at this time. */
   readonly now: bigint;
   readonly newId: () => bigint;
   #pendings: readonly Pending[] | null = null;
   #open: readonly Pending[] | null = null;
   #stored: readonly TransferFields[] | null = null;
+  #lastAccountTime: bigint | null = null;
   #known: readonly bigint[] | null = null;
 
-  constructor(from: Pick<Pool, 'random' | 'ledger' | 'accounts' | 'foreign' | 'now' | 'newId'>) {
+  constructor(from: Pick<Pool, 'random' | 'ledger' | 'accounts' | 'now' | 'newId'>) {
     this.random = from.random;
     this.ledger = from.ledger;
     this.accounts = from.accounts;
-    this.foreign = from.foreign;
     this.now = from.now;
     this.newId = from.newId;
   }
@@ -31,6 +30,15 @@ export class Pool {
   get known(): readonly bigint[] {
     this.#known ??= this.accounts.filter((id) => this.ledger.accounts.has(id));
     return this.#known;
+  }
+
+  get lastEventTime(): bigint {
+    return this.ledger.bookings.at(-1)?.timestamp ?? 0n;
+  }
+
+  get lastAccountTime(): bigint {
+    this.#lastAccountTime ??= [...this.ledger.accounts.values()].at(-1)?.timestamp ?? 0n;
+    return this.#lastAccountTime;
   }
 
   get stored(): readonly TransferFields[] {

@@ -1,13 +1,11 @@
-import { makeAccount, makeSpread, spoilAccount } from './make-accounts.ts';
+import { AccountBit, Flag, has } from '../model/fields.ts';
+import type { Command } from './commands.ts';
+import { makeAccount, spoilAccount } from './make-accounts.ts';
 import { makePlain, makeResolution, makeTransfer } from './make-transfers.ts';
-import type { Command } from './oracle.ts';
-import { AccountBit, Flag, has } from './oracle-flags.ts';
 import type { Pool } from './pool.ts';
 import type { Random } from './random.ts';
 import type { AccountFields, TransferFields } from './records.ts';
 import { again, older, spoil } from './spoil-transfers.ts';
-
-const LINKED = 1 << 0;
 
 /**
  * Makes a request to create transfers. `sent` are those asked for lately; the request's are added.
@@ -25,31 +23,26 @@ export function transfersCommand(pool: Pool, sent: TransferFields[], size: numbe
   };
 }
 
-/**
- * Makes a request with chains over units, mostly of kinds that may be in one. Seldom they are sent
- * where they do not begin, or are left open.
- */
+/** Makes a request with short chains, whose members may post or void earlier ones. */
 export function chainsCommand(pool: Pool, sent: TransferFields[], size: number): Command {
   const { random } = pool;
   const events: TransferFields[] = [];
   for (let i = 0; i < size; i += 1) {
-    let event = random.oneIn(8) ? makeTransfer(pool) : makePlain(pool);
+    let event = random.oneIn(3) ? makeTransfer(pool) : makePlain(pool);
     if (random.oneIn(4)) event = { ...event, flags: Flag.pending, timeout: random.below(3) };
-    if (random.oneIn(3)) event = { ...event, credit: random.pick(pool.foreign) };
-    if (i > 0 && random.oneIn(3)) event = { ...event, debit: random.pick(pool.foreign) };
     if (random.oneIn(4)) event = makeResolution(pool, events);
     if (random.oneIn(10)) event = sentBefore(pool, sent) ?? event;
     if (random.oneIn(10)) event = spoil(pool, event);
     const isLinked = i < size - 1 ? !random.oneIn(4) : random.oneIn(20);
-    events.push(isLinked ? { ...event, flags: event.flags | LINKED } : event);
+    events.push(isLinked ? { ...event, flags: event.flags | Flag.linked } : event);
   }
   sent.push(...events);
-  return { kind: 'transfers', events, balances: random.oneIn(2), overUnits: true };
+  return { kind: 'transfers', events, balances: random.oneIn(2) };
 }
 
 function mixedEvents(pool: Pool, sent: readonly TransferFields[], size: number): TransferFields[] {
   const { random } = pool;
-  const { lastEventTime, lastAccountTime } = pool.ledger;
+  const { lastEventTime, lastAccountTime } = pool;
   const imported = random.oneIn(6);
   let time = random.oneIn(4) || lastEventTime > lastAccountTime ? lastEventTime : lastAccountTime;
   return Array.from({ length: size }, (_, i) => {
@@ -71,7 +64,7 @@ function simpleEvents(pool: Pool, size: number): TransferFields[] {
   return Array.from({ length: size }, (_, i) => {
     const event = makePlain(pool);
     const isLast = i === size - 1;
-    const link = isChain && !isLast ? LINKED : 0;
+    const link = isChain && !isLast ? Flag.linked : 0;
     const pending = random.oneIn(2) ? Flag.pending : 0;
     const timeout = pending === 0 ? 0 : random.below(9);
     const changed = { ...event, flags: pending | link, timeout };
@@ -82,30 +75,21 @@ function simpleEvents(pool: Pool, size: number): TransferFields[] {
 /** Picks, now and then, what was asked lately, or one that is booked, changed or not. */
 function sentBefore(pool: Pool, sent: readonly TransferFields[]): TransferFields | null {
   const { random } = pool;
-  const { open } = pool.ledger;
-  if (open.length > 0 && random.oneIn(25)) return again(pool, random.pick(open).record);
   if (sent.length === 0 || !random.oneIn(6)) return null;
   const stored = pool.anyStored();
   if (stored !== undefined && random.oneIn(2)) return again(pool, stored);
   return sent[sent.length - 1 - random.below(Math.min(60, sent.length))]!;
 }
 
-/** Makes a request to create accounts; `mayOwn` says which ids this unit may have. */
-export function accountsCommand(
-  pool: Pool,
-  size: number,
-  mayOwn: (id: bigint) => boolean,
-): Command {
-  const { random, ledger } = pool;
-  const parts = random.oneIn(8);
-  const imported = !parts && random.oneIn(3);
-  let time = ledger.lastAccountTime;
+/** Makes a request to create accounts. */
+export function accountsCommand(pool: Pool, size: number): Command {
+  const { random } = pool;
+  const imported = random.oneIn(3);
+  let time = pool.lastAccountTime;
   const events: AccountFields[] = Array.from({ length: size }, () => {
     let event = makeAccount(pool);
-    if (parts && !random.oneIn(9)) event = makeSpread(pool);
-    if (!parts && !mayOwn(event.id)) event = { ...event, id: pool.accounts[3]! };
     if (imported) {
-      time = random.oneIn(2) ? ledger.lastEventTime + 5n : time + BigInt(1 + random.below(5));
+      time = random.oneIn(2) ? pool.lastEventTime + 5n : time + BigInt(1 + random.below(5));
       event = { ...event, flags: event.flags | AccountBit.imported, timestamp: time };
     }
     while (random.oneIn(3)) event = spoilAccount(pool, event);
@@ -116,7 +100,6 @@ export function accountsCommand(
     events: chained(random, events),
     balances: random.oneIn(2),
     imported: importedOf(random, has(events[0]!, AccountBit.imported)),
-    parts,
   };
 }
 
@@ -135,6 +118,6 @@ function chained<E extends { readonly flags: number }>(random: Random, events: r
   return events.map((event, i) => {
     const isLinked = often ? !random.oneIn(4) : random.oneIn(3);
     const mayBe = i < events.length - 1 || random.oneIn(8);
-    return isLinked && mayBe ? { ...event, flags: event.flags | LINKED } : event;
+    return isLinked && mayBe ? { ...event, flags: event.flags | Flag.linked } : event;
   });
 }

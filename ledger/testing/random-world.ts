@@ -1,21 +1,28 @@
+import {
+  AccountBit,
+  accountOf,
+  SECOND_NS,
+  spreadId,
+  TIMESTAMP_MAX,
+  type TransferFields,
+} from '../model/fields.ts';
+import type { Command, Result } from './commands.ts';
+import { ComparedUnit } from './compared-unit.ts';
 import { FIRST_FLAGS } from './make-accounts.ts';
-import type { Command, OracleResult } from './oracle.ts';
-import { waiting } from './oracle-expiry.ts';
-import { AccountBit, TIMESTAMP_MAX } from './oracle-flags.ts';
-import { spreadId } from './oracle-spread.ts';
 import { Pool } from './pool.ts';
 import { Random } from './random.ts';
-import { accountChainsCommand } from './random-account-chains.ts';
 import { accountsCommand, chainsCommand, transfersCommand } from './random-batch.ts';
-import { ForeignUnits } from './random-crossings.ts';
-import { accountOf, type TransferFields } from './records.ts';
-import { accountIn, unitOfAccount } from './slots.ts';
-import { UnitUnderTest } from './unit-under-test.ts';
+import { waiting } from './read-checks.ts';
 
-const ACCOUNTS = 12;
-/** This unit has a part of each spread account. */
 const SPREAD = [spreadId(0), spreadId(1)];
-const SECOND_NS = 1_000_000_000n;
+/** Every world starts with these accounts. The last one is of another ledger. */
+export const FIRST_ACCOUNTS = [
+  ...SPREAD.map((id) => accountOf({ id, flags: AccountBit.spread })),
+  ...FIRST_FLAGS.map((flags, n) =>
+    accountOf({ id: BigInt(n + 1), flags, ledger: n < FIRST_FLAGS.length - 1 ? 1 : 2 }),
+  ),
+];
+const ACCOUNTS = [1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n, ...SPREAD, 9n, 10n, 11n, 12n];
 /**
  * The time is in between, so that timeouts of seconds end and those of years pass the end of time.
  */
@@ -24,20 +31,16 @@ const LATE_TIMESTAMP = 2n ** 62n + 2n ** 61n;
 const LARGE_MAX = 2_500;
 
 /** Whoever counts is told what was asked and what came of it. */
-export type Watch = (command: Command, results: readonly OracleResult[]) => void;
+export type Watch = (command: Command, results: readonly Result[]) => void;
 
 /** The world is one unit, to which each step does something that its seed and the state decide. */
 export class RandomWorld {
-  readonly unit: UnitUnderTest;
+  readonly unit: ComparedUnit;
   /**
    * Large worlds have few but large requests, so that tables grow and chains undo over their pages.
    */
   readonly isLarge: boolean;
-  readonly #units: number;
   readonly #watch: Watch;
-  readonly #accounts: readonly bigint[];
-  readonly #foreign: ForeignUnits;
-  readonly #foreignAccounts: readonly bigint[];
   readonly #sent: TransferFields[] = [];
   #lastId = 0n;
 
@@ -45,29 +48,10 @@ export class RandomWorld {
     const random = new Random(seed);
     this.isLarge = isLarge;
     this.#watch = watch;
-    this.#units = random.pick([1, 3]);
     const residentMax = random.pick([0, 1, 5, 40, 1_000_000]);
-    const options = { units: this.#units };
-    this.unit = new UnitUnderTest(
-      1,
-      residentMax,
-      random.oneIn(4) ? { ...options, firstTimestamp: LATE_TIMESTAMP } : options,
-    );
-    const own = Array.from({ length: ACCOUNTS }, (_, n) =>
-      this.#units === 1 ? BigInt(n + 1) : accountIn(1, n),
-    );
-    this.#accounts = [
-      ...own.slice(0, FIRST_FLAGS.length),
-      ...SPREAD,
-      ...own.slice(FIRST_FLAGS.length),
-    ];
-    const ofOthers = new Map(
-      [2, 3].map((unit) => [unit, [0, 1, 2].map((n) => accountIn(unit, n))] as const),
-    );
-    this.#foreign = new ForeignUnits(ofOthers);
-    this.#foreignAccounts = this.#units === 1 ? [] : [...ofOthers.values()].flat();
-    this.unit.initialise();
-    this.#createFirst();
+    const options = random.oneIn(4) ? { firstTimestamp: LATE_TIMESTAMP } : {};
+    this.unit = new ComparedUnit(residentMax, options);
+    this.#apply({ kind: 'accounts', events: FIRST_ACCOUNTS, balances: false });
   }
 
   step(seed: number): void {
@@ -114,15 +98,6 @@ export class RandomWorld {
     this.unit.replay();
   }
 
-  #createFirst(): void {
-    const events = FIRST_FLAGS.map((flags, n) =>
-      accountOf({ id: this.#accounts[n]!, flags, ledger: n < FIRST_FLAGS.length - 1 ? 1 : 2 }),
-    );
-    this.#apply({ kind: 'accounts', events, balances: false });
-    const spread = SPREAD.map((id) => accountOf({ id, flags: AccountBit.spread }));
-    this.#apply({ kind: 'accounts', events: spread, balances: false, parts: true });
-  }
-
   #entry(random: Random): Command[] {
     const count = random.weighted([
       [6, 1],
@@ -130,7 +105,6 @@ export class RandomWorld {
       [1, 3],
     ]);
     let now = this.unit.now;
-    this.#foreign.beginEntry();
     return Array.from({ length: count }, () => {
       const command = this.#command(random, now);
       now += BigInt(countOf(command));
@@ -139,35 +113,22 @@ export class RandomWorld {
   }
 
   #command(random: Random, now: bigint): Command {
-    const { ledger } = this.unit.oracle;
+    const pool = this.#pool(random, now);
     const kind = random.weighted([
       [60, 'transfers'],
-      [this.#units > 1 ? 8 : 0, 'chains'],
-      [9, 'accounts'],
-      [this.#units > 1 ? 4 : 0, 'accountChains'],
-      [ledger.waiting.size > 0 ? 10 : 0, 'expire'],
-      [ledger.open.length + ledger.openAccounts.length > 0 ? 12 : 0, 'complete'],
-      [this.#units > 1 ? 5 : 0, 'decide'],
+      [8, 'chains'],
+      [10, 'accounts'],
+      [this.unit.plain.nextDeadline === null ? 0 : 10, 'expire'],
     ] as const);
     switch (kind) {
       case 'transfers':
-        return transfersCommand(this.#pool(random, now), this.#sent, this.#sizeOf(random));
-      case 'chains': {
-        const pool = this.#pool(random, now);
+        return transfersCommand(pool, this.#sent, this.#sizeOf(random));
+      case 'chains':
         return chainsCommand(pool, this.#sent, 1 + random.below(8));
-      }
-      case 'accounts': {
-        const mayOwn = (id: bigint) => unitOfAccount(id, this.#units) === 1;
-        return accountsCommand(this.#pool(random, now), this.#sizeOf(random), mayOwn);
-      }
-      case 'accountChains':
-        return accountChainsCommand(this.#pool(random, now), 1 + random.below(8));
+      case 'accounts':
+        return accountsCommand(pool, this.#sizeOf(random));
       case 'expire':
         return this.#expire(random);
-      case 'complete':
-        return this.#foreign.complete(random, ledger);
-      case 'decide':
-        return this.#foreign.decide(this.#pool(random, now), this.#sent);
     }
   }
 
@@ -187,20 +148,18 @@ export class RandomWorld {
       // Some ids are in no order of time, to be found again only by a look-up.
       return random.oneIn(3) ? (BigInt(random.next32()) << 64n) | this.#lastId : this.#lastId;
     };
-    const { ledger } = this.unit.oracle;
-    const foreign = this.#foreignAccounts;
-    return new Pool({ random, ledger, accounts: this.#accounts, foreign, now, newId });
+    return new Pool({ random, ledger: this.unit.model, accounts: ACCOUNTS, now, newId });
   }
 
   /** Picks what is next to expire, due or not, and seldom also what is resolved by now. */
   #expire(random: Random): Command {
-    const { ledger } = this.unit.oracle;
+    const ledger = this.unit.model;
     const count = this.isLarge ? random.below(LARGE_MAX) : 1 + random.below(5);
     const next = waiting(ledger).slice(0, count);
     const timestamps = next.map(({ timestamp }) => timestamp);
     if (random.oneIn(4)) {
       const all = [...ledger.pendings.values()].filter(({ deadline }) => deadline !== null);
-      timestamps.push(random.pick(all).rowTimestamp);
+      timestamps.push(random.pick(all).record.timestamp);
     }
     return { kind: 'expire', timestamps };
   }
@@ -212,7 +171,7 @@ export class RandomWorld {
 
   /** Waits to the very deadline, one ns before it or after it, or some time later. */
   #waitForDeadline(random: Random): void {
-    const next = waiting(this.unit.oracle.ledger);
+    const next = waiting(this.unit.model);
     if (next.length === 0) return;
     const { deadline } = next[random.below(Math.min(3, next.length))]!;
     const time = deadline + random.pick([-1n, 0n, 0n, 1n, 10n * SECOND_NS]);
@@ -222,11 +181,10 @@ export class RandomWorld {
   }
 
   #reads(random: Random): void {
-    const { ledger } = this.unit.oracle;
+    const ledger = this.unit.model;
     const ids = [
       ...[...ledger.pendings.keys()].slice(-8),
       ...[...ledger.burnt.keys()].slice(-3),
-      ...ledger.open.slice(0, 3).map(({ record }) => record.id),
       ...this.#sent.slice(-10).map(({ id }) => id),
     ];
     const accounts = [...ledger.accounts.keys()].filter(() => random.oneIn(5)).slice(0, 5);

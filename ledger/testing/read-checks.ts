@@ -1,18 +1,17 @@
 import { EXPIRE_ITEM_WORDS, PendingState, TransferRowWord } from '../layout.ts';
 import type { Machine } from '../machine/machine.ts';
+import type { ModelLedger } from '../model/ledger.ts';
 import { type MemoryBooks, rowTime } from './memory-books.ts';
-import { waiting } from './oracle-expiry.ts';
-import type { OracleLedger } from './oracle-ledger.ts';
 import { idWords, putWords, unpackTransfer } from './records.ts';
 import { same, sameWords } from './same.ts';
 
 const LAST_TIMESTAMP = 2n ** 63n - 1n;
 
-// Reads that no entry needs are compared with the oracle: `plain` keeps all in memory, `forgetful`
+// Reads that no entry needs are compared with the model: `plain` keeps all in memory, `forgetful`
 // little.
 
 export function checkTransfer(
-  ledger: OracleLedger,
+  ledger: ModelLedger,
   plain: Machine,
   forgetful: Machine,
   books: MemoryBooks,
@@ -21,7 +20,7 @@ export function checkTransfer(
   const known = plain.findResidentTransfer(idWords(id), 0);
   const transfer = ledger.transfers.get(id);
   if (transfer === undefined) {
-    const word = ledger.burnt.has(id) ? 'burnt' : ledger.isOpen(id) ? 'open' : null;
+    const word = ledger.burnt.has(id) ? 'burnt' : null;
     same(known, word, `what is known of ${id}`);
   } else {
     same(unpackTransfer(known as Uint32Array, 0), transfer, `transfer ${id}`);
@@ -36,20 +35,20 @@ export function checkTransfer(
   if (resident !== null) same(resident, known, `what the forgetful machine knows of ${id}`);
 }
 
-function stateOf(ledger: OracleLedger, id: bigint): number {
+function stateOf(ledger: ModelLedger, id: bigint): number {
   const state = ledger.pendings.get(id)?.state;
   return state === undefined ? PendingState.none : PendingState[state];
 }
 
 /** Compares an account's rows, newest first, and where it stands among the others. */
 export function checkHistory(
-  ledger: OracleLedger,
+  ledger: ModelLedger,
   plain: Machine,
   forgetful: Machine,
   id: bigint,
 ): void {
-  const times = ledger.events
-    .filter(({ debit, credit }) => debit === id || credit === id)
+  const times = ledger.bookings
+    .filter(({ debit, credit }) => debit.id === id || credit.id === id)
     .map(({ timestamp }) => timestamp)
     .reverse();
   same(plain.unfoldedAccountTransfers(idWords(id)).map(rowTime), times, `rows of ${id}`);
@@ -64,20 +63,19 @@ export function checkHistory(
   }
 }
 
-export function checkUnfolded(ledger: OracleLedger, plain: Machine, forgetful: Machine): void {
+export function checkUnfolded(ledger: ModelLedger, plain: Machine, forgetful: Machine): void {
   const unfolded = forgetful.unfoldedRows(0n, LAST_TIMESTAMP, false, 1_000_000);
   const all = plain.unfoldedRows(0n, LAST_TIMESTAMP, false, 1_000_000);
   same(unfolded, unfolded.length === 0 ? [] : all.slice(-unfolded.length), 'unfolded rows');
   const reversed = plain.unfoldedRows(0n, LAST_TIMESTAMP, true, 3);
   same(reversed, all.slice(-3).toReversed(), 'newest unfolded rows');
-  for (const { timestamp, requested, record } of ledger.events.slice(-10)) {
+  for (const { timestamp, requested, record } of ledger.bookings.slice(-10)) {
     const expected = requested === record.amount ? null : idWords(requested);
     same(plain.unfoldedRequested(timestamp), expected, `requested at ${timestamp}`);
   }
 }
 
-export function checkDue(ledger: OracleLedger, machine: Machine, now: bigint): void {
-  if (ledger.hasOpenResolutions) return;
+export function checkDue(ledger: ModelLedger, machine: Machine, now: bigint): void {
   const due = waiting(ledger).filter(({ deadline }) => deadline <= now);
   for (const max of [1, 3, 100]) {
     const items = new Uint32Array(Math.min(max, due.length) * EXPIRE_ITEM_WORDS);
@@ -86,4 +84,15 @@ export function checkDue(ledger: OracleLedger, machine: Machine, now: bigint): v
     });
     sameWords(machine.dueTimeouts(now, max), items, 'what is due');
   }
+}
+
+/** Returns the pending transfers that are to expire, next first. */
+export function waiting(ledger: ModelLedger): { deadline: bigint; timestamp: bigint }[] {
+  const all: { deadline: bigint; timestamp: bigint }[] = [];
+  for (const { state, deadline, record } of ledger.pendings.values()) {
+    if (state === 'pending' && deadline !== null)
+      all.push({ deadline, timestamp: record.timestamp });
+  }
+  // The sort is stable, and timestamps ascend already.
+  return all.sort((a, b) => Number(a.deadline - b.deadline));
 }

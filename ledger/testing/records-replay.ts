@@ -1,6 +1,6 @@
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { Leg, LegFlag, TransferFlag } from '../layout.ts';
-import type { Balances } from './oracle-types.ts';
+import type { Balances } from './commands.ts';
 import { type TransferFields, unpackAccount, unpackTransfer } from './records.ts';
 
 /** A record does this to the pending and to the posted amount, in times of its own amount. */

@@ -1,12 +1,12 @@
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
-import type { OracleLedger } from './oracle-ledger.ts';
+import type { AccountFields } from '../model/fields.ts';
 import { getWords } from './records.ts';
 import { same } from './same.ts';
 
-/** The TOTAL rows of a seal must say what all accounts of the oracle add up to. */
-export function checkTotals(ledger: OracleLedger, totals: Uint32Array): void {
+/** The TOTAL rows of a seal must say what the accounts add up to. */
+export function checkTotals(accounts: readonly AccountFields[], totals: Uint32Array): void {
   const expected = new Map<string, bigint[]>();
-  for (const account of ledger.accounts.values()) {
+  for (const account of accounts) {
     const isClearing = account.id >> 64n === 2n ** 64n - 1n;
     const unit = isClearing ? (account.id >> 16n) & 0xffffn : 0n;
     const key = `${account.ledger}/${unit}/${account.code}`;

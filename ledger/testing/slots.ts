@@ -1,4 +1,5 @@
 import { SLOT_COUNT } from '../layout.ts';
+import { RESERVED_IDS_FROM } from '../model/fields.ts';
 import { slotOf } from '../slot.ts';
 import { idWords } from './records.ts';
 
@@ -21,4 +22,11 @@ export function accountIn(unit: number, n: number): bigint {
     if (left === 0) return id;
     left -= 1;
   }
+}
+
+/** Returns the id of a clearing account for another unit's accounts. Numbers begin with 1. */
+export function clearingId(ledger: number, otherUnit: number, number = 1): bigint {
+  return (
+    RESERVED_IDS_FROM + ((BigInt(ledger) << 32n) | (BigInt(otherUnit) << 16n) | BigInt(number))
+  );
 }

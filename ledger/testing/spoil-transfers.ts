@@ -1,5 +1,4 @@
-import { Flag, has, TIMESTAMP_MAX, U128_MAX } from './oracle-flags.ts';
-import { CLOSED_IDS_FROM } from './oracle-ledger.ts';
+import { Flag, has, TIMESTAMP_MAX, U128_MAX } from '../model/fields.ts';
 import type { Pool } from './pool.ts';
 import type { AccountFields, TransferFields } from './records.ts';
 
@@ -91,10 +90,10 @@ const IMPORTED: readonly Spoiler[] = [
   () => ({ timestamp: 0n }),
   () => ({ timestamp: TIMESTAMP_MAX + 1n }),
   ({ now }) => ({ timestamp: now }),
-  ({ ledger }) => ({ timestamp: ledger.lastEventTime }),
-  ({ ledger }) => ({ timestamp: ledger.lastEventTime > 0n ? ledger.lastEventTime - 1n : 1n }),
-  ({ ledger }) => ({ timestamp: ledger.lastAccountTime }),
-  ({ ledger }) => ({ timestamp: ledger.lastAccountTime + 1n }),
+  (pool) => ({ timestamp: pool.lastEventTime }),
+  (pool) => ({ timestamp: pool.lastEventTime > 0n ? pool.lastEventTime - 1n : 1n }),
+  (pool) => ({ timestamp: pool.lastAccountTime }),
+  (pool) => ({ timestamp: pool.lastAccountTime + 1n }),
   (_, { flags }) => ({ flags: flags | Flag.pending, timeout: 1 }),
 ];
 
@@ -154,11 +153,12 @@ function withAccount(
  * Makes an import that is older than one of its accounts: one that came after the last event, with
  * a time to spare between them.
  */
-export function older({ random, ledger, accounts }: Pool): Change | null {
-  const found = [...ledger.accounts.values()].slice(-10).filter(({ id, timestamp }) => {
+export function older({ random, ledger, accounts, lastEventTime }: Pool): Change | null {
+  const newest = [...ledger.accounts.values()].slice(-11);
+  const found = newest.slice(1).filter(({ id, timestamp }, i) => {
     const before = timestamp - 1n;
-    const isFree = before > ledger.lastEventTime && !ledger.accountTimes.has(before);
-    return isFree && id !== accounts[0] && id < CLOSED_IDS_FROM;
+    const isFree = before > lastEventTime && before !== newest[i]!.timestamp;
+    return isFree && id !== accounts[0];
   });
   if (found.length === 0) return null;
   const account = random.pick(found);

@@ -1,4 +1,4 @@
-import { U128_MAX } from './oracle-flags.ts';
+import { U128_MAX } from '../model/fields.ts';
 import { type AccountFields, accountOf, type TransferFields, transferOf } from './records.ts';
 import type { TableLine } from './table.ts';
 

@@ -1,4 +1,4 @@
-import type { Command } from './oracle.ts';
+import type { Command } from './commands.ts';
 import type { TableLine } from './table.ts';
 import {
   accountEvent,

@@ -1,44 +1,12 @@
 import { expect } from 'vitest';
+import { spreadId, type TransferFields } from '../model/fields.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../status.ts';
-import { type Command, Oracle, type OracleResult } from './oracle.ts';
-import { waiting } from './oracle-expiry.ts';
-import { spreadId } from './oracle-spread.ts';
-import type { TransferFields } from './records.ts';
+import type { Command, Result } from './commands.ts';
+import { ComparedUnit } from './compared-unit.ts';
+import { waiting } from './read-checks.ts';
 import type { TableCase, TableLine } from './table.ts';
 import { accountEvent, amountOf, type Names, transferEvent } from './table-events.ts';
 import { probesOf } from './table-ladder.ts';
-
-/** A case is run against a subject. */
-export interface Subject {
-  readonly oracle: Oracle;
-  /** The next entry is at this time. */
-  readonly now: bigint;
-  advanceTo(time: bigint): void;
-  apply(...commands: Command[]): OracleResult[];
-  fold(): void;
-  restart(): void;
-}
-
-/** This subject is the oracle alone. */
-export class OracleSubject implements Subject {
-  readonly oracle = new Oracle(1, () => 1);
-  now = 1_700_000_000_000_000_000n;
-
-  advanceTo(time: bigint): void {
-    this.now = time;
-  }
-
-  apply(...commands: Command[]): OracleResult[] {
-    return commands.flatMap((command) => {
-      const results = this.oracle.apply(command, this.now);
-      this.now += BigInt(results.length);
-      return results;
-    });
-  }
-
-  fold(): void {}
-  restart(): void {}
-}
 
 const STATUS_NAMES = {
   accounts: namesOf({ ...AccountStatus, ...InternalStatus }),
@@ -54,20 +22,20 @@ export function statusName(kind: 'accounts' | 'transfers', status: number): stri
 }
 
 /** Runs a case, and throws at the first line that is not true. */
-export function runCase({ lines }: TableCase, subject: Subject): void {
-  new CaseRun(subject).run(lines);
+export function runCase({ lines }: TableCase): void {
+  new CaseRun().run(lines);
 }
 
 type Kind = 'accounts' | 'transfers' | 'expire';
 
 class CaseRun {
-  readonly #subject: Subject;
+  /** The machine forgets all that its books have. */
+  readonly #unit = new ComparedUnit(0);
   readonly #accounts = new Map<string, bigint>();
   readonly #names: Names;
   #lastId = 1_000_000n;
 
-  constructor(subject: Subject) {
-    this.#subject = subject;
+  constructor() {
     this.#names = {
       account: (name) => this.#account(name),
       time: (expression) => this.#time(expression),
@@ -99,7 +67,7 @@ class CaseRun {
   #request(kind: Kind, lines: readonly TableLine[]): void {
     const expected = lines.flatMap((line) => Array(countOf(line)).fill(line.expected));
     const [command, count] = this.#command(kind, lines);
-    const statuses = this.#statuses(kind, this.#subject.apply(command));
+    const statuses = this.#statuses(kind, this.#unit.apply(command));
     expect(count).toBe(expected.length);
     const at = lines.map(({ number }) => number);
     expect(statuses, `lines ${at[0]} to ${at.at(-1)}`).toEqual(expected);
@@ -125,7 +93,7 @@ class CaseRun {
     return [{ kind, events, balances: true }, events.length];
   }
 
-  #statuses(kind: Kind, results: readonly OracleResult[]): string[] {
+  #statuses(kind: Kind, results: readonly Result[]): string[] {
     const of = kind === 'accounts' ? 'accounts' : 'transfers';
     return results.map(({ status }) => statusName(of, status));
   }
@@ -133,7 +101,7 @@ class CaseRun {
   /** Sends every probe in a request of its own. */
   #ladder(head: TableLine, rungs: readonly TableLine[]): void {
     for (const probe of probesOf(head, rungs, this.#names)) {
-      const [status] = this.#statuses(probe.command.kind, this.#subject.apply(probe.command));
+      const [status] = this.#statuses(probe.command.kind, this.#unit.apply(probe.command));
       expect(status, `line ${probe.line}, ${probe.what}`).toBe(probe.expected);
     }
   }
@@ -141,18 +109,18 @@ class CaseRun {
   #directive({ words, number }: TableLine): void {
     const [verb, ...rest] = words;
     const line = `line ${number}`;
-    const { ledger } = this.#subject.oracle;
+    const ledger = this.#unit.model;
     switch (verb) {
       case undefined:
         return;
       case 'at':
-        this.#subject.advanceTo(this.#time(rest[0]!));
+        this.#unit.advanceTo(this.#time(rest[0]!));
         return;
       case 'fold':
-        this.#subject.fold();
+        this.#unit.fold();
         return;
       case 'restart':
-        this.#subject.restart();
+        this.#unit.restart();
         return;
       case 'balances': {
         const account = ledger.accounts.get(this.#account(rest[0]!))!;
@@ -171,7 +139,7 @@ class CaseRun {
         return;
       }
       case 'feed': {
-        const feed = ledger.events.map(({ kind, record }) =>
+        const feed = ledger.bookings.map(({ kind, record }) =>
           kind === 'transfer' ? `${record.id}` : `${kind}:${record.id}`,
         );
         expect(feed, line).toEqual(rest);
@@ -200,22 +168,20 @@ class CaseRun {
   }
 
   #moment(base: string): bigint {
-    const { oracle, now } = this.#subject;
+    const { model, now } = this.#unit;
     if (base === 'now') return now;
     if (base.startsWith('#')) return this.#transfer(BigInt(base.slice(1))).timestamp;
     if (base.startsWith('deadline')) {
-      const deadline = oracle.ledger.pendings.get(
-        BigInt(base.slice('deadline('.length, -1)),
-      )?.deadline;
+      const deadline = model.pendings.get(BigInt(base.slice('deadline('.length, -1)))?.deadline;
       if (deadline == null) throw new Error(`${base}: there is none`);
       return deadline;
     }
     if (!/^[A-Z]/.test(base)) return amountOf(base);
-    return oracle.ledger.accounts.get(this.#account(base))!.timestamp;
+    return model.accounts.get(this.#account(base))!.timestamp;
   }
 
   #transfer(id: bigint): TransferFields {
-    const transfer = this.#subject.oracle.ledger.transfers.get(id);
+    const transfer = this.#unit.model.transfers.get(id);
     if (transfer === undefined) throw new Error(`there is no transfer ${id}`);
     return transfer;
   }

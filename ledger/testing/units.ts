@@ -1,15 +1,14 @@
 import { checkClearing, parseContent } from '../audit/bundle/verify.mjs';
 import { bytesOf } from '../audit/sum-node.ts';
 import { trialBalance } from '../books/trial-balance.ts';
-import { TransferFlag } from '../layout.ts';
+import { isMember } from '../crossing-kind.ts';
+import { RuleVersion } from '../layout.ts';
+import { type AccountFields, Flag, has, type TransferFields } from '../model/fields.ts';
 import { slotOf } from '../slot.ts';
 import { InternalStatus } from '../status.ts';
-import { type Command, chainFlags, type OracleResult } from './oracle.ts';
-import { chainsOf } from './oracle-chains-over-units.ts';
-import type { Random } from './random.ts';
-import { type AccountFields, type TransferFields, transferOf } from './records.ts';
-import { dealtSlots, UNITS, unitOfAccount } from './slots.ts';
-import { UnitUnderTest } from './unit-under-test.ts';
+import type { Command, Result } from './commands.ts';
+import { dealtSlots, UNITS } from './slots.ts';
+import { type OpenCrossing, UnitUnderTest } from './unit-under-test.ts';
 
 const SLOTS = new Uint8Array(dealtSlots(UNITS.length).buffer);
 
@@ -24,9 +23,12 @@ interface Asked {
 export class Units {
   readonly all: readonly UnitUnderTest[];
 
-  constructor(residentMax = 1_000_000) {
+  constructor(residentMax = 1_000_000, ruleVersion: number = RuleVersion.last) {
     this.all = UNITS.map((unit) => new UnitUnderTest(unit, residentMax));
-    for (const unit of this.all) unit.initialise();
+    for (const unit of this.all) {
+      unit.ruleVersion = ruleVersion;
+      unit.initialise();
+    }
   }
 
   of(unit: number): UnitUnderTest {
@@ -34,37 +36,35 @@ export class Units {
   }
 
   /** Begins a chain in the unit of its first debit account. */
-  begin(unit: number, events: readonly TransferFields[]): OracleResult[] {
+  begin(unit: number, events: readonly TransferFields[]): Result[] {
     return this.of(unit).apply({ kind: 'transfers', events, balances: false, overUnits: true });
   }
 
   /** Begins a chain of new accounts in the unit of the first. */
-  beginAccounts(unit: number, events: readonly AccountFields[]): OracleResult[] {
+  beginAccounts(unit: number, events: readonly AccountFields[]): Result[] {
     return this.of(unit).apply({ kind: 'accounts', events, balances: false, overUnits: true });
   }
 
   /** Returns what the unit's leader asks others for now, a chain or a crossing each. */
   asks(unit: number): Asked[] {
     const home = this.of(unit);
-    const open = [
-      ...home.openCrossings().map(({ farUnit, sequence, kind, record }) => {
-        return { farUnit, item: { sequence, kind, record } };
-      }),
-      ...home.openAccounts().map(({ farUnit, sequence, account }) => {
-        return { farUnit, item: { sequence, account } };
-      }),
-    ];
-    return chainsOf(open, ({ item }) => chainFlags(item)).map((chain) => {
-      const { farUnit } = chain[0]!;
+    const chains: OpenCrossing[][] = [];
+    for (const open of home.openCrossings()) {
+      const before = chains.at(-1)?.at(-1);
+      if (before && isMember(before.kind) && has(before.record, Flag.linked))
+        chains.at(-1)!.push(open);
+      else chains.push([open]);
+    }
+    return chains.map((items) => {
+      const { farUnit } = items[0]!;
       const finished = home.finishedThrough(farUnit);
-      const items = chain.map(({ item }) => item);
       const command = { kind: 'decide', homeUnit: unit, finished, items, balances: false } as const;
       return { from: unit, to: farUnit, command };
     });
   }
 
   /** Completes the asked unit's answer where it was asked; null: it has none yet. */
-  ask({ from, to, command }: Asked): OracleResult[] | null {
+  ask({ from, to, command }: Asked): Result[] | null {
     const results = this.of(to).apply(command);
     const waits: number[] = [InternalStatus.crossing_opened, InternalStatus.in_flight];
     const items = results.flatMap(({ status, booked }, i) =>
@@ -95,42 +95,6 @@ export class Units {
     const { plain } = this.of(1);
     const unitOf = (words: Uint32Array, at: number) => plain.ownerOf(slotOf(words, at));
     return trialBalance(plain.epoch, seals, unitOf).wrong;
-  }
-
-  /**
-   * Makes a post or void, with both accounts named, of what is pending anywhere or is made by the
-   * same chain.
-   */
-  anyResolution(
-    random: Random,
-    made: readonly TransferFields[],
-    id: bigint,
-  ): TransferFields | null {
-    const known = this.all.flatMap(({ oracle }) => [...oracle.ledger.pendings.values()]);
-    const open = known.filter(({ state }) => state === 'pending').map(({ record }) => record);
-    const all = [...open.slice(-5), ...made];
-    if (all.length === 0) return null;
-    const { id: pendingId, debit, credit, amount } = random.pick(all);
-    const { postPendingTransfer, voidPendingTransfer } = TransferFlag;
-    const flags = random.pick([postPendingTransfer, postPendingTransfer, voidPendingTransfer]);
-    const isPost = flags === postPendingTransfer;
-    const asked = isPost ? random.pick([2n ** 128n - 1n, amount / 2n]) : 0n;
-    const end = { id, pendingId, debit, credit, amount: asked, flags, ledger: 0, code: 0 };
-    return transferOf(end);
-  }
-
-  /**
-   * Posts or voids one of the pending transfers in its home unit, unless it is resolved already.
-   */
-  resolvePending(random: Random, id: bigint): void {
-    const known = this.all.flatMap(({ oracle }) => [...oracle.ledger.pendings.values()]);
-    if (known.length === 0) return;
-    const { record } = random.pick(known);
-    const flags = random.pick([TransferFlag.postPendingTransfer, TransferFlag.voidPendingTransfer]);
-    const { debit, amount } = record;
-    const end = { id, pendingId: record.id, debit, credit: 0n, amount, flags, ledger: 0, code: 0 };
-    const events = [transferOf(end)];
-    this.of(unitOfAccount(debit)).apply({ kind: 'transfers', events, balances: true });
   }
 
   /** Drives all units until nothing is open. Returns the last answers of each unit. */

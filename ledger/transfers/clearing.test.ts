@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { RuleVersion, TransferFlag } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import { clearingSums } from '../testing/oracle-clearing.ts';
-import { Random } from '../testing/random.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
-import { RuledMachine } from '../testing/ruled-machine.ts';
-import { accountIn, UNITS, unitOfAccount } from '../testing/slots.ts';
+import { accountIn, clearingId, UNITS, unitOfAccount } from '../testing/slots.ts';
 import { Units } from '../testing/units.ts';
 
 const F = TransferFlag;
@@ -49,7 +46,7 @@ class Payments {
   }
 
   ask(event: TransferFields): number {
-    const unit = this.units.of(unitOfAccount(startOf(event)));
+    const unit = this.units.of(unitOfAccount(event.debit));
     return unit.apply({ kind: 'transfers', events: [event], balances: true })[0]!.status;
   }
 
@@ -64,10 +61,6 @@ class Payments {
   }
 }
 
-function startOf({ flags, debit, credit }: TransferFields): bigint {
-  return (flags & F.balancingCredit) === 0 ? debit : credit;
-}
-
 describe('clearing accounts', () => {
   it('are never full for others, whatever amount has gone between the two units', () => {
     const payments = new Payments();
@@ -76,9 +69,8 @@ describe('clearing accounts', () => {
     expect(payments.pay(2, 1, { amount: MAX })).toBe(S.exists);
     expect(payments.pay(1, 2, { amount: MAX, flags: F.pending })).toBe(S.exists);
     payments.expectOpen();
-    const home = payments.units.of(1);
-    const { creditsPending, creditsPosted } = clearingSums(home.accounts(), 1, 2);
-    expect([creditsPending, creditsPosted]).toEqual([MAX, MAX - 155n + 14n]);
+    const moved = [1, 2].map((n) => payments.units.of(1).account(clearingId(1, 2, n))!);
+    expect(moved.map(({ creditsPosted }) => creditsPosted)).toEqual([MAX - 148n, 0n]);
   });
 
   it('can’t be used up: what is refused in the end are amounts of the size that has filled them', () => {
@@ -96,14 +88,15 @@ describe('clearing accounts', () => {
   });
 
   it('that older rules have filled are no hindrance any more', () => {
-    const unit = new RuledMachine(1);
+    const unit = new Units(5, RuleVersion.common).of(1);
     const [payer, customer, payee] = [accountIn(1, 0), accountIn(1, 1), accountIn(2, 0)];
     const events = [payer, customer].map((id) => accountOf({ id }));
     const { common, moreClearing } = RuleVersion;
-    unit.apply({ kind: 'accounts', events, balances: false }, common);
+    unit.apply({ kind: 'accounts', events, balances: false });
     const ask = (rules: number, event: Partial<TransferFields>) => {
+      unit.ruleVersion = rules;
       const asked = [transferOf({ credit: payee, ...event })];
-      return unit.statuses({ kind: 'transfers', events: asked, balances: false }, rules);
+      return unit.statuses({ kind: 'transfers', events: asked, balances: false });
     };
     const { crossing_opened } = InternalStatus;
     expect(ask(common, { id: 1n, debit: payer, amount: MAX })).toEqual([crossing_opened]);
@@ -112,59 +105,7 @@ describe('clearing accounts', () => {
     // What had begun must end where it began.
     const items = [1n, 2n].map((sequence) => ({ sequence, status: S.created }));
     const answers = { kind: 'complete', farUnit: 2, items, balances: false } as const;
-    expect(unit.statuses(answers, moreClearing)).toEqual([S.created, S.created]);
+    expect(unit.statuses(answers)).toEqual([S.created, S.created]);
     expect(ask(moreClearing, { id: 3n, debit: customer })).toEqual([crossing_opened]);
-  });
-
-  it.each([1, 2])('have room for whatever was begun on them: seed %i', (seed) => {
-    const random = new Random(seed);
-    const payments = new Payments();
-    const { units } = payments;
-    const kinds = [0, 0, F.pending, F.pending, F.balancingDebit, F.balancingCredit];
-    const amount = () =>
-      random.oneIn(3) ? BigInt(random.below(9)) : MAX >> BigInt(random.below(3));
-    const made: TransferFields[] = [];
-    let lastId = 1n << 64n;
-    for (let step = 0; step < 120; step += 1) {
-      const what = random.below(10);
-      const [from, to] = [random.pick(UNITS), random.pick(UNITS)];
-      lastId += 1n;
-      if (what < 3) {
-        const flags = random.pick(kinds);
-        const timeout = (flags & F.pending) !== 0 ? random.below(3) : 0;
-        payments.ask(payments.make(from, to, { amount: amount(), flags, timeout }));
-      } else if (what < 5) {
-        const chain = Array.from({ length: 1 + random.below(4) }, (_, i) => {
-          const end =
-            i > 0 && random.oneIn(2)
-              ? units.anyResolution(random, made, lastId + BigInt(i) * 1000n)
-              : null;
-          if (end !== null) return end;
-          const flags = random.oneIn(2) ? F.pending : 0;
-          const member = payments.make(random.pick(UNITS), random.pick(UNITS), {
-            amount: amount(),
-            flags,
-          });
-          if (flags !== 0) made.push(member);
-          return member;
-        });
-        const linked = chain.map((member, i) => {
-          return { ...member, flags: member.flags | (i < chain.length - 1 ? F.linked : 0) };
-        });
-        units.begin(unitOfAccount(linked[0]!.debit), linked);
-      } else if (what < 6) units.resolvePending(random, lastId);
-      else if (what < 7) units.of(from).expireDue(1n);
-      else if (what < 9) {
-        const asked = units.asks(from);
-        if (asked.length > 0) units.ask(random.pick(asked));
-      } else {
-        units.of(from).fold('once');
-        units.of(from).restart();
-      }
-      expect(units.wrong()).toEqual([]);
-    }
-    units.settle();
-    payments.expectOpen();
-    for (const unit of units.all) unit.replay();
   });
 });

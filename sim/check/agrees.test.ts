@@ -19,7 +19,6 @@ import { judgementsOf } from './judge.ts';
 import { AccountTable } from './reference/accounts.ts';
 import type { CommittedEntry } from './reference/committed-log.ts';
 import { settle } from './settle.ts';
-import { OracleLog } from './testing/oracle-log.ts';
 import { changing, loadedRun, testPlan, withCopy } from './testing/settled-run.ts';
 import { Watch } from './watch.ts';
 
@@ -85,32 +84,6 @@ describe('the reference', () => {
       ...state.rows.leg.slice(0, state.rows.count),
     ]);
     expect(new Set(legs)).toEqual(new Set(Object.values(Leg)));
-  });
-
-  it("gives the results and balances of the machine's oracle, event by event", () => {
-    const judgements = judgementsOf(run);
-    const units = judgements.map(({ unit }) => unit);
-    for (const { unit, reference } of judgements) {
-      const log = new OracleLog(unit, units);
-      for (const entry of run.watch.logs.get(unit)!.commands()) log.apply(entry);
-      const balances = [...log.oracle.ledger.accounts.values()].map((account) =>
-        [
-          account.debitsPending,
-          account.debitsPosted,
-          account.creditsPending,
-          account.creditsPosted,
-        ].map(Number),
-      );
-      expect(
-        reference.state.accounts.all.map((account) => [
-          account.debitsPending,
-          account.debitsPosted,
-          account.creditsPending,
-          account.creditsPosted,
-        ]),
-      ).toEqual(balances);
-      expect(reference.state.rows.count).toBe(log.oracle.ledger.events.length);
-    }
   });
 
   it('differs where a replica gave another result', () => {

@@ -8,8 +8,8 @@ import {
   ResultWord,
   TransferFlag,
 } from '../../ledger/layout.ts';
+import { spreadId } from '../../ledger/model/fields.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
-import { spreadId } from '../../ledger/testing/oracle-spread.ts';
 import { type AccountFields, accountOf } from '../../ledger/testing/records.ts';
 import { safeIntegerAt } from '../../server/core/words.ts';
 import { LEDGER, ThreeUnits } from '../testing/three-units.ts';

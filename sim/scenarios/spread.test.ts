@@ -10,9 +10,9 @@ import {
   TRANSFER_ROW_WORDS,
   TransferWord,
 } from '../../ledger/layout.ts';
+import { spreadId } from '../../ledger/model/fields.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
-import { spreadId } from '../../ledger/testing/oracle-spread.ts';
 import {
   type AccountFields,
   accountOf,

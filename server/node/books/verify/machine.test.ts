@@ -17,12 +17,7 @@ function differenceAfter(file: string, worldSeed: number, steps: number[]): Diff
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
   const world = new RandomWorld(worldSeed, false);
-  const { books } = world.unit;
-  const commit = books.commit.bind(books);
-  books.commit = (fold) => {
-    writer.commit(structuredClone(fold));
-    commit(fold);
-  };
+  world.unit.onFold = (fold) => writer.commit(structuredClone(fold));
   for (const step of steps) world.step(step);
   world.end();
   writer.close();
