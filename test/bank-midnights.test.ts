@@ -1,4 +1,4 @@
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { daysFrom } from '../bank/basics/dates.ts';
 import {
   chargeFee,
@@ -19,8 +19,10 @@ import {
   standingOf,
 } from '../bank/index.ts';
 import { endOfDate } from '../bank/institution/calendar.ts';
-import { id, pending, post } from '../client/index.ts';
+import { chain, id, pending, post } from '../client/index.ts';
 import { statementOn } from '../cmd/ledger/by-day.ts';
+import { SubBatchKind } from '../ledger/layout.ts';
+import { Machine } from '../ledger/machine/machine.ts';
 import { refusal, startBanks, TERMS } from './bank-setup.ts';
 
 // The server runs in this process, so it books by the clock that these tests put forward.
@@ -53,6 +55,13 @@ async function bankBeforeSummerTime(backdatedDays = 0) {
   };
   const totals = async () => (await bank.work()).map(({ totals }) => totals[0]!.amount);
   return { ...bank, friday, goTo, closeEnded, totals };
+}
+
+/** Checks the day, and gives its closing balances of money between units and of principal. */
+async function keptOn(institution: Institution, day: number): Promise<bigint[]> {
+  const { balances } = await institution.diary.closed(day);
+  expect((await checkDay(institution, day)).wrong).toEqual([]);
+  return [0, 1110].map((code) => balances.find((one) => one.code === code)!.balance);
 }
 
 it('cuts each missed date at its own midnight, and tells an order its day', async () => {
@@ -93,15 +102,37 @@ it('keeps the balances of midnight, with holds and transfers between units after
   goTo(2, 0);
   await client.transfer(pay(4_00n));
   expect(await closeEnded()).toEqual([1]);
-  const kept = async (day: number) => {
-    const { balances } = await institution.diary.closed(day);
-    expect((await checkDay(institution, day)).wrong).toEqual([]);
-    return [0, 1110].map((code) => balances.find((one) => one.code === code)!.balance);
-  };
-  expect([await kept(friday), await kept(friday + 1)]).toEqual([
+  expect([await keptOn(institution, friday), await keptOn(institution, friday + 1)]).toEqual([
     [0n, 1_999_00n],
     [0n, 1_679_00n],
   ]);
+});
+
+it('counts each side of a chain that midnight splits for the day on which its unit booked it', async () => {
+  const { institution, friday, goTo, lend, closeEnded, totals } = await bankBeforeSummerTime();
+  const [a, b] = [await lend(1_000_00n, 1), await lend(1_000_00n, 2)];
+  // Midnight comes when the second unit has booked the chain, and the first has yet to hear of it.
+  const apply: Machine['apply'] = Reflect.get(Machine.prototype, 'apply');
+  const applying = vi.spyOn(Machine.prototype, 'apply');
+  onTestFinished(() => applying.mockRestore());
+  applying.mockImplementation(function (this: Machine, ...entry) {
+    const results = apply.apply(this, entry);
+    if (results.subBatches.some(({ kind }) => kind === SubBatchKind.decide)) goTo(1, 0);
+    return results;
+  });
+  await client.createTransfers(
+    chain([
+      a.transfer(77, a.account('current'), b.account('principal'), 300_00n),
+      a.transfer(77, b.account('current'), a.account('principal'), 100_00n),
+    ]),
+  );
+  goTo(2, 0);
+  expect(await closeEnded()).toEqual([1]);
+  expect([await keptOn(institution, friday), await keptOn(institution, friday + 1)]).toEqual([
+    [200_00n, 1_700_00n],
+    [0n, 1_600_00n],
+  ]);
+  expect(await totals()).toEqual([1_70n, 1_60n]);
 });
 
 it('closes what has ended whenever it is asked, and otherwise seals nothing', async () => {
