@@ -9,8 +9,8 @@ import {
   type TransferFields,
 } from './fields.ts';
 import { type Booking, ModelState, type Pending } from './state.ts';
-import { createTransfer } from './transfers.ts';
-import { expirePending } from './two-phase.ts';
+import { bookNew, createTransfer } from './transfers.ts';
+import { bookEnd, expirePending } from './two-phase.ts';
 
 export interface AccountResult {
   readonly status: number;
@@ -28,7 +28,7 @@ export interface TransferResult extends AccountResult {
 }
 
 /** These statuses burn the id. */
-const TRANSIENT: readonly number[] = [
+export const TRANSIENT: readonly number[] = [
   S.debit_account_not_found,
   S.credit_account_not_found,
   S.pending_transfer_not_found,
@@ -112,6 +112,27 @@ export class ModelLedger {
     if (pending?.state !== 'pending' || pending.deadline === null) return false;
     expirePending(this.#state, pending, at);
     return true;
+  }
+
+  /**
+   * Books a stored transfer as it is, without asking limits or closed accounts: one that other rules
+   * have admitted. Returns false if its id is taken, or its accounts or open hold are missing.
+   */
+  assume(record: TransferFields): boolean {
+    const { accounts, transfers, pendings } = this;
+    if (transfers.has(record.id)) return false;
+    if (!accounts.has(record.debit) || !accounts.has(record.credit)) return false;
+    const pending = pendings.get(record.pendingId);
+    if (!has(record, Flag.post | Flag.void)) bookNew(this.#state, record, record.amount);
+    else if (pending?.state === 'pending') bookEnd(this.#state, record, pending, record.amount);
+    else return false;
+    return true;
+  }
+
+  /** Frees all `bookings` but the last, and the journal, for histories of millions of transfers. */
+  forgetPast(): void {
+    this.forgetMarks();
+    this.#state.bookings.splice(0, this.bookings.length - 1);
   }
 
   /** Returns a point that `undo` can go back to. */

@@ -44,11 +44,17 @@ function createNew(state: ModelState, event: TransferFields): number {
   const record = { ...event, amount: balancedAmount(event, debit, credit) };
   const status = statusOfAccounts(state, record, debit, credit);
   if (status !== null) return status;
+  bookNew(state, record, event.amount);
+  return S.created;
+}
+
+/** Books a transfer that is no post or void. */
+export function bookNew(state: ModelState, record: TransferFields, requested: bigint): void {
   const { id, amount, timestamp, timeout } = record;
-  if (has(record, Flag.closingDebit)) state.setClosed(debit.id, true);
-  if (has(record, Flag.closingCredit)) state.setClosed(credit.id, true);
+  if (has(record, Flag.closingDebit)) state.setClosed(record.debit, true);
+  if (has(record, Flag.closingCredit)) state.setClosed(record.credit, true);
   state.set(state.transfers, id, record);
-  const booking = { kind: 'transfer', timestamp, record, requested: event.amount } as const;
+  const booking = { kind: 'transfer', timestamp, record, requested } as const;
   if (has(record, Flag.pending)) {
     const deadline = timeout === 0 ? null : timestamp + BigInt(timeout) * SECOND_NS;
     state.set(state.pendings, id, { record, state: 'pending', deadline });
@@ -56,7 +62,6 @@ function createNew(state: ModelState, event: TransferFields): number {
   } else {
     state.book({ ...booking, pending: null }, 0n, amount);
   }
-  return S.created;
 }
 
 function statusBeforeExists(event: TransferFields, request: Request): number | null {

@@ -12,11 +12,21 @@ export function resolvePending(state: ModelState, event: TransferFields, at: big
   const record = inherited(event, pending.record);
   const status = statusAgainst(record, pending) ?? statusOfState(state, record, pending, at);
   if (status !== null) return status;
+  bookEnd(state, record, pending, event.amount);
+  return S.created;
+}
+
+/** Books a post or a void that has all its fields. */
+export function bookEnd(
+  state: ModelState,
+  record: TransferFields,
+  pending: Pending,
+  requested: bigint,
+): void {
   state.set(state.transfers, record.id, record);
-  const { timestamp, amount: requested } = event;
+  const { timestamp } = record;
   const name = has(record, Flag.post) ? 'posted' : 'voided';
   release(state, pending, name, { kind: 'transfer', timestamp, record, requested });
-  return S.created;
 }
 
 export function expirePending(state: ModelState, pending: Pending, timestamp: bigint): void {

@@ -2,6 +2,7 @@ import { AccountWord, RECORD_WORDS, TransferWord } from '../layout.ts';
 import type { AccountFields, TransferFields } from '../model/fields.ts';
 
 export { type AccountFields, accountOf, type TransferFields, transferOf } from '../model/fields.ts';
+export { getWords, unpackAccount, unpackTransfer } from '../model/unpack.ts';
 
 export function packTransfers(transfers: readonly TransferFields[]): Uint32Array {
   const W = TransferWord;
@@ -45,44 +46,6 @@ export function packAccounts(accounts: readonly AccountFields[]): Uint32Array {
   return words;
 }
 
-export function unpackTransfer(words: Uint32Array, at: number): TransferFields {
-  const W = TransferWord;
-  return {
-    id: getWords(words, at + W.id, 4),
-    debit: getWords(words, at + W.debitAccountId, 4),
-    credit: getWords(words, at + W.creditAccountId, 4),
-    amount: getWords(words, at + W.amount, 4),
-    pendingId: getWords(words, at + W.pendingId, 4),
-    userData128: getWords(words, at + W.userData128, 4),
-    userData64: getWords(words, at + W.userData64, 2),
-    userData32: words[at + W.userData32]!,
-    timeout: words[at + W.timeout]!,
-    ledger: words[at + W.ledger]!,
-    code: words[at + W.codeAndFlags]! & 0xffff,
-    flags: words[at + W.codeAndFlags]! >>> 16,
-    timestamp: getWords(words, at + W.timestamp, 2),
-  };
-}
-
-export function unpackAccount(words: Uint32Array, at: number): AccountFields {
-  const W = AccountWord;
-  return {
-    id: getWords(words, at + W.id, 4),
-    debitsPending: getWords(words, at + W.debitsPending, 4),
-    debitsPosted: getWords(words, at + W.debitsPosted, 4),
-    creditsPending: getWords(words, at + W.creditsPending, 4),
-    creditsPosted: getWords(words, at + W.creditsPosted, 4),
-    userData128: getWords(words, at + W.userData128, 4),
-    userData64: getWords(words, at + W.userData64, 2),
-    userData32: words[at + W.userData32]!,
-    reserved: words[at + W.reserved]!,
-    ledger: words[at + W.ledger]!,
-    code: words[at + W.codeAndFlags]! & 0xffff,
-    flags: words[at + W.codeAndFlags]! >>> 16,
-    timestamp: getWords(words, at + W.timestamp, 2),
-  };
-}
-
 export function idWords(id: bigint): Uint32Array {
   const words = new Uint32Array(4);
   putWords(words, 0, 4, id);
@@ -93,11 +56,4 @@ export function putWords(words: Uint32Array, at: number, count: number, value: b
   for (let word = 0; word < count; word += 1) {
     words[at + word] = Number((value >> BigInt(word * 32)) & 0xffff_ffffn);
   }
-}
-
-export function getWords(words: Uint32Array, at: number, count: number): bigint {
-  let value = 0n;
-  for (let word = count - 1; word >= 0; word -= 1)
-    value = (value << 32n) | BigInt(words[at + word]!);
-  return value;
 }
