@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { CrossingKind, Leg } from '../layout.ts';
+import { legOf } from '../leg.ts';
+import { OLD_RULES, replayOldLog } from '../testing/old-logs.ts';
+import { UNITS } from '../testing/slots.ts';
+import { UnitUnderTest } from '../testing/unit-under-test.ts';
+
+it.each(OLD_RULES)(
+  'logs of rules %i give the results, digests and audit records of then',
+  (rules) => {
+    const units = UNITS.map((unit) => new UnitUnderTest(unit, 3));
+    replayOldLog(rules, units);
+    const legs = units.flatMap(({ books }) => books.transfers().map((row) => legOf(row)));
+    expect(new Set(legs)).toEqual(new Set(Object.values(Leg)));
+    const open = units.flatMap((unit) => unit.openCrossings().map(({ kind }) => kind));
+    expect(new Set(open)).toEqual(new Set(Object.values(CrossingKind)));
+  },
+);
