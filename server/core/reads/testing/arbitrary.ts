@@ -13,6 +13,7 @@ const step: fc.Arbitrary<Step> = fc.record({
     'hold',
     'home',
     'release',
+    'earmarked',
     'far',
   ),
   debit: fc.nat({ max: 3 }),

@@ -1,3 +1,4 @@
+import { isNewTransfer, kindOf } from '../../../../ledger/crossing-kind.ts';
 import {
   completeSubBatch,
   createAccountsSubBatch,
@@ -15,6 +16,7 @@ import {
   OPEN_ROW_WORDS,
   OpenRowWord,
   RECORD_WORDS,
+  RuleVersion,
   SLOT_COUNT,
   TransferFlag,
   TransferWord,
@@ -55,6 +57,7 @@ export class DrivenUnit {
   /** Records of pending transfers from the other unit. */
   readonly #farPendings: Uint32Array[] = [];
   #now = 1_000n * NS_PER_SECOND;
+  #ruleVersion: number = RuleVersion.serializable - 1;
   #nextId = 1;
   #farSequence = 0;
 
@@ -95,6 +98,11 @@ export class DrivenUnit {
         return;
       case 'expire':
         this.#expire();
+        return;
+      case 'earmarked':
+        // Units never go back to older rules, so later steps of the kind `hold` have no hold either.
+        if (step.pick % 4 === 0) this.#ruleVersion = RuleVersion.last;
+        this.#hold(debit, step);
         return;
       case 'hold':
         this.#hold(debit, step);
@@ -181,7 +189,7 @@ export class DrivenUnit {
     const [sequenceLo, sequenceHi] = [open[at]!, open[at + 1]!];
     const { created, credit_account_not_found } = TransferStatus;
     // The far unit never refuses what the home unit has decided.
-    const isEnd = open[row + OpenRowWord.kindAndFlags] !== CrossingKind.transfer;
+    const isEnd = !isNewTransfer(kindOf(open, row));
     const status = step.kind === 'home' || isEnd ? created : credit_account_not_found;
     this.#apply(completeSubBatch(OTHER_UNIT, [{ sequenceLo, sequenceHi, status }]));
   }
@@ -232,7 +240,7 @@ export class DrivenUnit {
     this.#now += NS_PER_SECOND / 4n;
     const builder = new EntryBuilder();
     builder.add(subBatch);
-    const payload = new Uint32Array(builder.finish(this.#now).buffer);
+    const payload = new Uint32Array(builder.finish(this.#now, this.#ruleVersion).buffer);
     const { ids, timestamps } = this.machine.missing(payload);
     const before = this.machine.lastRowTimestamp;
     const index = this.machine.index + 1;

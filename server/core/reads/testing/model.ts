@@ -3,6 +3,7 @@ import {
   BALANCES_WORDS,
   HISTORY_EVERY,
   Leg,
+  LegFlag,
   PendingState,
   RECORD_WORDS,
   RuleVersion,
@@ -27,6 +28,7 @@ export interface Step {
     | 'hold'
     | 'home'
     | 'release'
+    | 'earmarked'
     | 'far';
   readonly debit: number;
   readonly credit: number;
@@ -141,6 +143,10 @@ export class ModelUnit implements Source {
       const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
       if (flags !== 0) this.#open.push(this.booked.length);
       this.#book(step, Leg.far, flags, null, credit, step.amount, null);
+    } else if (kind === 'earmarked') {
+      const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
+      if (flags !== 0) this.#open.push(this.booked.length);
+      this.#book(step, Leg.home | LegFlag.chained, flags, debit, null, step.amount, null);
     } else if (kind === 'hold') {
       this.#holds.push(this.booked.length);
       const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
@@ -183,7 +189,7 @@ export class ModelUnit implements Source {
 
   #book(
     step: Step,
-    leg: number,
+    legWord: number,
     flags: number,
     debit: number | null,
     credit: number | null,
@@ -192,6 +198,7 @@ export class ModelUnit implements Source {
     hold: Uint32Array | null = null,
   ): void {
     this.#timestamp += this.#step;
+    const leg = legWord & ~LegFlag.chained;
     const pending = resolves === null ? null : this.booked[resolves]!.row;
     const row = new Uint32Array(TRANSFER_ROW_WORDS);
     if (leg >= Leg.expiry) row.set(pending!.subarray(0, RECORD_WORDS));
@@ -210,13 +217,14 @@ export class ModelUnit implements Source {
       putU64(row, TransferWord.timestamp, this.#timestamp);
     }
     row[TransferRowWord.leg] =
-      leg === Leg.both || leg === Leg.expiry ? leg : (OTHER_UNIT << 16) | leg;
+      leg === Leg.both || leg === Leg.expiry ? leg : (OTHER_UNIT << 16) | legWord;
     putU64(row, TransferRowWord.rowTimestamp, this.#timestamp);
     this.#link(row, TransferRowWord.previousDebit, debit);
     this.#link(row, TransferRowWord.previousCredit, credit);
     const change = changeOf(
       leg,
       flags,
+      hold !== null,
       BigInt(amount),
       BigInt(pending?.[TransferWord.amount] ?? 0),
     );
@@ -450,6 +458,7 @@ export class ModelUnit implements Source {
 function changeOf(
   leg: number,
   flags: number,
+  hadHold: boolean,
   amount: bigint,
   reserved: bigint,
 ): readonly [bigint, bigint] {
@@ -458,6 +467,6 @@ function changeOf(
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return [-reserved, amount];
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) return [-reserved, 0n];
   // The hold of a crossing is given back, or kept if the transfer is pending.
-  const held = leg === Leg.home ? amount : 0n;
+  const held = hadHold ? amount : 0n;
   return (flags & TransferFlag.pending) === 0 ? [-held, amount] : [amount - held, 0n];
 }
