@@ -8,7 +8,7 @@ import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { LEDGER } from './accounts.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';
-import { mean, round, timed } from './runner/timings.ts';
+import { mean, round, standardError, timed } from './runner/timings.ts';
 import { inTurns } from './runner/turns.ts';
 
 export interface AccessBenchOptions extends OnClusterOptions {
@@ -130,7 +130,5 @@ async function watchUntilRefused(reader: EvenkeelClient): Promise<void> {
 
 function lossOf(before: readonly number[], after: readonly number[]): Loss {
   const losses = before.map((rate, i) => (100 * (rate - after[i]!)) / mean(before));
-  const average = mean(losses);
-  const error = Math.sqrt(mean(losses.map((loss) => (loss - average) ** 2)) / (losses.length - 1));
-  return { mean: round(average, 1), standard_error: round(error, 1) };
+  return { mean: round(mean(losses), 1), standard_error: round(standardError(losses), 1) };
 }

@@ -65,6 +65,12 @@ export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value) / values.length;
 }
 
+/** Gives the standard error of the mean of two or more values. */
+export function standardError(values: readonly number[]): number {
+  const average = mean(values);
+  return Math.sqrt(mean(values.map((value) => (value - average) ** 2)) / (values.length - 1));
+}
+
 export function round(value: number, decimals = 2): number {
   return Math.round(value * 10 ** decimals) / 10 ** decimals;
 }

@@ -22,6 +22,7 @@ import { peers } from './peers.ts';
 import { count, preset } from './preset.ts';
 import { rooms } from './rooms.ts';
 import { shares } from './shares.ts';
+import { versus } from './versus.ts';
 
 const transfers = preset({
   name: 'bench',
@@ -86,6 +87,7 @@ export function register(program: Command): void {
   peers(bench);
   rooms(bench);
   shares(bench);
+  versus(bench);
 }
 
 /** Release 0.1.0 let these pass, so they are not refused. */

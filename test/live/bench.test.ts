@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DayBenchReport } from '../../bench/day/run.ts';
 import type { BenchReport } from '../../bench/transfers.ts';
+import type { VersusReport } from '../../bench/versus.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
+import { CHECKOUT } from './support/releases.ts';
 
 const bench = (words: string) => run(onTestFinished, ['bench', ...words.split(' ')]);
 const benchDay = (flags: string) => bench(`day ${flags}`);
@@ -27,6 +29,15 @@ test('bench says that options before a subcommand have no effect', async () => {
   const end = await bench('--no-bundles peers --turns 0');
   expect(end.stderr).toContain("options before 'peers' have no effect: --no-bundles");
 });
+
+test('bench versus compares with another checkout, and refuses a folder that is none', async () => {
+  const sizes = '--batch 100 --accounts 100 --rounds 2 --seconds 1';
+  const end = await bench(`versus --checkout ${CHECKOUT} ${sizes} --json`);
+  expect(end.code, end.stderr + end.stdout).toBe(0);
+  expect((JSON.parse(end.stdout) as VersusReport).ratio.mean).toBeGreaterThan(0);
+  const refused = await bench(`versus --checkout ${tempFolder(onTestFinished)}`);
+  expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('no cmd/main.ts')]);
+}, 120_000);
 
 test('bench peers ends on a signal while a TigerBeetle hangs', async () => {
   const program = join(tempFolder(onTestFinished), 'tigerbeetle');

@@ -1,5 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,27 +8,13 @@ import { issueClient } from '../../server/node/tls/issue.ts';
 import { TestPki } from '../../server/node/tls/testing/test-pki.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-
-const FIRST_RELEASE = '6bc5e47';
-const CHECKOUT = join(import.meta.dirname, '../..');
-const hasRelease =
-  spawnSync('git', ['cat-file', '-e', FIRST_RELEASE], { cwd: CHECKOUT }).status === 0;
-
-/** The release runs on this checkout's packages, which include all of its own. */
-function unpackRelease(folder: string): string[] {
-  mkdirSync(folder);
-  execFileSync('sh', ['-c', `git archive ${FIRST_RELEASE} | tar -x -C "$0"`, folder], {
-    cwd: CHECKOUT,
-  });
-  symlinkSync(join(CHECKOUT, 'node_modules'), join(folder, 'node_modules'));
-  return [process.execPath, join(folder, 'cmd/main.ts')];
-}
+import { lackOfRelease, RELEASE_0_1, unpackRelease } from './support/releases.ts';
 
 type Stage = 'released' | 'old configuration' | 'all' | 'loopback';
 
 async function threeServers(pki: TestPki) {
   const root = tempFolder(onTestFinished);
-  const released = unpackRelease(join(root, 'release'));
+  const released = unpackRelease(RELEASE_0_1, join(root, 'release'));
   const ports = await freePorts(6);
   const rows = ['hz1', 'hz2', 'sh1'].map((zone, i) => {
     const [address, peerAddress] = [ports[i], ports[i + 3]].map((port) => `127.0.0.1:${port}`);
@@ -86,7 +71,8 @@ async function keepBooking(client: EvenkeelClient): Promise<() => Promise<unknow
 test('the first release moves to TLS and rights server by server, and back until they count', async ({
   skip,
 }) => {
-  skip(!hasRelease, `this checkout lacks the history with commit ${FIRST_RELEASE}`);
+  const lack = lackOfRelease(RELEASE_0_1);
+  skip(lack !== null, lack ?? '');
   const pki = new TestPki();
   onTestFinished(() => pki.remove());
   const { addresses, move } = await threeServers(pki);
