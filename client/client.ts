@@ -69,6 +69,8 @@ import {
   checkedObject,
   checkedOptions,
   inRange,
+  isConsistent,
+  type ReadOptions,
   TIMER_MS_MAX,
 } from './options.ts';
 import { allRows } from './pages.ts';
@@ -226,16 +228,18 @@ export class EvenkeelClient {
    * Gives the accounts with these ids as of now, in the order of the ids. Accounts that don't exist
    * are left out.
    */
-  lookupAccounts(ids: readonly bigint[], options: CallOptions = {}): Promise<Account[]> {
-    return this.#read('Ledger/LookupAccounts', () => encodeIds(ids), decodeAccounts, options);
+  lookupAccounts(ids: readonly bigint[], options: ReadOptions = {}): Promise<Account[]> {
+    const encode = () => encodeIds(ids, isConsistent(options));
+    return this.#read('Ledger/LookupAccounts', encode, decodeAccounts, options);
   }
 
   /**
    * Gives the transfers with these ids as of now, in the order of the ids. Transfers that don't
    * exist are left out.
    */
-  lookupTransfers(ids: readonly bigint[], options: CallOptions = {}): Promise<Transfer[]> {
-    return this.#read('Ledger/LookupTransfers', () => encodeIds(ids), decodeTransfers, options);
+  lookupTransfers(ids: readonly bigint[], options: ReadOptions = {}): Promise<Transfer[]> {
+    const encode = () => encodeIds(ids, isConsistent(options));
+    return this.#read('Ledger/LookupTransfers', encode, decodeTransfers, options);
   }
 
   /** Gives an account and a page of its transfers in order of booking, as of now. */
@@ -261,11 +265,14 @@ export class EvenkeelClient {
   statementPages(
     accountIds: readonly bigint[],
     query: AccountTransfersQuery & { readonly limit?: number } = {},
-    options: CallOptions = {},
+    options: ReadOptions = {},
   ): Promise<AccountTransfers[]> {
     // Messages that follow each other are read as one, and the ids are field 1.
     const encode = () =>
-      Buffer.concat([encodeIds(accountIds), encodeRequest(GetStatementsRequestSchema, { query })]);
+      Buffer.concat([
+        encodeIds(accountIds),
+        encodeRequest(GetStatementsRequestSchema, { query, consistent: isConsistent(options) }),
+      ]);
     return this.#read('Ledger/GetStatements', encode, decodeStatements, options);
   }
 

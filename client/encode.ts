@@ -65,11 +65,12 @@ export function encodeAccounts(accounts: readonly NewAccount[]): Buffer {
   return encoder.finish();
 }
 
-export function encodeIds(ids: readonly bigint[]): Buffer {
+/** `consistent` is field 2 of both look-ups. */
+export function encodeIds(ids: readonly bigint[], consistent = false): Buffer {
   const count = countOf('ids', ids);
   const encoder = new Encoder(count * 18);
   for (let i = 0; i < count; i += 1) encoder.element(0x0a, ids[i]!, `ids[${i}]`);
-  return encoder.finish();
+  return consistent ? Buffer.concat([encoder.finish(), Buffer.of(0x10, 1)]) : encoder.finish();
 }
 
 function countOf(what: string, events: readonly unknown[] | undefined): number {

@@ -7,7 +7,13 @@ export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';
 export * from './layout-types.ts';
-export type { CallOptions, ClientOptions, CloseOptions, TlsOptions } from './options.ts';
+export type {
+  CallOptions,
+  ClientOptions,
+  CloseOptions,
+  ReadOptions,
+  TlsOptions,
+} from './options.ts';
 export { unitOfAccount } from './party.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';

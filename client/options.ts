@@ -107,6 +107,15 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface ReadOptions extends CallOptions {
+  /**
+   * The answer has only whole transfers and chains, also if they lie in several units. The call
+   * rejects while a server of an older release is in the cluster.
+   * @default false
+   */
+  readonly consistent?: boolean | undefined;
+}
+
 /** Node's timers fire at once if they are given a longer time. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
@@ -143,7 +152,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
 }
 
 const warned = new Set<string>();
-const CALL_OPTIONS = ['onSent', 'signal', 'timeoutMs', 'balances', 'acceptRisk'];
+const CALL_OPTIONS = ['onSent', 'signal', 'timeoutMs', 'balances', 'acceptRisk', 'consistent'];
 
 /**
  * Warns once of a name that differs from a known one only by its case or its unit, such as
@@ -174,6 +183,11 @@ export function checkCallOptions(options: CallOptions): void {
   if (signal !== undefined && !(signal instanceof AbortSignal)) {
     throw new ClientError('invalid_argument', 'signal: must be an AbortSignal');
   }
+}
+
+/** Throws `invalid_argument` if the option is neither true nor false. */
+export function isConsistent(options: ReadOptions): boolean {
+  return checkedSwitch('consistent', options.consistent ?? false);
 }
 
 /** Throws `invalid_argument` for null and for whatever else has no fields to read. */

@@ -21,6 +21,7 @@
  * (state/chain.ts). A chain over several units uses the same undo as a dry run: each unit but the
  * last tries its part, takes it back, earmarks the money and asks the next (chain-over-units.ts).
  */
+import { ChannelProgress } from '../books/channel-progress.ts';
 import { Folds } from '../books/folds.ts';
 import { loadState } from '../books/load.ts';
 import { missingOf } from '../books/missing.ts';
@@ -66,6 +67,7 @@ const ALL_ROWS: RowBounds = { from: 0n, to: 2n ** 64n - 1n, reversed: true, limi
  */
 export class Machine {
   readonly unit: number;
+  readonly progress: ChannelProgress;
   readonly #state: LedgerState;
   readonly #folds: Folds;
   readonly #results = new ResultWriter();
@@ -84,6 +86,7 @@ export class Machine {
     this.unit = options.unit;
     this.#state = new LedgerState(options);
     loadState(this.#state, image);
+    this.progress = new ChannelProgress(this.#state);
     this.#folds = new Folds(this.#state, image.index);
     this.#index = image.index;
     this.#term = image.term;

@@ -84,6 +84,10 @@ export class Channels {
   #openedSinceTaken = 0;
   #changedCount = 0;
 
+  get all(): readonly Channel[] {
+    return this.#all;
+  }
+
   find(otherUnit: number): Channel | undefined {
     return this.#byUnit.get(otherUnit);
   }

@@ -112,6 +112,21 @@ export const READ_ROWS_MAX = 8_190;
 export const STATEMENTS_MAX = 256;
 
 /**
+ * A consistent read, and a look-up of a transfer that only one of its units has booked, end as
+ * unavailable after this time. That outlasts an election, and is less than a client waits.
+ */
+export const READ_WAIT_MS_MAX = 5_000;
+/** Such a read asks a unit again after a pause between these bounds. */
+export const READ_PAUSE_MS_MIN = 1;
+export const READ_PAUSE_MS_MAX = 50;
+/** Units note their crossings for a consistent read this long, and twice as long in each repeat. */
+export const MARK_KEPT_MS = 1_000;
+/** A unit keeps at most this much of these notes, which is about 180,000 crossings. */
+export const JOURNAL_BYTES_MAX = 32 << 20;
+/** A report of the notes must fit into a message. After a longer one the read begins again. */
+export const REPORT_BYTES_MAX = 3 << 20;
+
+/**
  * One call lists at most this many open crossings, and a home unit's leader looks at as many for
  * each far unit.
  */

@@ -12,9 +12,10 @@ import {
 } from '../../ledger/testing/records.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import { leadersAreHome } from '../check/settle.ts';
-import { World } from '../world/world.ts';
+import { World, type WorldOptions } from '../world/world.ts';
 
 const SECOND_US = 1_000_000;
+export const SEED = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 export const LEDGER = 978;
 export const UNITS = [1, 2, 3];
 
@@ -22,15 +23,13 @@ type Done = (error: Error | null, words: Uint32Array) => void;
 
 /** The cluster is asked as by its clients: each request by the next server in turn. */
 export class ThreeUnits {
-  readonly world = new World({
-    seed: Number(process.env.EVENKEEL_SEED ?? 1) >>> 0,
-    units: UNITS.length,
-  });
+  readonly world: World;
   /** Each unit has one of these account ids. */
   readonly customers: readonly bigint[];
   #nextServer = 0;
 
-  constructor() {
+  constructor(options: Partial<WorldOptions> = {}) {
+    this.world = new World({ seed: SEED, units: UNITS.length, ...options });
     this.world.start();
     this.until(() => this.#owners() !== null && leadersAreHome(this.world));
     this.customers = UNITS.map((unit) => this.accountIn(unit));

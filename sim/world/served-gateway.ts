@@ -7,6 +7,8 @@ import type {
   GatewayDone,
   PageDone,
   RequestHandle,
+  StatementPage,
+  StatementsDone,
   TrialBalanceDone,
 } from '../../server/core/gateway/api.ts';
 import type { Door, Doors } from '../../server/core/gateway/doors.ts';
@@ -86,12 +88,40 @@ export class ServedGateway implements Gateway {
     );
   }
 
-  lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
-    return this.#read(count, done, (finish) => this.#gateway.lookupAccounts(ids, count, finish));
+  lookupAccounts(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
+    return this.#read(count, done, (finish) =>
+      this.#gateway.lookupAccounts(ids, count, finish, consistent),
+    );
   }
 
-  lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
-    return this.#read(count, done, (finish) => this.#gateway.lookupTransfers(ids, count, finish));
+  lookupTransfers(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
+    return this.#read(count, done, (finish) =>
+      this.#gateway.lookupTransfers(ids, count, finish, consistent),
+    );
+  }
+
+  consistentStatements(
+    queries: readonly AccountTransfersRequest[],
+    done: StatementsDone,
+  ): RequestHandle {
+    let pages: readonly StatementPage[] = [];
+    const told: GatewayDone = (error) => done(error, pages);
+    return this.#read(queries.length, told, (finish) =>
+      this.#gateway.consistentStatements(queries, (error, read) => {
+        pages = read;
+        finish(error, NO_WORDS);
+      }),
+    );
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {

@@ -36,6 +36,12 @@ export interface DecodedBalanceQuery {
   readonly timestamp: bigint;
 }
 
+export interface DecodedStatements {
+  /** Each account has a query. */
+  readonly queries: readonly AccountTransfersRequest[];
+  readonly consistent: boolean;
+}
+
 export interface DecodedWatch {
   readonly unit: number;
   readonly afterTimestamp: bigint;
@@ -50,8 +56,7 @@ export function decodeAccountTransfers(bytes: Uint8Array): AccountTransfersReque
   return accountTransfersOf(decodeRequest(GetAccountTransfersRequestSchema, bytes));
 }
 
-/** Gives a request for each account. */
-export function decodeStatements(bytes: Uint8Array): AccountTransfersRequest[] {
+export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   const request = decodeRequest(GetStatementsRequestSchema, bytes);
   const { accountIds, query = create(GetAccountTransfersRequestSchema) } = request;
   const count = accountIds.length;
@@ -64,13 +69,14 @@ export function decodeStatements(bytes: Uint8Array): AccountTransfersRequest[] {
   if (query.limit > share)
     throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
   const shared = accountTransfersOf({ ...query, limit: query.limit || share });
-  return accountIds.map((id, i) => {
+  const queries = accountIds.map((id, i) => {
     const accountId = wordsOf(id, `account_ids[${i}]`);
     // Each of these would ask all units for hundreds of rows.
     if (isSpreadId(accountId, 0))
       throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
     return { ...shared, accountId, isBrief: true };
   });
+  return { queries, consistent: request.consistent };
 }
 
 export function decodeAccountBalance(bytes: Uint8Array): DecodedBalanceQuery {

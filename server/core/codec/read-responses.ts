@@ -4,6 +4,7 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import type { StatementPage } from '../gateway/api.ts';
 import { BalanceWord } from '../reads/account-balance.ts';
 import {
   ACCOUNT_BYTES_MAX,
@@ -84,12 +85,6 @@ export function encodeAccountTransfers(
   }
   writer.bytesField(0x1a, token);
   return writer.finish();
-}
-
-/** An account's page is as encodeAccountTransfers takes it. */
-export interface StatementPage {
-  readonly words: Uint32Array;
-  readonly token: Uint8Array;
 }
 
 /** Writes a GetStatementsResponse. */

@@ -66,6 +66,7 @@ export interface DecodedIds {
   /** Each id has four words. */
   readonly ids: Uint32Array;
   readonly count: number;
+  readonly consistent: boolean;
 }
 
 const CREATE_TRANSFERS = fieldsOf(CreateTransfersRequestSchema);
@@ -81,6 +82,7 @@ const EVENTS_TAG = 0x0a;
 const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
 const BUNDLE_TAG = 0x20;
+const CONSISTENT_TAG = 0x10;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
 
 export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): DecodedTransfers {
@@ -124,13 +126,19 @@ export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
 /** LookupAccountsRequest and LookupTransfersRequest have the same fields. */
 export function decodeLookup(bytes: Uint8Array): DecodedIds {
   const reader = new Reader(bytes, LOOKUP.names);
-  const count = countEvents(reader, 'ids', [], LOOKUP.wireTypes);
+  const count = countEvents(reader, 'ids', [CONSISTENT_TAG], LOOKUP.wireTypes);
   const ids = new Uint32Array(count * 4);
-  for (let index = 0; index < count; index += 1) {
-    reader.skipTo(EVENTS_TAG, LOOKUP.wireTypes);
-    reader.u128(ids, index * 4);
+  let consistent = false;
+  let index = 0;
+  while (reader.pos < reader.end) {
+    const tag = reader.tag();
+    if (tag === EVENTS_TAG) {
+      reader.u128(ids, index * 4);
+      index += 1;
+    } else if (tag === CONSISTENT_TAG) consistent = reader.bool();
+    else reader.skipUnknown(LOOKUP.wireTypes);
   }
-  return { ids, count };
+  return { ids, count, consistent };
 }
 
 /**

@@ -22,20 +22,40 @@ export interface Gateway {
   ): RequestHandle;
   /**
    * `ids` has four words for each account. The result has the records of those found, in the order
-   * of the ids. Linearizable.
+   * of the ids. Linearizable. A `consistent` read has whole transfers and chains
+   * (consistent-read.ts). It fails with `release_too_old` while a server can't answer so, and with
+   * `unavailable` after READ_WAIT_MS_MAX.
    */
-  lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle;
+  lookupAccounts(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent?: boolean,
+  ): RequestHandle;
   /**
    * The result has the rows (TRANSFER_ROW_WORDS) of the transfers found, in the order of the ids.
-   * Every unit is asked. Linearizable.
+   * Every unit is asked. Linearizable, and `consistent` as for accounts.
    */
-  lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle;
+  lookupTransfers(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent?: boolean,
+  ): RequestHandle;
   /**
    * The result has the account's current record (RECORD_WORDS), then its transfers' rows
    * (TRANSFER_ROW_WORDS), each followed by BALANCES_WORDS if `balances`. It is empty if there is no
    * such account. Linearizable.
    */
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle;
+  /**
+   * Reads the first page of `accountTransfers` for each query, all in one consistent read. None may
+   * be of a spread account. Accounts that don't exist are left out.
+   */
+  consistentStatements(
+    queries: readonly AccountTransfersRequest[],
+    done: StatementsDone,
+  ): RequestHandle;
   /**
    * The result has the account's balances (BALANCE_WORDS) after everything booked up to
    * `timestamp`, where 0n means now. It is empty if there was no such account at that time.
@@ -85,9 +105,16 @@ export interface CrossingsQuery {
   readonly limit: number;
 }
 
+/** An account's page is as `accountTransfers` gives it. */
+export interface StatementPage {
+  readonly words: Uint32Array;
+  readonly token: Uint8Array;
+}
+
 /** The balance is null if there is an error. */
 export type TrialBalanceDone = (error: EvenkeelError | null, balance: TrialBalance | null) => void;
 export type GatewayDone = (error: EvenkeelError | null, words: Uint32Array) => void;
+export type StatementsDone = (error: EvenkeelError | null, pages: readonly StatementPage[]) => void;
 /** The next page goes on at `nextPageToken`, which is empty after the last page. */
 export type PageDone = (
   error: EvenkeelError | null,

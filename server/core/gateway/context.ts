@@ -1,4 +1,5 @@
-import type { Router } from '../peers/router.ts';
+import type { Router, RouterDone } from '../peers/router.ts';
+import type { RequestHandle } from './api.ts';
 import type { Slab } from './slab.ts';
 
 /** The gateway gives these things to each request under way. */
@@ -19,4 +20,12 @@ export interface GatewayContext {
   random(): number;
   /** Calls back at the first flush at or after that time. */
   later(dueMs: number, callback: () => void): void;
+}
+
+/** Reads need this much. A consistent read gives them a router of its own (consistent-read.ts). */
+export interface ReadContext
+  extends Pick<GatewayContext, 'unitOf' | 'units' | 'checksTokens' | 'nowMs' | 'later'> {
+  readonly router: {
+    request(unit: number, kind: number, words: Uint32Array, done: RouterDone): RequestHandle;
+  };
 }

@@ -15,8 +15,8 @@
  * again after a pause, with its chain. Each event gets exactly one final result, and the client is
  * answered when all have theirs.
  *
- * Each unit answers a read linearizably, but a read of several units is no snapshot. Only the trial
- * balance is taken at one consistent cut (trial-balance.ts).
+ * Each unit answers a read linearizably, but a read of several units is no snapshot unless it asks
+ * for one (consistent-read.ts). The trial balance is taken at a cut that is kept (trial-balance.ts).
  *
  * Two layers stand in front. `Doors` admit as much work as is answered in good time, share that
  * among callers, and refuse or delay the rest before any of it has begun (admission.ts).
@@ -43,7 +43,7 @@ import type {
 } from '../reads/query.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
 import { CROSSINGS_QUERY_WORDS, CrossingsQueryWord } from '../unit/open-crossings.ts';
-import { putU64 } from '../words.ts';
+import { concat, putU64 } from '../words.ts';
 import { AccountBalance } from './account-balance.ts';
 import type {
   CrossingsQuery,
@@ -51,18 +51,22 @@ import type {
   GatewayDone,
   PageDone,
   RequestHandle,
+  StatementPage,
+  StatementsDone,
   TrialBalanceDone,
 } from './api.ts';
-import type { GatewayContext } from './context.ts';
+import { ConsistentRead, type PlainRead } from './consistent-read.ts';
+import type { GatewayContext, ReadContext } from './context.ts';
 import { EventRequest } from './event-request.ts';
 import { type KnowsLedger, LedgerCheck, unknownLedger } from './ledger-check.ts';
 import type { Ledgers } from './ledgers.ts';
-import { AccountLookup, TransferLookup } from './lookups.ts';
+import { AccountLookup, AgreedTransferLookup, TransferLookup } from './lookups.ts';
 import type { OpenRequests } from './open-requests.ts';
 import { AccountPage, type PageRequest, QueryPage, UnitAccountsPage } from './pages.ts';
 import type { EventKind } from './routing.ts';
 import { Slab } from './slab.ts';
 import { SpreadPage } from './spread-page.ts';
+import { readStatements } from './statements.ts';
 import { TrialBalanceRequest } from './trial-balance.ts';
 
 /** Counts how requests have ended. */
@@ -166,17 +170,62 @@ export class UnitGateway implements Gateway {
     return this.#create('transfers', records, count, balances, done);
   }
 
-  lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+  lookupAccounts(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
     return this.#start(ids.byteLength, done, (finish) => {
       if (count === 0) return this.#finishLater(finish, null);
-      return new AccountLookup(this.#context, ids, count, finish);
+      if (!consistent) return new AccountLookup(this.#context, ids, count, finish);
+      return this.#readConsistently(
+        ids.subarray(0, count * 4),
+        finish,
+        (context, answer) => new AccountLookup(context, ids, count, answer),
+      );
     });
   }
 
-  lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+  lookupTransfers(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
     return this.#start(ids.byteLength, done, (finish) => {
-      return new TransferLookup(this.#context, ids, count, finish);
+      if (!consistent) return new AgreedTransferLookup(this.#context, ids, count, finish);
+      return this.#readConsistently(
+        null,
+        finish,
+        (context, answer) => new TransferLookup(context, ids, count, answer),
+      );
     });
+  }
+
+  consistentStatements(
+    queries: readonly AccountTransfersRequest[],
+    done: StatementsDone,
+  ): RequestHandle {
+    const ids = concat(queries.map(({ accountId }) => accountId.subarray(0, 4)));
+    let pages: readonly StatementPage[] = [];
+    const read = (context: ReadContext, answer: GatewayDone) => {
+      const accountTransfers: Gateway['accountTransfers'] = (query, pageDone) =>
+        new AccountPage(
+          context,
+          { filter: packAccountTransfers(query), token: NO_TOKEN },
+          pageDone,
+        );
+      return readStatements({ accountTransfers }, queries, (error, all) => {
+        pages = all;
+        answer(error, NO_WORDS);
+      });
+    };
+    return this.#start(
+      ids.byteLength,
+      (error) => done(error, pages),
+      (finish) => this.#readConsistently(ids, finish, read),
+    );
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
@@ -373,6 +422,23 @@ export class UnitGateway implements Gateway {
       const begin = () => ask(page, finish);
       return this.#beginInLedger(ledger ?? 0, begin, (error) => finish(error, NO_WORDS, NO_TOKEN));
     });
+  }
+
+  /** An older leader would never answer. */
+  #readConsistently(
+    accountIds: Uint32Array | null,
+    finish: GatewayDone,
+    read: PlainRead,
+  ): RequestHandle | undefined {
+    if (this.#doAllKnow(RuleVersion.serializable)) {
+      return new ConsistentRead(this.#context, accountIds, read, finish);
+    }
+    const text =
+      'consistent: a consistent read needs all servers to run this release; upgrade them';
+    return this.#finishLater(
+      finish,
+      new EvenkeelError('release_too_old', `release_too_old: ${text}`),
+    );
   }
 
   /** Ledger 0 stands for all of them. */

@@ -1,30 +1,42 @@
 import {
   AccountWord,
   Leg,
+  PendingState,
   RECORD_WORDS,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
+  TransferWord,
 } from '../../../ledger/layout.ts';
+import { legOf, otherUnitOf, resolves } from '../../../ledger/leg.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { sameId } from '../books/row.ts';
 import { RequestKind } from '../peers/messages.ts';
-import type { SentRequest } from '../peers/router.ts';
+import { rowTimestampOf } from '../reads/row.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
-import type { GatewayContext } from './context.ts';
+import type { ReadContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
+import { WaitingRead } from './waiting-read.ts';
 
 /** Rows have the place of their id in the request; a row that was not found is undefined. */
 type Found = (Uint32Array | undefined)[];
+
+/** A unit has given this row for a transfer's id. */
+interface Side {
+  readonly unit: number;
+  readonly row: Uint32Array;
+}
+
+const PENDING_ID = TransferWord.pendingId;
 
 /**
  * Finds accounts by id in the units that own them. The parts of all other units are added to spread
  * accounts.
  */
 export class AccountLookup implements RequestHandle {
-  readonly #sent: SentRequest[] = [];
+  readonly #sent: RequestHandle[] = [];
 
-  constructor(context: GatewayContext, ids: Uint32Array, count: number, done: GatewayDone) {
+  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
     const byUnit: { unit: number; positions: number[] }[] = [];
     for (let i = 0; i < count; i += 1) {
       const unit = context.unitOf(ids, i * 4);
@@ -66,31 +78,166 @@ export class AccountLookup implements RequestHandle {
 }
 
 /**
- * Finds transfers by id. An id doesn't say in which unit the transfer is, so all units must answer.
- * A crossing is found once its home unit has completed it: its far leg alone is not shown.
+ * Finds transfers by id in one round, as the units of their debit accounts have booked them. An id
+ * doesn't say in which unit the transfer is, so all units must answer.
  */
 export class TransferLookup implements RequestHandle {
-  readonly #sent: SentRequest[] = [];
+  readonly #sent: RequestHandle;
 
-  constructor(context: GatewayContext, ids: Uint32Array, count: number, done: GatewayDone) {
-    const positions = Array.from({ length: count }, (_, i) => i);
-    const found: Found = new Array(count).fill(undefined);
-    const units = context.units();
-    let waiting = units.length;
-    for (const unit of units) {
-      this.#sent.push(
-        context.router.request(unit, RequestKind.lookupTransfers, ids, (_outcome, rows) => {
-          place(found, positions, ids, rows, TRANSFER_ROW_WORDS, isWhole);
-          waiting -= 1;
-          if (waiting === 0) done(null, join(found, TRANSFER_ROW_WORDS));
-        }),
-      );
-    }
+  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
+    this.#sent = findSides(context, ids, count, (sides) =>
+      done(null, join(sides.map(homeOf), TRANSFER_ROW_WORDS)),
+    );
   }
 
   cancel(): void {
-    for (const sent of this.#sent) sent.cancel();
+    this.#sent.cancel();
   }
+}
+
+/**
+ * Finds transfers by id as soon as either side shows them. Where only the credit side has booked a
+ * transfer, or only one side has resolved it, the other one is about to. Those ids are looked up
+ * again until the two agree, so that the answer is never behind either account's statement.
+ */
+export class AgreedTransferLookup implements RequestHandle {
+  readonly #context: ReadContext;
+  readonly #ids: Uint32Array;
+  readonly #found: Found;
+  readonly #done: GatewayDone;
+  #sent: RequestHandle;
+  /** This is null until a round leaves an id unsettled. */
+  #waiting: WaitingRead | null = null;
+
+  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
+    this.#context = context;
+    this.#ids = ids;
+    this.#found = new Array(count).fill(undefined);
+    this.#done = done;
+    this.#sent = this.#ask(
+      Array.from({ length: count }, (_, i) => i),
+      ids,
+    );
+  }
+
+  cancel(): void {
+    this.#sent.cancel();
+    this.#waiting?.cancel();
+  }
+
+  #ask(positions: readonly number[], ids: Uint32Array): RequestHandle {
+    return findSides(this.#context, ids, positions.length, (all) => {
+      const unsettled: number[] = [];
+      const open: { position: number; pendingId: Uint32Array }[] = [];
+      all.forEach((sides, i) => {
+        const position = positions[i]!;
+        this.#found[position] = homeOf(sides);
+        const post = sides.find(({ row }) => isFar(row) && resolves(row))?.row;
+        if (sides.some((side) => lacksAgreement(side, sides))) unsettled.push(position);
+        else if (post !== undefined && this.#found[position] === undefined)
+          open.push({ position, pendingId: post.subarray(PENDING_ID, PENDING_ID + 4) });
+      });
+      if (open.length === 0) {
+        this.#settle(unsettled);
+        return;
+      }
+      // The far unit has booked an open post or void only if it has resolved its pending transfer.
+      const pendingIds = concat(open.map(({ pendingId }) => pendingId));
+      this.#sent = findSides(this.#context, pendingIds, open.length, (pendings) => {
+        const shown = open.filter((_, i) => pendings[i]!.some(({ row }) => isPostedOrVoided(row)));
+        this.#settle([...unsettled, ...shown.map(({ position }) => position)]);
+      });
+    });
+  }
+
+  #settle(unsettled: readonly number[]): void {
+    if (unsettled.length === 0) {
+      this.#waiting?.cancel();
+      this.#done(null, join(this.#found, TRANSFER_ROW_WORDS));
+      return;
+    }
+    this.#waiting ??= new WaitingRead(
+      this.#context,
+      () => 'a unit to book its side of a transfer that another unit has booked',
+      (error) => {
+        this.#sent.cancel();
+        this.#done(error, new Uint32Array(0));
+      },
+    );
+    this.#waiting.afterPause(() => {
+      this.#sent = this.#ask(unsettled, pickIds(this.#ids, unsettled));
+    });
+  }
+}
+
+/** `done` gets for each id the rows that units have given, ascending by unit. */
+function findSides(
+  context: ReadContext,
+  ids: Uint32Array,
+  count: number,
+  done: (sides: readonly (readonly Side[])[]) => void,
+): RequestHandle {
+  const units = context.units();
+  const answers: Uint32Array[] = [];
+  let waiting = units.length;
+  const sent = units.map((unit, i) =>
+    context.router.request(unit, RequestKind.lookupTransfers, ids, (_outcome, rows) => {
+      answers[i] = rows;
+      waiting -= 1;
+      if (waiting === 0) done(sidesIn(units, answers, ids, count));
+    }),
+  );
+  return {
+    cancel: () => {
+      for (const one of sent) one.cancel();
+    },
+  };
+}
+
+function sidesIn(
+  units: readonly number[],
+  answers: readonly Uint32Array[],
+  ids: Uint32Array,
+  count: number,
+): Side[][] {
+  const sides = Array.from({ length: count }, (): Side[] => []);
+  answers.forEach((rows, i) => {
+    for (let position = 0, at = 0; position < count && at < rows.length; position += 1) {
+      if (!sameId(rows, at, ids, position * 4)) continue;
+      sides[position]!.push({ unit: units[i]!, row: rows.subarray(at, at + TRANSFER_ROW_WORDS) });
+      at += TRANSFER_ROW_WORDS;
+    }
+  });
+  return sides;
+}
+
+/**
+ * Units that share no account can each book a transfer under the same id. The one that was booked
+ * first is shown, whichever unit answers first.
+ */
+function homeOf(sides: readonly Side[]): Uint32Array | undefined {
+  let first: Uint32Array | undefined;
+  for (const { row } of sides) {
+    if (isFar(row)) continue;
+    if (first === undefined || rowTimestampOf(row) < rowTimestampOf(first)) first = row;
+  }
+  return first;
+}
+
+/** The side is a far one whose home unit has not booked it, or has another pending state. */
+function lacksAgreement({ row }: Side, sides: readonly Side[]): boolean {
+  if (!isFar(row) || resolves(row)) return false;
+  const home = sides.find(({ unit }) => unit === otherUnitOf(row));
+  return home?.row[TransferRowWord.pendingState] !== row[TransferRowWord.pendingState];
+}
+
+function isFar(row: Uint32Array): boolean {
+  return legOf(row) === Leg.far;
+}
+
+function isPostedOrVoided(row: Uint32Array): boolean {
+  const state = row[TransferRowWord.pendingState];
+  return state === PendingState.posted || state === PendingState.voided;
 }
 
 /**
@@ -98,7 +245,7 @@ export class TransferLookup implements RequestHandle {
  * holds the requests that this needs, if any.
  */
 export function addSpreadParts(
-  context: GatewayContext,
+  context: ReadContext,
   records: readonly Uint32Array[],
   done: (records: readonly Uint32Array[]) => void,
 ): RequestHandle[] {
@@ -128,10 +275,6 @@ function addParts(found: Found, parts: Found): void {
   });
 }
 
-function isWhole(rows: Uint32Array, at: number): boolean {
-  return (rows[at + TransferRowWord.leg]! & 0xff) !== Leg.far;
-}
-
 function pickIds(ids: Uint32Array, positions: readonly number[]): Uint32Array {
   const picked = new Uint32Array(positions.length * 4);
   positions.forEach((position, i) => {
@@ -147,13 +290,12 @@ function place(
   ids: Uint32Array,
   rows: Uint32Array,
   rowWords: number,
-  wanted: (rows: Uint32Array, at: number) => boolean = () => true,
 ): void {
   let at = 0;
   for (const position of positions) {
     if (at >= rows.length) return;
     if (!sameId(rows, at, ids, position * 4)) continue;
-    if (wanted(rows, at)) found[position] = rows.subarray(at, at + rowWords);
+    found[position] = rows.subarray(at, at + rowWords);
     at += rowWords;
   }
 }

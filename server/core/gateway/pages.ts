@@ -7,14 +7,13 @@ import {
 } from '../../../ledger/layout.ts';
 import { READ_UNIT_ROWS_MIN } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
-import type { SentRequest } from '../peers/router.ts';
 import { boundsOf, FilterBit, FilterWord, hasBit } from '../reads/filter.ts';
 import { mergePages, type Part } from '../reads/merge.ts';
 import { PAGE_HEADER_WORDS, unpackPage } from '../reads/page.ts';
 import { type Cursor, decodeToken, encodeToken } from '../reads/token.ts';
 import { concat, putU64, u64At } from '../words.ts';
 import type { PageDone, RequestHandle } from './api.ts';
-import type { GatewayContext } from './context.ts';
+import type { ReadContext } from './context.ts';
 import { addSpreadParts } from './lookups.ts';
 
 export interface PageRequest {
@@ -27,10 +26,10 @@ const NO_TOKEN = new Uint8Array(0);
 
 /** A page of an account's transfers, read from the unit that owns the account. */
 export class AccountPage implements RequestHandle {
-  readonly #sent: SentRequest | null;
+  readonly #sent: RequestHandle | null;
 
   /** Throws EvenkeelError if the token doesn't fit. */
-  constructor(context: GatewayContext, { filter, token }: PageRequest, done: PageDone) {
+  constructor(context: ReadContext, { filter, token }: PageRequest, done: PageDone) {
     const kind = RequestKind.accountTransfers;
     const unit = context.unitOf(filter, FilterWord.accountId);
     const cursor = decodeToken(token, kind, filter, [unit])[0]!;
@@ -54,10 +53,10 @@ export class AccountPage implements RequestHandle {
 
 /** A page of the accounts of the one unit that the filter names. */
 export class UnitAccountsPage implements RequestHandle {
-  readonly #sent: SentRequest;
+  readonly #sent: RequestHandle;
 
   /** Throws EvenkeelError if the token doesn't fit. */
-  constructor(context: GatewayContext, { filter, token }: PageRequest, done: PageDone) {
+  constructor(context: ReadContext, { filter, token }: PageRequest, done: PageDone) {
     const kind = RequestKind.queryAccounts;
     const unit = filter[FilterWord.unit]!;
     const cursor = decodeToken(token, kind, filter, [unit])[0]!;
@@ -81,7 +80,7 @@ export class QueryPage implements RequestHandle {
 
   /** Throws EvenkeelError if the token doesn't fit. */
   constructor(
-    context: GatewayContext,
+    context: ReadContext,
     what: 'accounts' | 'transfers',
     { filter, token }: PageRequest,
     done: PageDone,
@@ -126,7 +125,7 @@ export class QueryPage implements RequestHandle {
  * the page ended exactly with the last row.
  */
 export function tokenOf(
-  context: GatewayContext,
+  context: ReadContext,
   kind: number,
   filter: Uint32Array,
   cursors: readonly Cursor[] | null,

@@ -15,7 +15,7 @@ import type {
   TransferQuery,
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
-import type { GatewayDone, LedgerGateway, PageDone, RequestHandle } from './api.ts';
+import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
 import { ScopeSearch } from './scope-search.ts';
 
 const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as const;
@@ -82,21 +82,44 @@ export class ScopedGateway implements LedgerGateway {
     return search;
   }
 
-  lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+  lookupAccounts(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
     const { reads } = this.#rights;
-    return this.#gateway.lookupAccounts(ids, count, (error, records) =>
+    const found: GatewayDone = (error, records) =>
       done(
         error,
         rowsWhere(records, RECORD_WORDS, (at) => reads.hasAccount(records, at)),
-      ),
-    );
+      );
+    return this.#gateway.lookupAccounts(ids, count, found, consistent);
   }
 
-  lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
+  lookupTransfers(
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    consistent = false,
+  ): RequestHandle {
     const search = this.#search(done);
     const found: GatewayDone = (error, rows) =>
       this.#shown(search, rows, (shown) => done(error, shown));
-    return search.add(this.#gateway.lookupTransfers(ids, count, found));
+    return search.add(this.#gateway.lookupTransfers(ids, count, found, consistent));
+  }
+
+  consistentStatements(
+    queries: readonly AccountTransfersRequest[],
+    done: StatementsDone,
+  ): RequestHandle {
+    const { reads } = this.#rights;
+    return this.#gateway.consistentStatements(queries, (error, pages) =>
+      done(
+        error,
+        pages.filter(({ words }) => reads.hasAccount(words, 0)),
+      ),
+    );
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {

@@ -1,6 +1,6 @@
 import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import { add, sumOverflows } from '../../../ledger/u128.ts';
-import type { GatewayContext } from './context.ts';
+import type { ReadContext } from './context.ts';
 
 // Every unit has a part of each spread account (ledger/spread.ts). The account's balances are the
 // sums of its parts, each as of its own read.
@@ -10,7 +10,7 @@ const SPREAD_ID = Uint32Array.of(0, 0, 0xffff_fffe, 0xffff_ffff);
 /**
  * All spread ids are in one slot, so one unit decides about all of them. These are the other units.
  */
-export function unitsOfParts(context: GatewayContext): number[] {
+export function unitsOfParts(context: ReadContext): number[] {
   const own = context.unitOf(SPREAD_ID, 0);
   return context.units().filter((unit) => unit !== own);
 }

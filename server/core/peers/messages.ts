@@ -92,6 +92,11 @@ export const RequestKind = {
   /** Asks for the unit's members. There is no body; the answer is a MembersReport as JSON. */
   members: 21,
   /**
+   * The body is a step of a consistent read (reads/consistent-reads.ts). Servers before
+   * RuleVersion.serializable would never answer it.
+   */
+  consistent: 22,
+  /**
    * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and
    * the ledger that is there (registry/request.ts).
    */

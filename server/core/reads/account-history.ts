@@ -9,6 +9,7 @@ import {
 import { resolvesPending } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import { applyEffect, undoEffect } from './effects.ts';
+import type { UnitPage } from './page.ts';
 import { PendingRows } from './pending-rows.ts';
 import { rowTimestampOf, sideOfAccount, withPendingState } from './row.ts';
 import { type Source, TIMESTAMP_MAX } from './source.ts';
@@ -51,6 +52,16 @@ export class AccountHistory {
     this.#pendings = new PendingRows(source);
     const [oldest] = source.machine.unfoldedRows(0n, TIMESTAMP_MAX, false, 1);
     this.#memoryFrom = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
+  }
+
+  /** The account's record, with its balances. */
+  record(): Uint32Array {
+    return this.#presentRecord();
+  }
+
+  /** Returns the page as it may be given out. It was read from that row timestamp on. */
+  endPage(page: UnitPage, _from: bigint, _reversed: boolean): UnitPage {
+    return page;
   }
 
   /** Up to `limit` rows of all legs with row timestamps within these bounds, both included. */
@@ -104,23 +115,28 @@ export class AccountHistory {
     }
   }
 
+  #presentRecord(): Uint32Array {
+    const record = new Uint32Array(RECORD_WORDS);
+    this.#source.machine.readAccount(this.#handle, record, 0);
+    return record;
+  }
+
   /** The current balances without the effect of all rows after this time, which are in memory. */
   #undoneTo(timestamp: bigint): Uint32Array {
     const { machine } = this.#source;
-    const record = new Uint32Array(RECORD_WORDS);
-    machine.readAccount(this.#handle, record, 0);
     const from = AccountWord.debitsPending;
-    const balances = record.slice(from, from + BALANCES_WORDS);
+    const balances = this.#presentRecord().slice(from, from + BALANCES_WORDS);
     machine.visitUnfolded(this.#accountId, (words, at, isDebit) => {
       if (u64At(words, at + TransferRowWord.rowTimestamp) <= timestamp) return false;
-      const resolved = resolvesPending(words, at) ? this.#resolvedBy(words, at) : null;
+      const resolved = resolvesPending(words, at) ? this.resolvedBy(words, at) : null;
       undoEffect(balances, words, at, isDebit ? 'debit' : 'credit', resolved);
       return true;
     });
     return balances;
   }
 
-  #resolvedBy(words: Uint32Array, at: number): Uint32Array | null {
+  /** The pending transfer that the row posts or voids; null for other rows. */
+  protected resolvedBy(words: Uint32Array, at: number): Uint32Array | null {
     const row = words.slice(at, at + TRANSFER_ROW_WORDS);
     this.#pendings.add([row]);
     return this.#pendings.of(row);

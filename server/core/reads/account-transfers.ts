@@ -1,4 +1,4 @@
-import { RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { READ_SCAN_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import { concat } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
@@ -19,7 +19,11 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
   const handle = source.machine.findAccount(accountId, 0);
   if (handle < 0) return new Uint32Array(0);
-  const history = new AccountHistory(source, accountId, handle);
+  return pageOf(new AccountHistory(source, accountId, handle), filter);
+}
+
+/** The result is that of `accountTransfers` for an account that exists. */
+export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Array {
   const reversed = hasBit(filter, FilterBit.reversed);
   const isPart = hasBit(filter, FilterBit.part);
   const wantsBalances = isPart || hasBit(filter, FilterBit.balances);
@@ -41,9 +45,9 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
     timestampOf: rowTimestampOf,
   };
   const briefRows = Math.max(limit, READ_SCAN_ROWS_MAX / STATEMENTS_MAX);
-  const page = collectPage(candidates, hasBit(filter, FilterBit.brief) ? briefRows : undefined);
-  const account = new Uint32Array(RECORD_WORDS);
-  source.machine.readAccount(handle, account, 0);
+  const read = collectPage(candidates, hasBit(filter, FilterBit.brief) ? briefRows : undefined);
+  const page = history.endPage(read, boundsOf(filter).from, reversed);
+  const account = history.record();
   if (!isPart) return packPage(page, account);
   const oldest = reversed ? page.rows.at(-1) : page.rows[0];
   return packPage(page, account, balancesBefore(history, oldest, boundsOf(filter).to));

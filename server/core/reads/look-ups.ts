@@ -1,5 +1,5 @@
-import { RECORD_WORDS } from '../../../ledger/layout.ts';
-import { clearsDebit, otherUnitOf } from '../../../ledger/leg.ts';
+import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { clearsDebit, otherUnitOf, resolves } from '../../../ledger/leg.ts';
 import { concat } from '../words.ts';
 import { withPendingState } from './row.ts';
 import type { MachineReads, Source } from './source.ts';
@@ -19,10 +19,26 @@ export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32A
 
 /**
  * The rows of the transfers found, in the order of the ids. Memory is searched before the books.
+ *
+ * The far side of a post or void can't be found by its id. A unit in which one is open gives a far
+ * row in its place, so that the gateway knows to look further. Older gateways skip all far rows.
  */
 export function lookupTransfers(source: Source, ids: Uint32Array): Uint32Array {
-  const found = findTransfers(source, ids).filter((row) => row instanceof Uint32Array);
-  return concat(withPendingState(source.machine, found));
+  const { machine } = source;
+  const rows: Uint32Array[] = [];
+  for (const [i, found] of findTransfers(source, ids).entries()) {
+    const open = found === 'open' ? machine.progress.findOpen(ids, i * 4) : null;
+    if (found instanceof Uint32Array) rows.push(found);
+    else if (open !== null && resolves(open)) rows.push(farRowOf(open));
+  }
+  return concat(withPendingState(machine, rows));
+}
+
+function farRowOf(record: Uint32Array): Uint32Array {
+  const row = new Uint32Array(TRANSFER_ROW_WORDS);
+  row.set(record);
+  row[TransferRowWord.leg] = Leg.far;
+  return row;
 }
 
 /** An answer of locateTransfers has this bit if the id is burnt in that unit. */
@@ -43,7 +59,7 @@ export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
 }
 
 /** Gives what memory knows for each id, or else what the books know. */
-function findTransfers(
+export function findTransfers(
   { machine, books }: Source,
   ids: Uint32Array,
 ): (Uint32Array | 'burnt' | 'open' | null)[] {

@@ -12,6 +12,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import { resolves } from '../../../ledger/leg.ts';
 import type { BooksUnderTest } from '../books/books.conformance.ts';
 import { Feed } from '../feed/feed.ts';
 import { putU64 } from '../words.ts';
@@ -178,7 +179,7 @@ export function describeReads(
         for (let id = 1; id <= runs.steps; id += 1) {
           const [located] = locateTransfers(unit, idOf(id));
           const row = lookupTransfers(unit, idOf(id));
-          if (row.length > 0) {
+          if (row.length > 0 && !(legOf(row) === Leg.far && resolves(row))) {
             expect(located).toBe(legOf(row) === Leg.far ? row[TransferRowWord.leg]! >>> 16 : UNIT);
           } else if (isOpen(id)) expect(located).toBe(UNIT);
           else expect([0, LOCATED_BURNT | UNIT]).toContain(located);

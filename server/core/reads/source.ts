@@ -24,7 +24,7 @@ export type MachineReads = Pick<
   | 'unfoldedAccountTransfers'
   | 'visitUnfolded'
   | 'newestFoldedRow'
->;
+> & { readonly progress: Pick<Machine['progress'], 'findOpen'> };
 
 /**
  * Reads need this much of a unit's books: rows that have left memory. The books may hold more rows

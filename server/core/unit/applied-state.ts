@@ -15,6 +15,7 @@ import { startLog } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
 import { ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS, UNFOLDED_BYTES_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
+import type { CrossingJournal } from '../reads/crossing-journal.ts';
 import type { StateMachine } from '../replication/group.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { FoldTimer } from './fold-timer.ts';
@@ -29,6 +30,7 @@ export interface AppliedStateOptions {
   /** The newest rules that this server can apply. */
   readonly ruleVersion: number;
   readonly unpacker: EntryUnpacker;
+  readonly journal: CrossingJournal;
   /** The machine has applied a command. */
   applied(entry: Entry, results: Results): void;
   /** The books have caught up with a part of what is applied, so the machine may take more. */
@@ -115,7 +117,9 @@ export class AppliedState implements StateMachine {
     const found = ids.length === 0 ? NONE_FOUND : this.books.lookUp(ids);
     const rows = timestamps.length === 0 ? NO_ROWS : this.books.rowsAt(timestamps);
     const isNew = !this.#machine.initialised;
+    this.#options.journal.applying(this.#machine, entry.index, words);
     const results = this.#machine.apply(entry.index, entry.term, words, found, rows);
+    this.#options.journal.applied(this.#machine);
     if (isNew) this.#checkSlots(this.#machine);
     this.#env.applied?.(this.#unit, entry, results);
     this.#options.applied(entry, results);

@@ -3,6 +3,7 @@ import { SubBatchKind, SubBatchWord, WORD_BYTES } from '../../../ledger/layout.t
 import { READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
 import { BALANCE_QUERY_WORDS } from '../reads/account-balance.ts';
+import { stepProblem } from '../reads/consistent-reads.ts';
 import { filterProblem } from '../reads/filter.ts';
 import { SEAL_QUERY_WORDS } from '../reads/seal.ts';
 import { asWords } from '../words.ts';
@@ -36,6 +37,8 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
       return bytes % WORD_BYTES === 0 ? crossingsQueryProblem(asWords(body)) : 'no whole words';
     case RequestKind.seal:
       return bytes === SEAL_QUERY_WORDS * WORD_BYTES ? null : 'no query of a seal';
+    case RequestKind.consistent:
+      return bytes % WORD_BYTES === 0 ? stepProblem(asWords(body)) : 'no whole words';
     case RequestKind.members:
       return bytes === 0 ? null : 'members are asked for with nothing';
     default:

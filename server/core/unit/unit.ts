@@ -33,6 +33,7 @@ import { ID_FILTER_BYTES_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import { ConsistentReads } from '../reads/consistent-reads.ts';
 import { ReadQueue } from '../reads/queue.ts';
 import { readUnit } from '../reads/read-unit.ts';
 import { readSealPart } from '../reads/seal.ts';
@@ -94,6 +95,7 @@ export class LedgerUnit implements ProposalBlockers {
     typeof read === 'function' ? read(false) : this.#dropRead(read),
   );
   readonly #reads: ReadQueue<WaitingRead>;
+  readonly #consistent = new ConsistentReads();
   #differsIndex = 0;
   #isClosed = false;
 
@@ -111,6 +113,7 @@ export class LedgerUnit implements ProposalBlockers {
         slots: options.slots,
         ruleVersion: options.ruleVersion,
         unpacker: options.unpacker,
+        journal: this.#consistent.journal,
         applied: (entry, results) => this.#applied(entry, results),
         folded: () => this.#folded(),
       },
@@ -306,6 +309,9 @@ export class LedgerUnit implements ProposalBlockers {
       const wallNs = this.#env.clock.wallNs();
       return listOpenCrossings(machine, this.#leader.completes, wallNs, query);
     }
+    if (kind === RequestKind.consistent) {
+      return this.#consistent.answer(this, query, this.#env.clock.monotonicMs());
+    }
     return kind === RequestKind.seal ? readSealPart(machine, query) : readUnit(this, kind, query);
   }
 
@@ -343,6 +349,7 @@ export class LedgerUnit implements ProposalBlockers {
   tick(nowMs: number): boolean {
     this.group.raft.tick();
     this.#compaction.tick(nowMs);
+    this.#consistent.tick(nowMs);
     this.#leader.tick(nowMs);
     return (
       this.group.hasOutput ||

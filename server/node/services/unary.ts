@@ -23,14 +23,14 @@ import {
 import { encodeAccountResults, encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
-import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import type { GatewayDone, RequestHandle, StatementsDone } from '../../core/gateway/api.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
-import { readStatements } from './statements.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /**
@@ -57,12 +57,16 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
       return caller.gateway().createTransfers(records, count, balances, answerWith(reply, encode));
     }),
     LookupAccounts: handler(doors.reads, report, (request, reply, caller) => {
-      const { ids, count } = decodeLookup(request);
-      return caller.gateway().lookupAccounts(ids, count, answerWith(reply, encodeAccounts));
+      const { ids, count, consistent } = decodeLookup(request);
+      return caller
+        .gateway()
+        .lookupAccounts(ids, count, answerWith(reply, encodeAccounts), consistent);
     }),
     LookupTransfers: handler(doors.reads, report, (request, reply, caller) => {
-      const { ids, count } = decodeLookup(request);
-      return caller.gateway().lookupTransfers(ids, count, answerWith(reply, encodeTransfers));
+      const { ids, count, consistent } = decodeLookup(request);
+      return caller
+        .gateway()
+        .lookupTransfers(ids, count, answerWith(reply, encodeTransfers), consistent);
     }),
     GetAccountTransfers: handler(doors.reads, report, (request, reply, caller) => {
       const query = decodeAccountTransfers(request);
@@ -74,11 +78,14 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
       });
     }),
     GetStatements: handler(doors.reads, report, (request, reply, caller) => {
-      const queries = decodeStatements(request);
-      return readStatements(caller.gateway(), queries, (error, pages) => {
+      const { queries, consistent } = decodeStatements(request);
+      const done: StatementsDone = (error, pages) => {
         if (error !== null) reply(error);
         else reply(null, () => encodeStatements(pages, queries[0]!.balances === true));
-      });
+      };
+      return consistent
+        ? caller.gateway().consistentStatements(queries, done)
+        : readStatements(caller.gateway(), queries, done);
     }),
     GetAccountBalance: handler(doors.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);

@@ -305,6 +305,7 @@ export class ModelUnit implements Source {
         const position = this.#positionOfId(words, at);
         return position >= this.folded ? this.#give(position, this.booked.length) : null;
       },
+      progress: { findOpen: () => null },
       pendingStateOf: (row) => this.stateOf(this.#positionOf(rowTimestampOf(row))),
       get lastRowTimestamp() {
         return lastRowTimestamp();

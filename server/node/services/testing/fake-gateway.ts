@@ -19,8 +19,10 @@ import type {
   GatewayDone,
   PageDone,
   RequestHandle,
+  StatementsDone,
   TrialBalanceDone,
 } from '../../../core/gateway/api.ts';
+import { readStatements } from '../../../core/gateway/statements.ts';
 import { BALANCE_WORDS, BalanceWord } from '../../../core/reads/account-balance.ts';
 import type {
   AccountQuery,
@@ -91,6 +93,13 @@ export class FakeGateway implements Gateway {
 
   lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     return this.#answer(done, join(lookup(this.#transfers, ids, count)));
+  }
+
+  consistentStatements(
+    queries: readonly AccountTransfersRequest[],
+    done: StatementsDone,
+  ): RequestHandle {
+    return readStatements(this, queries, done);
   }
 
   /** Each row gets the latest balances, for it knows no others. */

@@ -1,16 +1,14 @@
-import type { StatementPage } from '../../core/codec/read-responses.ts';
-import type { EvenkeelError } from '../../core/error.ts';
-import type { LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
-import type { AccountTransfersRequest } from '../../core/reads/query.ts';
+import type { AccountTransfersRequest } from '../reads/query.ts';
+import type { LedgerGateway, RequestHandle, StatementPage, StatementsDone } from './api.ts';
 
 /**
  * Reads a page of each account, all at once. `done` is called once: with the pages of the accounts
  * that exist, in their order, or with the first error.
  */
 export function readStatements(
-  gateway: LedgerGateway,
+  gateway: Pick<LedgerGateway, 'accountTransfers'>,
   queries: readonly AccountTransfersRequest[],
-  done: (error: EvenkeelError | null, pages: readonly StatementPage[]) => void,
+  done: StatementsDone,
 ): RequestHandle {
   const pages: StatementPage[] = [];
   let waiting = queries.length;

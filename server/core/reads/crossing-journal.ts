@@ -1,0 +1,236 @@
+import type { OpenVisitor } from '../../../ledger/books/channel-progress.ts';
+import { readEntry, type SubBatch } from '../../../ledger/entry.ts';
+import {
+  COMPLETE_ITEM_WORDS,
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  OPEN_ROW_WORDS,
+  OpenRowWord,
+  SubBatchKind,
+} from '../../../ledger/layout.ts';
+import type { Machine } from '../../../ledger/machine/machine.ts';
+import { CREATED } from '../../../ledger/status.ts';
+import { copyWords } from '../../../ledger/words.ts';
+import { JOURNAL_BYTES_MAX } from '../limits.ts';
+import { safeIntegerAt } from '../words.ts';
+import type { CrossingReport } from './crossing-report.ts';
+import { Runs } from './runs.ts';
+import { type Position, positionOf } from './unit-view.ts';
+
+/** A completed crossing is kept as its OPEN row, followed by the far unit's status. */
+const COMPLETED_WORDS = OPEN_ROW_WORDS + 1;
+/** An item of a `complete` has the status after its sequence. */
+const STATUS_WORD = 2;
+/** A step counts as this large without its rows. */
+const STEP_BYTES = 1_024;
+
+/** One applied entry. */
+interface Step {
+  readonly index: number;
+  /** No mark before this entry is kept beyond this time. */
+  readonly untilMs: number;
+  readonly before: Position;
+  readonly sequencesBefore: ReadonlyMap<number, number>;
+  readonly completed: Uint32Array;
+  readonly taken: Runs;
+}
+
+/**
+ * Notes what each entry does about crossings, for as long as a consistent read wants to know. It
+ * is in one replica's memory alone, and does nothing while no read has set a mark. A read that
+ * finds its mark gone begins again.
+ */
+export class CrossingJournal {
+  #steps: Step[] = [];
+  #bytes = 0;
+  /** The steps are those of this machine; null: nothing is noted. */
+  #machine: Machine | null = null;
+  /** There is a step for every command after this index. */
+  #afterIndex = 0;
+  #untilMs = 0;
+  /** The entry that is being applied asks for these crossings, which the unit had not taken. */
+  #asked = new Runs();
+
+  /** Notes all entries after the machine's present one, and keeps them until that time. */
+  mark(machine: Machine, untilMs: number): void {
+    if (this.#machine !== machine) {
+      this.#clear();
+      this.#machine = machine;
+      this.#afterIndex = machine.index;
+    }
+    this.#untilMs = Math.max(this.#untilMs, untilMs);
+  }
+
+  /** Drops what no mark needs any more. */
+  tick(nowMs: number): void {
+    if (this.#machine === null) return;
+    if (nowMs > this.#untilMs) this.#clear();
+    else this.#dropWhile(({ untilMs }) => nowMs > untilMs);
+  }
+
+  /** Call this right before the machine applies the payload, and `applied` right after. */
+  applying(machine: Machine, index: number, payload: Uint32Array): void {
+    if (this.#machine !== machine) return;
+    const { subBatches } = readEntry(payload);
+    const completed = completedBy(machine, payload, subBatches);
+    this.#asked = askedBy(machine, payload, subBatches);
+    this.#bytes += STEP_BYTES + completed.byteLength;
+    this.#steps.push({
+      index,
+      untilMs: this.#untilMs,
+      before: positionOf(machine),
+      sequencesBefore: machine.progress.lastSequences(),
+      completed,
+      taken: new Runs(),
+    });
+  }
+
+  applied(machine: Machine): void {
+    if (this.#machine !== machine) return;
+    const { taken, index } = this.#steps.at(-1)!;
+    // An entry may ask for the same crossing twice.
+    const runs = this.#asked.all().sort((a, b) => a.unit - b.unit || a.first - b.first);
+    let [lastUnit, next] = [0, 0];
+    for (const { unit, first, count } of runs) {
+      next = unit === lastUnit ? Math.max(next, first) : first;
+      for (lastUnit = unit; next < first + count; next += 1) {
+        if (machine.progress.hasTaken(unit, next)) taken.add(unit, next, 1, index);
+      }
+    }
+    if (this.#bytes > JOURNAL_BYTES_MAX) this.#dropWhile(() => this.#bytes > JOURNAL_BYTES_MAX);
+  }
+
+  /** True if all that the machine did after this index is noted. */
+  covers(machine: Machine, index: number): boolean {
+    return this.#machine === machine && index >= this.#afterIndex && index <= machine.index;
+  }
+
+  /** The index must be covered, here and in the methods below. */
+  report(machine: Machine, markIndex: number): CrossingReport {
+    const steps = this.#stepsAfter(markIndex);
+    const report = {
+      index: machine.index,
+      opened: openedIn(steps, machine.progress.lastSequences()),
+      completed: new Runs(),
+      open: new Runs(),
+      taken: new Runs(),
+      passedOn: new Runs(),
+      answered: new Runs(),
+    };
+    const note = (runs: Runs, index: number, words: Uint32Array, at: number) => {
+      const farUnit = words[at + OpenRowWord.farUnit]!;
+      const sequence = safeIntegerAt(words, at + OpenRowWord.sequence);
+      runs.add(farUnit, sequence, 1, index);
+      const asking = words[at + OpenRowWord.askedBy]!;
+      if (asking === 0) return;
+      const asked = safeIntegerAt(words, at + OpenRowWord.askedSequence);
+      report.passedOn.add(asking, asked, 1, farUnit, sequence);
+    };
+    for (const { index, completed, taken } of steps) {
+      for (const { unit, first, count } of taken.all()) report.taken.add(unit, first, count, index);
+      for (let at = 0; at < completed.length; at += COMPLETED_WORDS) {
+        note(report.completed, index, completed, at);
+      }
+    }
+    machine.progress.visitOpen((words, at) => note(report.open, 0, words, at));
+    machine.progress.visitAnswered((unit, first, count) => report.answered.add(unit, first, count));
+    return report;
+  }
+
+  /** Tells where the machine stood after the entry of this index. */
+  positionAt(machine: Machine, index: number): Position {
+    return this.#stepsAfter(index)[0]?.before ?? positionOf(machine);
+  }
+
+  /** Visits the OPEN rows of the crossings that were completed after this index. */
+  visitCompleted(
+    index: number,
+    visit: (...row: [...Parameters<OpenVisitor>, isCreated: boolean]) => void,
+  ): void {
+    for (const { completed } of this.#stepsAfter(index)) {
+      for (let at = 0; at < completed.length; at += COMPLETED_WORDS) {
+        visit(completed, at, completed[at + OPEN_ROW_WORDS] === CREATED);
+      }
+    }
+  }
+
+  #stepsAfter(index: number): Step[] {
+    return this.#steps.slice(this.#steps.findLastIndex((step) => step.index <= index) + 1);
+  }
+
+  #dropWhile(isDropped: (step: Step) => boolean): void {
+    let count = 0;
+    for (const step of this.#steps) {
+      if (!isDropped(step)) break;
+      this.#bytes -= STEP_BYTES + step.completed.byteLength;
+      this.#afterIndex = step.index;
+      count += 1;
+    }
+    this.#steps.splice(0, count);
+  }
+
+  #clear(): void {
+    this.#steps = [];
+    this.#bytes = 0;
+    this.#machine = null;
+  }
+}
+
+/** Copies the open crossings that the entry will complete. It may name one twice. */
+function completedBy(
+  { progress }: Machine,
+  payload: Uint32Array,
+  subBatches: readonly SubBatch[],
+): Uint32Array {
+  const completes = subBatches.filter(({ kind }) => kind === SubBatchKind.complete);
+  const items = completes.reduce((sum, { count }) => sum + count, 0);
+  const rows = new Uint32Array(items * COMPLETED_WORDS);
+  const seen = new Map<number, Set<number>>();
+  let end = 0;
+  let status = 0;
+  const keep: OpenVisitor = (words, at) => {
+    copyWords(words, at, rows, end, OPEN_ROW_WORDS);
+    rows[end + OPEN_ROW_WORDS] = status;
+    end += COMPLETED_WORDS;
+  };
+  for (const { unit, count, bodyAt } of completes) {
+    const sequences = seen.get(unit) ?? new Set();
+    seen.set(unit, sequences);
+    for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
+      const sequence = safeIntegerAt(payload, at);
+      if (sequences.has(sequence)) continue;
+      sequences.add(sequence);
+      status = payload[at + STATUS_WORD]!;
+      progress.visitOne(unit, sequence, keep);
+    }
+  }
+  return rows.subarray(0, end);
+}
+
+function askedBy(
+  { progress }: Machine,
+  payload: Uint32Array,
+  subBatches: readonly SubBatch[],
+): Runs {
+  const asked = new Runs();
+  for (const { kind, unit, count, bodyAt } of subBatches) {
+    if (kind !== SubBatchKind.decide) continue;
+    for (let i = 0, at = bodyAt + DECIDE_HEADER_WORDS; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
+      const sequence = safeIntegerAt(payload, at);
+      if (!progress.hasTaken(unit, sequence)) asked.add(unit, sequence, 1);
+    }
+  }
+  return asked;
+}
+
+function openedIn(steps: readonly Step[], now: ReadonlyMap<number, number>): Runs {
+  const opened = new Runs();
+  const ends = [...steps.map(({ sequencesBefore }) => sequencesBefore), now];
+  for (const [i, lastSequences] of ends.entries()) {
+    for (const [unit, last] of lastSequences) {
+      const before = ends[i - 1]?.get(unit) ?? 0;
+      if (last > before) opened.add(unit, before + 1, last - before, steps[i - 1]?.index);
+    }
+  }
+  return opened;
+}

@@ -1,0 +1,106 @@
+/** A run stands for consecutive sequences of crossings between this unit and another one. */
+export interface Run {
+  readonly unit: number;
+  readonly first: number;
+  count: number;
+  /** The list that holds the run gives this its meaning. */
+  readonly value: number;
+  /** Unless this is 0, the run's sequences correspond one by one to those from here on. */
+  readonly link: number;
+}
+
+const RUN_NUMBERS = 5;
+
+/** A set of sequences for each other unit, with a value for each. No sequence may be added twice. */
+export class Runs {
+  readonly #byUnit = new Map<number, Run[]>();
+  #isSorted = true;
+
+  /** The words come from `pack`, and may be from a broken peer: any number of them is taken. */
+  static unpack(words: Uint32Array): Runs {
+    const numbers = new Float64Array(words.slice(0, words.length & ~1).buffer);
+    const runs = new Runs();
+    for (let at = 0; at + RUN_NUMBERS <= numbers.length; at += RUN_NUMBERS) {
+      const [unit, first, count, value, link] = numbers.subarray(at, at + RUN_NUMBERS);
+      runs.add(unit!, first!, count!, value, link);
+    }
+    return runs;
+  }
+
+  pack(): Uint32Array {
+    const numbers = this.all().flatMap((run) => [
+      run.unit,
+      run.first,
+      run.count,
+      run.value,
+      run.link,
+    ]);
+    return new Uint32Array(Float64Array.from(numbers).buffer);
+  }
+
+  add(unit: number, first: number, count: number, value = 0, link = 0): void {
+    const runs = this.#byUnit.get(unit);
+    const last = runs?.at(-1);
+    if (runs === undefined || last === undefined) {
+      this.#byUnit.set(unit, [{ unit, first, count, value, link }]);
+      return;
+    }
+    const nextLink = last.link === 0 ? 0 : last.link + last.count;
+    if (first === last.first + last.count && value === last.value && link === nextLink) {
+      last.count += count;
+      return;
+    }
+    if (first < last.first) this.#isSorted = false;
+    runs.push({ unit, first, count, value, link });
+  }
+
+  all(): Run[] {
+    return [...this.#byUnit.values()].flat();
+  }
+
+  has(unit: number, sequence: number): boolean {
+    const runs = this.#sorted(unit);
+    return (runs[firstEndingAfter(runs, sequence)]?.first ?? Infinity) <= sequence;
+  }
+
+  /**
+   * Cuts a range of sequences into pieces, in ascending order. Each piece comes with the run that
+   * it lies in, or with null.
+   */
+  split(
+    unit: number,
+    first: number,
+    count: number,
+    visit: (run: Run | null, first: number, count: number) => void,
+  ): void {
+    const runs = this.#sorted(unit);
+    const end = first + count;
+    let from = first;
+    for (let i = firstEndingAfter(runs, first); i < runs.length && runs[i]!.first < end; i += 1) {
+      const run = runs[i]!;
+      if (from < run.first) visit(null, from, run.first - from);
+      const start = Math.max(from, run.first);
+      from = Math.min(end, run.first + run.count);
+      visit(run, start, from - start);
+    }
+    if (from < end) visit(null, from, end - from);
+  }
+
+  #sorted(unit: number): readonly Run[] {
+    if (!this.#isSorted) {
+      for (const runs of this.#byUnit.values()) runs.sort((a, b) => a.first - b.first);
+      this.#isSorted = true;
+    }
+    return this.#byUnit.get(unit) ?? [];
+  }
+}
+
+function firstEndingAfter(runs: readonly Run[], sequence: number): number {
+  let [low, high] = [0, runs.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (runs[middle]!.first + runs[middle]!.count > sequence) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,118 @@
+import {
+  AccountFlag,
+  AccountWord,
+  BALANCES_WORDS,
+  Leg,
+  PendingState,
+  TransferFlag,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { hadHold, isExpiry, resolvesPending } from '../../../ledger/leg.ts';
+import { AccountHistory } from './account-history.ts';
+import type { UnitPage } from './page.ts';
+import { flagsOf, isTransfer, legOf, rowTimestampOf, sideOfAccount } from './row.ts';
+import { type Source, TIMESTAMP_MAX } from './source.ts';
+import { idKey, type UnitView } from './unit-view.ts';
+
+const CLOSED = AccountFlag.closed << 16;
+
+/**
+ * One account as a view shows it: the present without the rows that don't count. An instance
+ * serves a single call, and reads all rows of the account that are newer than the view's position.
+ */
+export class ViewedHistory extends AccountHistory {
+  readonly #accountId: Uint32Array;
+  readonly #position: bigint;
+  /** These rows are newer than the position and count. The newest comes first, here and below. */
+  readonly #late: Uint32Array[] = [];
+  readonly #hidden: Uint32Array[] = [];
+  readonly #earlyCount: number;
+  readonly #hiddenTimestamps: ReadonlySet<bigint>;
+  /** Hidden rows have resolved the pending transfers with these ids. */
+  readonly #stillPending = new Set<string>();
+
+  constructor(source: Source, accountId: Uint32Array, handle: number, view: UnitView) {
+    super(source, accountId, handle);
+    this.#accountId = accountId;
+    this.#position = view.position.lastRowTimestamp;
+    if (source.machine.accountLatestTransfer(handle) > this.#position) {
+      for (const row of super.rows(this.#position + 1n, TIMESTAMP_MAX, true, Infinity)) {
+        (view.hasLateRow(row) ? this.#late : this.#hidden).push(row);
+      }
+    }
+    const early = view.earlyRows(source, accountId);
+    early.sort((a, b) => Number(rowTimestampOf(b) - rowTimestampOf(a)));
+    for (const row of early) this.#hidden.push(row);
+    this.#earlyCount = early.length;
+    this.#hiddenTimestamps = new Set(this.#hidden.map((row) => rowTimestampOf(row)));
+    for (const row of this.#hidden) {
+      if (isExpiry(row)) this.#stillPending.add(idKey(row, TransferWord.id));
+      else if (resolvesPending(row)) this.#stillPending.add(idKey(row, TransferWord.pendingId));
+    }
+  }
+
+  /** Returns a row of the account with the pending state that it has in the view, or null. */
+  shown(row: Uint32Array): Uint32Array | null {
+    if (this.#hiddenTimestamps.has(rowTimestampOf(row))) return null;
+    const hasState = row[TransferRowWord.pendingState] !== PendingState.none;
+    if (!hasState || !this.#stillPending.has(idKey(row, TransferWord.id))) return row;
+    return row.with(TransferRowWord.pendingState, PendingState.pending);
+  }
+
+  override record(): Uint32Array {
+    const record = super.record();
+    const { debitsPending, codeAndFlags } = AccountWord;
+    this.rollBack(record.subarray(debitsPending, debitsPending + BALANCES_WORDS), this.#hidden);
+    for (const row of this.#hidden) {
+      const closes = this.#closes(row);
+      if (closes === true) record[codeAndFlags]! &= ~CLOSED;
+      else if (closes === false) record[codeAndFlags]! |= CLOSED;
+    }
+    return record;
+  }
+
+  override rows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
+    const last = to < this.#position ? to : this.#position;
+    const older = from > last ? [] : super.rows(from, last, reversed, limit + this.#earlyCount);
+    const late = this.#late.filter((row) => isWithin(row, from, to));
+    const rows = reversed ? [...late, ...older] : [...older, ...late.reverse()];
+    return rows.flatMap((row) => this.shown(row) ?? []).slice(0, limit);
+  }
+
+  override balancesAt(timestamp: bigint): Uint32Array {
+    const balances = super.balancesAt(timestamp);
+    this.rollBack(
+      balances,
+      this.#hidden.filter((row) => rowTimestampOf(row) <= timestamp),
+    );
+    return balances;
+  }
+
+  /** A page that leads on must end before the first hidden transfer, or no page would have that. */
+  override endPage(page: UnitPage, from: bigint, reversed: boolean): UnitPage {
+    if (reversed || !page.more) return page;
+    const skipped = this.#hidden.findLast(
+      (row) => isTransfer(row) && isWithin(row, from, page.position),
+    );
+    if (skipped === undefined) return page;
+    const position = rowTimestampOf(skipped) - 1n;
+    return { more: true, position, rows: page.rows.filter((row) => isWithin(row, 0n, position)) };
+  }
+
+  /** True if the row has closed the account, false if it has opened it again, and else null. */
+  #closes(row: Uint32Array): boolean | null {
+    const isDebit = sideOfAccount(row, this.#accountId) === 'debit';
+    const closing = isDebit ? TransferFlag.closingDebit : TransferFlag.closingCredit;
+    const isVoid = (flagsOf(row) & TransferFlag.voidPendingTransfer) !== 0;
+    const isOwn = !isVoid || !isTransfer(row);
+    if ((flagsOf(isOwn ? row : this.resolvedBy(row, 0)!) & closing) === 0) return null;
+    if (!isTransfer(row)) return legOf(row) === Leg.hold;
+    return hadHold(row) ? null : !isVoid;
+  }
+}
+
+function isWithin(row: Uint32Array, from: bigint, to: bigint): boolean {
+  const timestamp = rowTimestampOf(row);
+  return timestamp >= from && timestamp <= to;
+}
