@@ -5,6 +5,11 @@ export function kindOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! & 0xffff;
 }
 
+/** Returns the bits of OpenFlag of the OPEN row at `at`. */
+export function openFlagsOf(opened: Uint32Array, at = 0): number {
+  return opened[at + OpenRowWord.kindAndFlags]! >>> 16;
+}
+
 /** A crossing of this kind is a new transfer that crosses by itself. */
 export function isNewTransfer(kind: number): boolean {
   return kind === CrossingKind.transfer || kind === CrossingKind.earmarked;

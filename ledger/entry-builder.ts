@@ -21,6 +21,7 @@ import {
   SubBatchFlag,
   SubBatchKind,
   SubBatchWord,
+  TURN_ITEM_WORDS,
   WORD_BYTES,
 } from './layout.ts';
 import { writeSafeU64, writeU64 } from './words.ts';
@@ -154,6 +155,12 @@ export function completeSubBatch(
 /** `items` come from Machine.dueTimeouts. */
 export function expireSubBatch(items: Uint32Array): Uint32Array {
   const words = subBatch(SubBatchKind.expire, items.length / EXPIRE_ITEM_WORDS, items.length, 0, 0);
+  words.set(items, SUB_BATCH_HEADER_WORDS);
+  return words;
+}
+
+export function turnsSubBatch(items: readonly number[]): Uint32Array {
+  const words = subBatch(SubBatchKind.turns, items.length / TURN_ITEM_WORDS, items.length, 0, 0);
   words.set(items, SUB_BATCH_HEADER_WORDS);
   return words;
 }

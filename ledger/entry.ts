@@ -12,6 +12,7 @@ import {
   EVENTS_PER_REQUEST_MAX,
   EXPIRE_ITEM_WORDS,
   KEYS_WORDS,
+  NoteWord,
   RECORD_WORDS,
   RuleVersion,
   SEAL_WORDS,
@@ -22,6 +23,7 @@ import {
   SubBatchWord,
   TransferFlag,
   TransferWord,
+  TURN_ITEM_WORDS,
   UNIT_MAX,
   WORD_BYTES,
 } from './layout.ts';
@@ -73,6 +75,9 @@ export function readEntry(payload: Uint32Array): Entry {
   let at = ENTRY_HEADER_WORDS;
   for (let i = 0; i < payload[EntryWord.subBatchCount]!; i += 1) {
     const subBatch = readSubBatch(payload, at);
+    if (ruleVersion < RuleVersion.serializable && isSerializable(subBatch)) {
+      malformed(`rule version ${ruleVersion} has no notes and no turns`);
+    }
     subBatches.push(subBatch);
     eventCount += subBatch.count;
     at += SUB_BATCH_HEADER_WORDS + payload[at + SubBatchWord.bodyWords]!;
@@ -89,6 +94,20 @@ export function readEntry(payload: Uint32Array): Entry {
     eventCount,
     subBatches,
   };
+}
+
+function isSerializable({ kind, flags }: SubBatch): boolean {
+  return kind === SubBatchKind.turns || (flags & SubBatchFlag.notes) !== 0;
+}
+
+/** Returns where the words of NoteWord start in a `createTransfers`; 0: it has none. */
+export function notesOf({ flags, count, bodyAt }: SubBatch): number {
+  return (flags & SubBatchFlag.notes) === 0 ? 0 : bodyAt + count * RECORD_WORDS;
+}
+
+/** Returns the CrossingKind of the item of a `decide` at `at`. */
+export function kindOfItem(words: Uint32Array, at: number): number {
+  return words[at + DecideItemWord.kind]! & 0xff;
 }
 
 /** Tells why a sub-batch that came from elsewhere must not be put into an entry, or null. */
@@ -131,7 +150,10 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
   const unit = payload[at + SubBatchWord.unit]!;
   if (count > EVENTS_PER_REQUEST_MAX) malformed(`a sub-batch has ${count} events`);
   const isClients = kind === SubBatchKind.createAccounts || kind === SubBatchKind.createTransfers;
+  const takesNotes = kind === SubBatchKind.createTransfers || kind === SubBatchKind.decide;
+  const hasNotes = takesNotes && (flags & SubBatchFlag.notes) !== 0;
   const knownFlags =
+    (hasNotes ? SubBatchFlag.notes | SubBatchFlag.amounts : 0) |
     SubBatchFlag.balances |
     (isClients ? SubBatchFlag.imported : 0) |
     (isClients ? SubBatchFlag.overUnits : 0) |
@@ -148,7 +170,8 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     kind === SubBatchKind.expire ||
     kind === SubBatchKind.compare ||
     kind === SubBatchKind.seal ||
-    kind === SubBatchKind.keys;
+    kind === SubBatchKind.keys ||
+    kind === SubBatchKind.turns;
   const unitFits = isOwn ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
   if (!unitFits) malformed(`a sub-batch of kind ${kind} names unit ${unit}`);
   if (kind === SubBatchKind.compare && (count !== 0 || flags !== 0))
@@ -173,16 +196,18 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
 }
 
 function bodyWordsOf(kind: number, count: number, flags: number): number {
+  const amounts = (flags & SubBatchFlag.amounts) === 0 ? 0 : count * 4;
+  const notes = (flags & SubBatchFlag.notes) === 0 ? 0 : NoteWord.earlier + count;
   switch (kind) {
     case SubBatchKind.unitInit:
       return SLOT_COUNT / 2;
     case SubBatchKind.createAccounts:
     case SubBatchKind.createTransfers:
-      return count * RECORD_WORDS;
+      return count * RECORD_WORDS + notes + amounts;
     case SubBatchKind.decide:
-      return DECIDE_HEADER_WORDS + count * DECIDE_ITEM_WORDS;
+      return DECIDE_HEADER_WORDS + count * DECIDE_ITEM_WORDS + amounts;
     case SubBatchKind.complete:
-      return count * (COMPLETE_ITEM_WORDS + ((flags & SubBatchFlag.amounts) === 0 ? 0 : 4));
+      return count * COMPLETE_ITEM_WORDS + amounts;
     case SubBatchKind.expire:
       return count * EXPIRE_ITEM_WORDS;
     case SubBatchKind.compare:
@@ -191,6 +216,8 @@ function bodyWordsOf(kind: number, count: number, flags: number): number {
       return SEAL_WORDS;
     case SubBatchKind.keys:
       return KEYS_WORDS;
+    case SubBatchKind.turns:
+      return count * TURN_ITEM_WORDS;
     default:
       return malformed(`a sub-batch is of kind ${kind}`);
   }
@@ -216,12 +243,12 @@ function checkSequences(payload: Uint32Array, from: number, count: number, itemW
 }
 
 function checkCrossingKinds(payload: Uint32Array, from: number, count: number): void {
-  for (let i = 0, at = from + DecideItemWord.kind; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
-    if (payload[at]! > CrossingKind.account) malformed(`a crossing is of kind ${payload[at]}`);
-    const codeAndFlags =
-      at - DecideItemWord.kind + DecideItemWord.record + TransferWord.codeAndFlags;
-    const goesOn = isMember(payload[at]!) && (payload[codeAndFlags]! & LINKED) !== 0;
-    const isCut = i === count - 1 || payload[at + DECIDE_ITEM_WORDS] !== payload[at];
+  for (let i = 0, at = from; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
+    const kind = kindOfItem(payload, at);
+    if (kind > CrossingKind.account) malformed(`a crossing is of kind ${kind}`);
+    const codeAndFlags = at + DecideItemWord.record + TransferWord.codeAndFlags;
+    const goesOn = isMember(kind) && (payload[codeAndFlags]! & LINKED) !== 0;
+    const isCut = i === count - 1 || kindOfItem(payload, at + DECIDE_ITEM_WORDS) !== kind;
     if (goesOn && isCut) malformed('a chain is cut off');
   }
 }

@@ -154,7 +154,7 @@ export const RuleVersion = {
    */
   serializable: 20,
   /** This release can apply no newer rules. */
-  last: 19,
+  last: 20,
 } as const;
 
 /**
@@ -212,6 +212,11 @@ export const SubBatchKind = {
    * The body has KEYS_WORDS; the count is 1.
    */
   keys: 9,
+  /**
+   * Gives accounts to waiting requests for the rest of this entry (state/turns.ts). The body has
+   * `count` items of TURN_ITEM_WORDS.
+   */
+  turns: 10,
 } as const;
 
 export const SubBatchFlag = {
@@ -229,8 +234,10 @@ export const SubBatchFlag = {
    */
   parts: 1 << 3,
   /**
-   * After all items of a `complete` there is a u128 for each: the amount that the far unit has
-   * booked. It counts for transfers that balance both sides, for only that unit knows their amount.
+   * The body ends with a u128 for each event, which counts for balancing transfers only. In a
+   * `complete` it is what the far unit has booked of one that balances both sides. For members of
+   * chains over units it is the gateway's guess in a `createTransfers`, and what was asked for in a
+   * `decide` (crossings/chain-amount.ts).
    */
   amounts: 1 << 4,
   /**
@@ -238,25 +245,42 @@ export const SubBatchFlag = {
    * flag changes nothing.
    */
   long: 1 << 5,
+  /**
+   * The records of a `createTransfers` are followed by the words of NoteWord. A `decide` has the
+   * same notes in its header and items. This needs RuleVersion.serializable.
+   */
+  notes: 1 << 6,
 } as const;
 
-/**
- * A `decide` begins with the sequence (u64) through which the home unit has completed all; the last
- * of these words is 0.
- */
+/** A gateway notes these things about the transfers of a sub-batch. */
+export const NoteWord = {
+  /** This tells how long the request has waited (state/turns.ts); 0: it is new. */
+  ticket: 0,
+  /** Every transfer or chain is expected to be refused in this way (doubt.ts), unless this is 0. */
+  doubt: 1,
+  /** From here on each event has a word that tells what precedes it in its request (earlier.ts). */
+  earlier: 2,
+} as const;
+
+/** An item of `turns` has an account's handle, and the turn as in EarmarkWord.turn. */
+export const TURN_ITEM_WORDS = 2;
+
+/** A `decide` begins with the sequence (u64) through which the home unit has completed all. */
 export const DECIDE_HEADER_WORDS = 4;
 /** The home unit tells the epoch in which it asked. */
 export const DECIDE_EPOCH_WORD = 2;
+/** This is NoteWord.doubt. */
+export const DECIDE_DOUBT_WORD = 3;
 /** The kind of a crossing tells what it brings to the far unit. */
 export const CrossingKind = {
   /**
-   * The record is a transfer's, with the timestamp that it got when it was reserved. The far unit
-   * tests it by all rules of its side.
+   * A new transfer whose amount a `hold` has reserved. Rules before RuleVersion.serializable open
+   * these.
    */
   transfer: 0,
   /**
    * The home unit has posted or voided a pending transfer that had crossed, and the far unit does
-   * the same.
+   * the same. From RuleVersion.serializable on only imports do; others go as a chain of one.
    */
   resolution: 1,
   /**
@@ -269,9 +293,9 @@ export const CrossingKind = {
    */
   chain: 3,
   /**
-   * The transfer is imported or balances both sides: its amount, or the time of its row, is known
-   * only once the far unit has answered. So its amount is earmarked (state/earmarks.ts), not
-   * reserved, and no row tells of it.
+   * The record is a new transfer's, with the timestamp that it got where it started. The far unit
+   * tests it by all rules of its side. Its amount is earmarked (state/earmarks.ts), and no row tells
+   * of it. Before RuleVersion.serializable only imports and transfers that balance both sides did so.
    */
   earmarked: 4,
   /** The record is a new account, which is a member of a chain over units. */
@@ -281,8 +305,10 @@ export const CrossingKind = {
 export const DECIDE_ITEM_WORDS = 4 + RECORD_WORDS;
 export const DecideItemWord = {
   sequence: 0,
-  /** This is a CrossingKind, and the word after it is 0. */
+  /** The lowest 8 bits are a CrossingKind, the next 8 are OpenFlag, and the rest is the ticket. */
   kind: 2,
+  /** This is as in NoteWord. */
+  earlier: 3,
   record: 4,
 } as const;
 /**
@@ -336,7 +362,10 @@ export const ResultWord = {
   unit: 3,
   /** This is the sequence (u64) of the crossing on its channel, or 0. */
   sequence: 4,
-  /** These are bits of ResultFlag. */
+  /**
+   * These are bits of ResultFlag. Where an amount hides the timestamp of an event that must be sent
+   * again, the high 16 are its ticket.
+   */
   flags: 6,
   /** This is the unit's epoch after the event, or 0 if the event failed with its chain. */
   epoch: 7,
@@ -344,7 +373,10 @@ export const ResultWord = {
 export const ResultFlag = {
   debitBalances: 1 << 0,
   creditBalances: 1 << 1,
-  /** A decision tells the amount that was booked, because the unit that asked can't know it. */
+  /**
+   * A decision tells the amount that was booked, because the unit that asked can't know it. A
+   * balancing member of a chain that must be sent again tells the next guess.
+   */
   amount: 1 << 2,
 } as const;
 
@@ -396,7 +428,8 @@ export const Leg = {
   // Rows of the legs from `hold` on are no transfers: they only move pending amounts, so that the
   // rows alone tell the balances of any time. No look-up by id finds them (hasOwnId).
   /**
-   * A crossing is reserved: its amount becomes pending where it starts, against a clearing account.
+   * A crossing of the kind `transfer` is reserved: its amount becomes pending where it starts,
+   * against a clearing account.
    */
   hold: 3,
   /**
@@ -419,8 +452,9 @@ export const Leg = {
 } as const;
 export const LegFlag = {
   /**
-   * The transfer came in a chain over units: no `hold` went before it, and its record has the
-   * timestamp that the chain's first unit gave it.
+   * No `hold` went before the row, and its record has the timestamp that the transfer got where it
+   * started. All rows of chains over units have this flag, and so has the row of a single crossing
+   * in the unit where it started, unless its own flags tell that it had no hold (leg.ts).
    */
   chained: 1 << 8,
 } as const;
@@ -532,14 +566,33 @@ export const OpenRowWord = {
    * pending transfer.
    */
   released: 40,
-  /** A crossing of the kind `earmarked` tells the amount that was asked for. */
+  /** An earmarked transfer, or a balancing member of a chain, tells what was asked for. */
   requested: 40,
   /** This unit opened the crossing at this time (u64, ns). */
   openedAt: 44,
 } as const;
 export const OpenFlag = {
   balances: 1 << 0,
+  /** Earlier events of its request were unfinished, so the far unit needs its notes. */
+  follows: 1 << 1,
+  /** The chain only goes round to confirm a refusal (doubt.ts), and is never booked. */
+  doomed: 1 << 2,
+  /** The member of a doomed chain has earmarked nothing here. */
+  noMoney: 1 << 3,
+  /** The member of a doomed chain does not even claim its id here. */
+  noId: 1 << 4,
+  /** The record has the ledger of this unit's account, which is not the one that was asked for. */
+  otherLedger: 1 << 5,
+  /** The member's amount is less than this unit's side allows: the other side must explain it. */
+  guessed: 1 << 6,
+  /** What an expiry has freed counts as undecided until the far unit has followed. */
+  untold: 1 << 7,
 } as const;
+/**
+ * In memory an open row is followed by the words of NoteWord, for the leader to send along. They
+ * decide nothing in this unit, and are lost with a restart.
+ */
+export const OPEN_NOTED_WORDS = OPEN_ROW_WORDS + 3;
 
 /** The far unit keeps each decision until the home unit has acknowledged its sequence. */
 export const DECISION_ROW_WORDS = 12;

@@ -17,7 +17,7 @@ export function legOf(rows: Uint32Array, at = 0): number {
   return rows[at + TransferRowWord.leg]! & 0xff;
 }
 
-/** The row's transfer came in a chain over units. */
+/** The row has LegFlag.chained. */
 export function isChained(rows: Uint32Array, at = 0): boolean {
   return (rows[at + TransferRowWord.leg]! & LegFlag.chained) !== 0;
 }
@@ -75,8 +75,7 @@ export function startsAtCredit(records: Uint32Array, at = 0): boolean {
 }
 
 /**
- * A new transfer of this kind is earmarked between units, not reserved (CrossingKind.earmarked).
- * Posts and voids must not be asked for.
+ * A new transfer of this kind had no `hold` by any rules. Posts and voids must not be asked for.
  */
 export function isEarmarked(records: Uint32Array, at = 0): boolean {
   return isImported(records, at) || balancesBoth(records, at);
@@ -91,7 +90,12 @@ export function balancesBoth(records: Uint32Array, at = 0): boolean {
   return (records[at + TransferWord.codeAndFlags]! & BALANCES_BOTH) === BALANCES_BOTH;
 }
 
-/** The row is a new transfer's that crossed by itself and started in this unit. */
+/** The record has a flag by which it may book less than its amount. */
+export function balances(records: Uint32Array, at = 0): boolean {
+  return (records[at + TransferWord.codeAndFlags]! & BALANCES_BOTH) !== 0;
+}
+
+/** The row is a new transfer's that started in this unit, and has no LegFlag.chained. */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
   const leg = startsAtCredit(rows, at) ? Leg.far : Leg.home;
   return legOf(rows, at) === leg && !resolvesPending(rows, at) && !isChained(rows, at);

@@ -139,13 +139,35 @@ export const InternalStatus = {
   /** What is to expire is resolved, or not due. Nothing was done. */
   not_expired: 0xffff_ff06,
   /**
-   * A chain over units has met an open crossing of one of its ids, for which it must not wait: it
-   * is given up everywhere, and its gateway asks again.
+   * A transfer or chain would have to wait while it holds earmarks in another unit, and so might
+   * wait in a circle. It is given up everywhere, and its gateway asks again.
    */
-  chain_gives_way: 0xffff_ff07,
+  gives_way: 0xffff_ff07,
+  /**
+   * The result could depend on an open crossing, or on an earlier event of the request
+   * (transfers/undecided.ts). Nothing was done.
+   */
+  undecided: 0xffff_ff08,
+  /** A balancing member was guessed wrong (crossings/chain-amount.ts). Nothing was done. */
+  amount_differs: 0xffff_ff09,
+  /** The refusal that was to be confirmed holds no longer (doubt.ts). Nothing was done. */
+  refusal_gone: 0xffff_ff0a,
   /** The generation of a `keys` is not the next one. Nothing was done. */
   other_key_generation: 0xffff_ff10,
 } as const;
+
+/** Public statuses other than CREATED are below this number. */
+const PUBLIC_STATUS_END = 0x100;
+
+/** The status is a public one, and says that the event has failed. */
+export function isRefusal(status: number): boolean {
+  return status < PUBLIC_STATUS_END;
+}
+
+/** A client's event with this status has done nothing, and its gateway sends it again. */
+export function isRepeated(status: number): boolean {
+  return !isRefusal(status) && status !== CREATED && status !== InternalStatus.crossing_opened;
+}
 
 /**
  * These statuses depend on passing state: the id is burnt, so that a retry can't succeed by

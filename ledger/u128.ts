@@ -266,10 +266,19 @@ function setDifference(
 }
 
 /** The number is below 2^52: three of them add up exactly as doubles. */
-function isSmall(words: Uint32Array, at: number): boolean {
+export function isSmall(words: Uint32Array, at: number): boolean {
   return ((words[at + 1]! >>> 20) | words[at + 2]! | words[at + 3]!) === 0;
 }
 
-function smallValue(words: Uint32Array, at: number): number {
+export function smallValue(words: Uint32Array, at: number): number {
   return words[at + 1]! * LIMB + words[at]!;
+}
+
+/** Reads a u128, or with five limbs a sum. This is for rare paths. */
+export function toBigInt(words: Uint32Array, at: number, limbs = 4): bigint {
+  let value = 0n;
+  for (let limb = limbs - 1; limb >= 0; limb -= 1) {
+    value = (value << 32n) | BigInt(words[at + limb]!);
+  }
+  return value;
 }

@@ -1,7 +1,5 @@
 import { claimAccount } from '../accounts/account-member.ts';
 import { kindOf } from '../crossing-kind.ts';
-import { earmarkMember } from '../crossings/chain-member.ts';
-import { earmark } from '../crossings/earmark.ts';
 import { Digest } from '../digest.ts';
 import type { BooksImage } from '../fold.ts';
 import { invariant } from '../invariant.ts';
@@ -9,12 +7,12 @@ import {
   ACCOUNT_ROW_WORDS,
   CrossingKind,
   OPEN_ROW_WORDS,
-  OpenRowWord,
   SLOT_COUNT,
   TIMEOUT_ROW_WORDS,
   TimeoutRowWord,
 } from '../layout.ts';
 import type { LedgerState } from '../state/state.ts';
+import { earmark } from '../transfers/earmark.ts';
 import { isZero } from '../u128.ts';
 
 /** Fills a new state from the books. Transfers stay there: none is in memory at the start. */
@@ -39,13 +37,8 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   channels.load(image.channels, image.opened, image.decisions);
   for (let at = 0; at < image.opened.length; at += OPEN_ROW_WORDS) {
     const place = channels.loadOpen(image.opened, at);
-    const kind = kindOf(image.opened, at);
-    if (kind === CrossingKind.chain) earmarkMember(state, place);
-    else if (kind === CrossingKind.account) claimAccount(state, place);
-    else if (kind === CrossingKind.earmarked) earmark(state, place);
-    else if (kind === CrossingKind.transfer)
-      ids.addOpen(image.opened, at + OpenRowWord.record, place);
-    else state.resolving.add(place);
+    if (kindOf(image.opened, at) === CrossingKind.account) claimAccount(state, place);
+    else earmark(state, place);
   }
   const hasIds = !isZero(image.maxTransferId, 0);
   if (hasIds || image.transferCount > 0) ids.left.load(image.maxTransferId);

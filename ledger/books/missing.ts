@@ -1,5 +1,5 @@
 import { claimedWordOf, kindOf } from '../crossing-kind.ts';
-import type { Entry, SubBatch } from '../entry.ts';
+import { type Entry, kindOfItem, type SubBatch } from '../entry.ts';
 import { LookUpRole, type Missing } from '../ids/look-up.ts';
 import {
   AccountWord,
@@ -47,7 +47,7 @@ function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, firs
       for (let i = 0; i < count; i += 1) {
         const at = itemAt + i * DECIDE_ITEM_WORDS;
         const record = at + DecideItemWord.record;
-        const kind = words[at + DecideItemWord.kind]!;
+        const kind = kindOfItem(words, at);
         if (kind === CrossingKind.account) continue;
         if (kind !== CrossingKind.resolution && kind !== CrossingKind.expiry) {
           askTransfer(state, first + i, words, record);

@@ -8,7 +8,7 @@ import type { UnitUnderTest } from '../testing/unit-under-test.ts';
 import { Units } from '../testing/units.ts';
 
 const { created, linked_event_failed, exists } = AccountStatus;
-const { crossing_opened, in_flight, chain_gives_way, wrong_unit } = InternalStatus;
+const { crossing_opened, in_flight, gives_way, wrong_unit } = InternalStatus;
 const { linked, spread, imported } = AccountFlag;
 /** Each unit has one of these accounts. */
 const [a, b, c] = UNITS.map((unit) => accountIn(unit, 0)) as [bigint, bigint, bigint];
@@ -183,7 +183,7 @@ describe('a chain of new accounts over units', () => {
     units.beginAccounts(2, chainOf({ id: b }, { id: a }));
     const [ours] = units.asks(1);
     const [theirs] = units.asks(2);
-    const gaveWay = [linked_event_failed, chain_gives_way, linked_event_failed];
+    const gaveWay = [linked_event_failed, gives_way, linked_event_failed];
     expect(statuses(units.ask(ours!))).toEqual(gaveWay);
     expect(statuses(units.ask(theirs!))).toEqual([created, created]);
     expect(create(units, ...CUSTOMER)).toEqual([

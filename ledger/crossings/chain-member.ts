@@ -1,23 +1,40 @@
+import { openFlagsOf } from '../crossing-kind.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { Known } from '../ids/known.ts';
-import { Leg, LegFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { legOn, resolves } from '../leg.ts';
+import { invariant } from '../invariant.ts';
+import { Leg, LegFlag, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
+import { balances, legOn, resolves } from '../leg.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
-import { chooseClearing, clearingAt, needChosen, needClearing } from '../transfers/clearing.ts';
+import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
+import { accountOfSide } from '../transfers/earmark.ts';
 import {
   existingHeadStatus,
   existingResolutionStatus,
   existingTransferStatus,
 } from '../transfers/exists-rules.ts';
-import { addToColumn, bookTransfer, notePending } from '../transfers/posting.ts';
+import {
+  addToColumn,
+  bookTransfer,
+  notePendingSide,
+  noteRequested,
+  setClosed,
+} from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
+import { statusOfMissing } from '../transfers/undecided.ts';
+import { equal } from '../u128.ts';
 import { settleResolution } from './resolve-in-chain.ts';
 
 const W = TransferWord;
-const PENDING = TransferFlag.pending << 16;
+const F = TransferFlag;
+
+/**
+ * The unit of a member's other side has not been asked yet, or has found an account of the record's
+ * ledger. Or it has put its account's ledger into the record (OpenFlag.otherLedger).
+ */
+export type OtherSide = 'untested' | 'tested' | 'other ledger';
 
 // A unit sees one transfer of a chain over units: it may own both accounts, one, or none. Records
 // have the timestamp that the chain's first unit gave them.
@@ -90,20 +107,21 @@ export function chooseMembers(state: LedgerState, record: Uint32Array, at: numbe
 
 /**
  * Tests the member by all rules of this unit's accounts, which it touches, and books it if they
- * allow that. Must be called in an open Chain only. `clearing` comes from chooseMembers.
+ * allow that. Must be called in an open Chain only. `clearing` comes from chooseMembers. If
+ * the member balances, `state.asked` has its own amount.
  */
 export function tryMember(
   state: LedgerState,
   record: Uint32Array,
   at: number,
   clearing: number,
-  isOtherSideTested: boolean,
+  other: OtherSide,
 ): number {
-  const debit = debitOf(state, record, at, clearing);
-  if (debit === NO_ACCOUNT) return TransferStatus.debit_account_not_found;
-  const credit = creditOf(state, record, at, clearing);
-  if (credit === NO_ACCOUNT) return TransferStatus.credit_account_not_found;
-  const ledgers = statusOfLedgers(state, record, at, debit, credit, isOtherSideTested);
+  const debit = accountOfSide(state, record, at, true, clearing);
+  if (debit === NO_ACCOUNT) return statusOfMissing(state, record, at, true);
+  const credit = accountOfSide(state, record, at, false, clearing);
+  if (credit === NO_ACCOUNT) return statusOfMissing(state, record, at, false);
+  const ledgers = statusOfLedgers(state, record, at, debit, credit, other);
   if (ledgers !== OK) return ledgers;
   const lo = record[at + W.timestamp]!;
   const hi = record[at + W.timestamp + 1]!;
@@ -111,7 +129,7 @@ export function tryMember(
   if (status !== OK) return status;
   state.chain.save(state, debit);
   state.chain.save(state, credit);
-  book(state, record, at, debit, credit, clearing);
+  book(state, record, at, debit, credit, clearing, state.asked, 0);
   return CREATED;
 }
 
@@ -122,35 +140,15 @@ function statusOfLedgers(
   at: number,
   debit: AccountHandle,
   credit: AccountHandle,
-  isOtherSideTested: boolean,
+  other: OtherSide,
 ): number {
   const ledger = record[at + W.ledger]!;
-  const ofDebit = accounts.pageOf(debit)[accounts.offsetOf(debit) + HotWord.ledger];
-  const ofCredit = accounts.pageOf(credit)[accounts.offsetOf(credit) + HotWord.ledger];
-  if (ofDebit === ledger && ofCredit === ledger) return OK;
-  return ofDebit === ofCredit || !isOtherSideTested
+  const ofDebit = accounts.wordOf(debit, HotWord.ledger);
+  const ofCredit = accounts.wordOf(credit, HotWord.ledger);
+  if (ofDebit === ledger && ofCredit === ledger && other !== 'other ledger') return OK;
+  return ofDebit === ofCredit || other === 'untested'
     ? TransferStatus.transfer_must_have_the_same_ledger_as_accounts
     : TransferStatus.accounts_must_have_the_same_ledger;
-}
-
-/**
- * The chain with the member open at `place` is prepared, or was so before a restart: what the
- * member will move is earmarked.
- */
-export function earmarkMember(state: LedgerState, place: OpenPlace): void {
-  const { pool } = state.channels;
-  const words = pool.pageOf(place);
-  const record = pool.offsetOf(place) + OpenRowWord.record;
-  state.ids.addOpen(words, record + W.id, place);
-  if (!touches(state, words, record)) return;
-  if (resolves(words, record)) {
-    state.resolving.add(place);
-    return;
-  }
-  const clearing = words[record - OpenRowWord.record + OpenRowWord.clearing]!;
-  const debit = debitOf(state, words, record, clearing);
-  const credit = creditOf(state, words, record, clearing);
-  state.earmarks.add(debit, credit, words, record + W.amount);
 }
 
 /** The chain is decided: the member is booked, or nothing is left of it. */
@@ -160,20 +158,20 @@ export function settleMember(
   decided: number,
   event: number,
 ): void {
-  const { pool } = state.channels;
-  const words = pool.pageOf(place);
-  const record = pool.offsetOf(place) + OpenRowWord.record;
-  state.ids.removeOpen(words, record + W.id);
-  const isHere = touches(state, words, record);
+  const words = state.channels.pool.pageOf(place);
+  const row = state.channels.pool.offsetOf(place);
+  const record = row + OpenRowWord.record;
+  const flags = openFlagsOf(words, row);
+  invariant(decided !== CREATED || !(flags & OpenFlag.doomed), 'a doomed chain was booked');
+  const isHere = touches(state, words, record) && !(flags & OpenFlag.noMoney);
   if (isHere && resolves(words, record)) settleResolution(state, place, decided, event);
-  else if (isHere) {
-    const clearing = words[record - OpenRowWord.record + OpenRowWord.clearing]!;
-    const debit = debitOf(state, words, record, clearing);
-    const credit = creditOf(state, words, record, clearing);
-    state.earmarks.remove(debit, credit, words, record + W.amount);
-    if (decided === CREATED) book(state, words, record, debit, credit, clearing);
+  else if (isHere && decided === CREATED) {
+    const clearing = words[row + OpenRowWord.clearing]!;
+    const debit = accountOfSide(state, words, record, true, clearing);
+    const credit = accountOfSide(state, words, record, false, clearing);
+    book(state, words, record, debit, credit, clearing, words, row + OpenRowWord.requested);
   }
-  burnIfTransient(state, decided, words, record);
+  if (!(flags & OpenFlag.noId)) burnIfTransient(state, decided, words, record);
 }
 
 function book(
@@ -183,63 +181,28 @@ function book(
   debit: AccountHandle,
   credit: AccountHandle,
   clearing: number,
+  requested: Uint32Array,
+  requestedAt: number,
 ): void {
-  const isPending = (record[at + W.codeAndFlags]! & PENDING) !== 0;
+  const flags = record[at + W.codeAndFlags]! >>> 16;
+  const isPending = (flags & F.pending) !== 0;
   const amount = at + W.amount;
   const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
   addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, amount);
   addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, amount);
-  const { lo, hi } = { lo: record[at + W.timestamp]!, hi: record[at + W.timestamp + 1]! };
   state.outcome.takeTimestamp(record, at + W.timestamp);
   const debitUnit = state.debitUnitOf(record, at);
   const creditUnit = state.creditUnitOf(record, at);
   const isHome = debitUnit === state.unit;
+  if (isHome && (flags & F.closingDebit) !== 0) setClosed(state, debit, true);
+  if (creditUnit === state.unit && (flags & F.closingCredit) !== 0) setClosed(state, credit, true);
   const leg = debitUnit === creditUnit ? Leg.both : isHome ? Leg.home : Leg.far;
   const otherUnit = leg === Leg.both ? 0 : isHome ? creditUnit : debitUnit;
   const hash = state.ids.hashOf(record, at + W.id);
   const flagged = legOn(leg, clearing) | LegFlag.chained;
   bookTransfer(state, record, at, hash, debit, credit, flagged, otherUnit, state.time);
-  if (!isPending) return;
-  // A pending transfer expires in its home unit alone.
-  const timeout = record[at + W.timeout]!;
-  const expires = timeout !== 0 && isHome;
-  if (expires) state.deadline.set(lo, hi, timeout);
-  notePending(state, expires);
-}
-
-/**
- * Returns the debit account, or the clearing account that stands in for another unit's. NO_ACCOUNT:
- * it doesn't exist.
- */
-function debitOf(
-  state: LedgerState,
-  record: Uint32Array,
-  at: number,
-  clearing: number,
-): AccountHandle {
-  const unit = state.debitUnitOf(record, at);
-  return accountOf(state, record, at, at + W.debitAccountId, unit, clearing);
-}
-
-function creditOf(
-  state: LedgerState,
-  record: Uint32Array,
-  at: number,
-  clearing: number,
-): AccountHandle {
-  const unit = state.creditUnitOf(record, at);
-  return accountOf(state, record, at, at + W.creditAccountId, unit, clearing);
-}
-
-function accountOf(
-  state: LedgerState,
-  record: Uint32Array,
-  at: number,
-  idAt: number,
-  unit: number,
-  clearing: number,
-): AccountHandle {
-  return unit === state.unit
-    ? state.accounts.find(record, idAt)
-    : needClearing(state, record[at + W.ledger]!, unit, clearing);
+  if (balances(record, at) && !equal(record, amount, requested, requestedAt)) {
+    noteRequested(state, requested, requestedAt);
+  }
+  if (isPending) notePendingSide(state, record, at, isHome);
 }

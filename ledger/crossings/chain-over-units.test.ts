@@ -179,7 +179,7 @@ describe('a chain over units', () => {
     units.begin(1, LOAN);
     expect(statuses(units.ask(units.asks(1)[0]!))).toEqual([
       linked_event_failed,
-      InternalStatus.chain_gives_way,
+      InternalStatus.gives_way,
     ]);
     // The other way round the single transfer waits.
     units.settle();

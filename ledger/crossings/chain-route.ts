@@ -1,48 +1,29 @@
-import { CrossingKind, DecideItemWord, TransferFlag, TransferWord } from '../layout.ts';
-import { isSpreadId } from '../spread.ts';
+/**
+ * A chain goes first to the unit of its first debit account, and then to all others that it touches,
+ * ascending. A doomed one (doubt.ts) ascends through the units that test anything before the failure,
+ * and ends in the one that found it.
+ */
+import { doubtedMember, doubtedStatus, doubtingUnit, Rank, rankOf } from '../doubt.ts';
+import { CrossingKind, TransferWord } from '../layout.ts';
+import { resolves } from '../leg.ts';
+import { creditHome, debitHome, isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
-import { readSafeU64 } from '../words.ts';
+import { isNobodys } from '../transfers/field-rules.ts';
+import type { Members } from './members.ts';
 
-const LINKED = TransferFlag.linked << 16;
 export const NO_UNIT = 0;
 
-/** A chain lies in an entry as records that are `stride` words apart. */
-export interface Members {
-  /** The kind is CrossingKind.chain or CrossingKind.account. */
-  readonly kind: number;
-  readonly words: Uint32Array;
-  /** The first record is at this word. */
-  readonly at: number;
-  readonly stride: number;
-  readonly count: number;
-  /** The first member is event number `event` of its entry. */
-  readonly event: number;
-  /**
-   * Each member's leg is on this clearing account here, as it was tested (OpenRowWord.clearing).
-   */
-  readonly clearings: Uint8Array;
-}
-
-/**
- * Finds the chain whose first record is at `at`, among `countMax` events: it ends with the first
- * that isn't linked.
- */
-export function membersAt(
-  kind: number,
-  words: Uint32Array,
-  at: number,
-  stride: number,
-  countMax: number,
-  event: number,
-): Members {
-  let count = 1;
-  while (count < countMax && isLinked(words, at + (count - 1) * stride)) count += 1;
-  return { kind, words, at, stride, count, event, clearings: new Uint8Array(count) };
-}
+type Records = Pick<Members, 'words' | 'at' | 'stride'>;
+/** Returns the unit that owns the account id at that word. */
+type OwnerOf = (words: Uint32Array, at: number) => number;
 
 /** Returns the unit that this one asks; NO_UNIT: this is the last one. */
 export function nextUnit(state: LedgerState, members: Members): number {
-  const { kind, words, stride, count } = members;
+  const { kind, words, stride, count, doubt } = members;
+  if (doubt !== 0) {
+    if (state.unit === doubtingUnit(doubt)) return NO_UNIT;
+    return doomedUnitAfter(state.unit, members, doubt, (ids, at) => state.ownerOf(ids, at));
+  }
   const first = firstUnitOf(state, members);
   const from = state.unit === first ? NO_UNIT : state.unit;
   let next = NO_UNIT;
@@ -60,31 +41,71 @@ export function nextUnit(state: LedgerState, members: Members): number {
     }
   }
   // Each unit has a part of a spread account. The slots are walked only once, for there are many.
-  if (isEverywhere) state.slots!.forEach(touch);
+  if (isEverywhere) state.slots?.forEach(touch);
   return next;
+}
+
+/** Returns the unit that follows `after` on the route of a doomed chain, or its first after NO_UNIT. */
+export function doomedUnitAfter(
+  after: number,
+  records: Records,
+  doubt: number,
+  ownerOf: OwnerOf,
+): number {
+  const last = doubtingUnit(doubt);
+  const units = unitsBefore(records, doubtedMember(doubt), doubtedStatus(doubt), last, ownerOf);
+  const later = units.filter((unit) => unit > after && unit !== last);
+  return later.length === 0 ? last : Math.min(...later);
+}
+
+/** Every unit that might find an earlier failure than this unit's has tested the chain. */
+export function isFirstFailure(
+  state: LedgerState,
+  members: Members,
+  member: number,
+  status: number,
+): boolean {
+  const units = unitsBefore(members, member, status, state.unit, (ids, at) =>
+    state.ownerOf(ids, at),
+  );
+  return units.every((unit) => hasTested(state, members, unit));
+}
+
+/** That unit comes before this one on the chain's route, or is this one. */
+export function hasTested(state: LedgerState, members: Members, unit: number): boolean {
+  if (unit === state.unit) return true;
+  if (members.doubt !== 0) {
+    const last = doubtingUnit(members.doubt);
+    return state.unit === last || (unit !== last && unit < state.unit);
+  }
+  const first = firstUnitOf(state, members);
+  return unit === first || (state.unit !== first && unit < state.unit);
+}
+
+/** Lists the units that have rules to test before the one by which `finder` refuses that member. */
+function unitsBefore(
+  { words, at, stride }: Records,
+  member: number,
+  status: number,
+  finder: number,
+  ownerOf: OwnerOf,
+): number[] {
+  const units = new Set<number>();
+  for (let i = 0; i < member; i += 1) {
+    units.add(ownerOf(words, debitHome(words, at + i * stride)));
+    units.add(ownerOf(words, creditHome(words, at + i * stride)));
+  }
+  const record = at + member * stride;
+  const home = ownerOf(words, debitHome(words, record));
+  const rank = rankOf(status, words, record, home === finder);
+  const hasHome = !isNobodys(words, record + TransferWord.debitAccountId);
+  if (rank > Rank.head && hasHome) units.add(home);
+  if (rank > Rank.accounts && !resolves(words, record)) {
+    units.add(ownerOf(words, creditHome(words, record)));
+  }
+  return [...units];
 }
 
 function firstUnitOf(state: LedgerState, { kind, words, at }: Members): number {
   return kind === CrossingKind.account ? state.ownerOf(words, at) : state.debitUnitOf(words, at);
-}
-
-/**
- * The record in `state.stored` has one side in this unit. Tells whether the unit of the other one
- * has tested it.
- */
-export function isOtherSideTested(state: LedgerState, members: Members): boolean {
-  const { stored, unit } = state;
-  const debitUnit = state.debitUnitOf(stored, 0);
-  const other = debitUnit === unit ? state.creditUnitOf(stored, 0) : debitUnit;
-  const first = firstUnitOf(state, members);
-  return other === first || (unit !== first && other <= unit);
-}
-
-/** Returns the sequence of a member that another unit has sent. */
-export function sequenceOf({ words, at, stride }: Members, member: number): number {
-  return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);
-}
-
-export function isLinked(words: Uint32Array, at: number): boolean {
-  return (words[at + TransferWord.codeAndFlags]! & LINKED) !== 0;
 }

@@ -1,37 +1,46 @@
 import { settleAccount } from '../accounts/account-member.ts';
-import { isNewTransfer, kindOf } from '../crossing-kind.ts';
-import { NO_ACCOUNT } from '../handle.ts';
+import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
 import { invariant } from '../invariant.ts';
-import { CrossingKind, Leg, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { legOn, startsAtCredit } from '../leg.ts';
+import {
+  CrossingKind,
+  Leg,
+  LegFlag,
+  OpenFlag,
+  OpenRowWord,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
+import { balancesBoth, isEarmarked, legOn, startsAtCredit } from '../leg.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import type { LedgerState } from '../state/state.ts';
-import { InternalStatus, TransferStatus } from '../status.ts';
+import { CREATED, InternalStatus, isRefusal } from '../status.ts';
 import { burnIfTransient } from '../transfers/amount-rules.ts';
-import { needClearing } from '../transfers/clearing.ts';
+import { accountOfSide, removeEarmark } from '../transfers/earmark.ts';
 import {
   addToColumn,
   bookMovement,
   bookTransfer,
-  notePending,
+  notePendingSide,
+  noteRequested,
   setClosed,
   takeFromColumn,
 } from '../transfers/posting.ts';
-import { readSafeU64 } from '../words.ts';
+import { copy, equal, greater } from '../u128.ts';
+import { copyRecord, readSafeU64 } from '../words.ts';
+import { amountToTell } from './chain-amount.ts';
 import { settleMember } from './chain-member.ts';
-import { settleEarmarked } from './earmark.ts';
+import { bookSide } from './decide.ts';
 import { recordDecision } from './record-decision.ts';
 
+const W = TransferWord;
 const F = TransferFlag;
-/** Internal statuses start here. Of those only wrong_unit is a decision. */
-const INTERNAL_STATUS_MIN = InternalStatus.crossing_opened;
 
 /**
- * Completes a crossing in the unit where it started: as the other unit has decided, what was
- * reserved is posted or given back. The result has the timestamp at which the transfer was
- * reserved, which is the transfer's. The resolution of a pending transfer was booked when it was
- * decided here: then only the crossing is closed. `amount` is as in settleEarmarked.
+ * Completes a crossing in the unit where it started: as the other unit has decided, it is booked or
+ * nothing is left of it. The result has the timestamp at which the transfer began, which is the
+ * transfer's. An expiry was booked before: then only the crossing is closed. `amount` is what the
+ * other unit has booked, if it was the one to find out.
  */
 export function complete(
   state: LedgerState,
@@ -50,90 +59,96 @@ export function complete(
   const record = row + OpenRowWord.record;
   outcome.takeTimestamp(words, record + TransferWord.timestamp);
   const kind = kindOf(words, row);
+  if (kind === CrossingKind.account) settleAccount(state, place, farStatus);
+  else removeEarmark(state, place);
   if (kind === CrossingKind.chain) settleMember(state, place, farStatus, event);
-  else if (kind === CrossingKind.account) settleAccount(state, place, farStatus);
-  else if (kind === CrossingKind.earmarked) settleEarmarked(state, words, row, farStatus, amount);
-  else if (kind === CrossingKind.transfer) settle(state, channel.otherUnit, words, row, farStatus);
-  else {
-    invariant(farStatus === TransferStatus.created, 'the far unit refused what home had decided');
-    state.resolving.remove(place);
+  else if (isNewTransfer(kind)) settleTransfer(state, words, row, farStatus, amount);
+  else if (kind !== CrossingKind.account) {
+    invariant(farStatus === CREATED, 'the far unit refused what home had decided');
   }
-  const wantsBalances = (words[row + OpenRowWord.kindAndFlags]! >>> 16) & OpenFlag.balances;
-  if (farStatus === TransferStatus.created && wantsBalances !== 0) {
+  if (farStatus === CREATED && (openFlagsOf(words, row) & OpenFlag.balances) !== 0) {
     const isCredit = isNewTransfer(kind) && startsAtCredit(words, record);
-    const own = state.accounts.find(words, record + ownWordOf(isCredit));
-    if (isCredit) outcome.credit = own;
-    else outcome.debit = own;
+    if (isCredit) outcome.credit = state.accounts.find(words, record + W.creditAccountId);
+    else outcome.debit = state.accounts.find(words, record + W.debitAccountId);
   }
   const askedBy = words[row + OpenRowWord.askedBy]!;
   if (askedBy !== 0) {
     const asked = readSafeU64(words, row + OpenRowWord.askedSequence);
-    recordDecision(state, channels.get(askedBy), asked, kind, farStatus);
+    const told = amountToTell(kind, farStatus, words, record, words, record + W.amount);
+    recordDecision(state, channels.get(askedBy), asked, kind, farStatus, told);
   }
   channels.close(channel, sequence, place);
   return farStatus;
 }
 
-function ownWordOf(isCredit: boolean): number {
-  return isCredit ? TransferWord.creditAccountId : TransferWord.debitAccountId;
-}
-
-/** Books the transfer, or gives back its `hold`. What a pending transfer reserved stays so. */
-function settle(
+function settleTransfer(
   state: LedgerState,
-  otherUnit: number,
   words: Uint32Array,
   row: number,
   decided: number,
+  amount: Uint32Array | null,
 ): void {
+  const isGivenUp = decided === InternalStatus.wrong_unit || decided === InternalStatus.gives_way;
+  const decides = decided === CREATED || isRefusal(decided) || isGivenUp;
+  invariant(decides, 'a crossing was completed with a status that decides nothing');
+  if (kindOf(words, row) === CrossingKind.transfer) settleHold(state, words, row, decided);
+  else if (decided === CREATED) bookEarmarked(state, words, row, amount);
+  burnIfTransient(state, decided, words, row + OpenRowWord.record);
+}
+
+function bookEarmarked(
+  state: LedgerState,
+  words: Uint32Array,
+  row: number,
+  amount: Uint32Array | null,
+): void {
+  const { stored, ids } = state;
   const record = row + OpenRowWord.record;
+  copyRecord(words, record, stored, 0);
+  if (balancesBoth(stored)) {
+    invariant(amount !== null, 'nobody has told how much was booked');
+    invariant(!greater(amount, 0, stored, W.amount), 'more was booked than earmarked');
+    copy(amount, 0, stored, W.amount);
+  }
+  const isDebit = !startsAtCredit(stored);
+  const number = words[row + OpenRowWord.clearing]!;
+  const own = accountOfSide(state, stored, 0, isDebit, number);
+  const clearing = accountOfSide(state, stored, 0, !isDebit, number);
+  const farUnit = words[row + OpenRowWord.farUnit]!;
+  const legFlags = isEarmarked(stored) ? 0 : LegFlag.chained;
+  bookSide(state, farUnit, clearing, stored, 0, ids.hashOf(stored, W.id), own, isDebit, legFlags);
+  if (!equal(stored, W.amount, words, row + OpenRowWord.requested)) {
+    noteRequested(state, words, row + OpenRowWord.requested);
+  }
+}
+
+/** Books the transfer, or gives back its `hold`. What a pending transfer reserved stays so. */
+function settleHold(state: LedgerState, words: Uint32Array, row: number, decided: number): void {
+  const record = row + OpenRowWord.record;
+  const otherUnit = words[row + OpenRowWord.farUnit]!;
   const clearing = words[row + OpenRowWord.clearing]!;
   const isCredit = startsAtCredit(words, record);
-  const own = state.accounts.find(words, record + ownWordOf(isCredit));
-  invariant(own !== NO_ACCOUNT, 'the account of an open crossing is gone');
-  const other = needClearing(state, words[record + TransferWord.ledger]!, otherUnit, clearing);
-  const debit = isCredit ? other : own;
-  const credit = isCredit ? own : other;
-  const amount = record + TransferWord.amount;
-  const flags = words[record + TransferWord.codeAndFlags]! >>> 16;
-  const isCreated = decided === TransferStatus.created;
-  const isPending = isCreated && (flags & F.pending) !== 0;
-  state.ids.removeOpen(words, record + TransferWord.id);
+  const debit = accountOfSide(state, words, record, true, clearing);
+  const credit = accountOfSide(state, words, record, false, clearing);
+  const amount = record + W.amount;
+  const flags = words[record + W.codeAndFlags]! >>> 16;
+  const isPending = decided === CREATED && (flags & F.pending) !== 0;
   if (!isPending) {
     takeFromColumn(state, debit, HotWord.debitsPending, words, amount);
     takeFromColumn(state, credit, HotWord.creditsPending, words, amount);
   }
-  if (!isCreated) {
-    const decides = decided < INTERNAL_STATUS_MIN || decided === InternalStatus.wrong_unit;
-    invariant(decides, 'a crossing was completed with a status that decides nothing');
-    if ((flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0) setClosed(state, own, false);
+  if (decided !== CREATED) {
+    const closes = (flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0;
+    if (closes) setClosed(state, isCredit ? credit : debit, false);
     bookMovement(state, words, record, debit, credit, legOn(Leg.release, clearing), otherUnit);
-    burnIfTransient(state, decided, words, record);
     return;
   }
   if (!isPending) {
     addToColumn(state, debit, HotWord.debitsPosted, words, amount);
     addToColumn(state, credit, HotWord.creditsPosted, words, amount);
   }
-  const hash = state.ids.hashOf(words, record + TransferWord.id);
+  const hash = state.ids.hashOf(words, record + W.id);
   const leg = legOn(isCredit ? Leg.far : Leg.home, clearing);
   bookTransfer(state, words, record, hash, debit, credit, leg, otherUnit, state.time);
-  if (isPending) notePendingHere(state, words, record, isCredit);
-}
-
-/**
- * A pending transfer's time runs since it was reserved, but nothing could expire until now. In its
- * far unit it never does.
- */
-function notePendingHere(
-  state: LedgerState,
-  words: Uint32Array,
-  record: number,
-  isFar: boolean,
-): void {
-  const timeout = words[record + TransferWord.timeout]!;
-  const timestamp = record + TransferWord.timestamp;
-  const expires = timeout !== 0 && !isFar;
-  if (expires) state.deadline.set(words[timestamp]!, words[timestamp + 1]!, timeout);
-  notePending(state, expires);
+  if (isPending) notePendingSide(state, words, record, !isCredit);
 }

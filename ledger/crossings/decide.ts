@@ -16,11 +16,12 @@ import { importedFarStatus } from '../transfers/import-rules.ts';
 import {
   addToColumn,
   bookTransfer,
-  notePending,
+  notePendingSide,
   rowTime,
   setClosed,
 } from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
+import { statusOfMissing } from '../transfers/undecided.ts';
 import { followHome } from './follow-home.ts';
 import { recordDecision } from './record-decision.ts';
 
@@ -51,9 +52,11 @@ export function decide(
   const isNew = isNewTransfer(kind);
   const isDebit = isNew && startsAtCredit(record, at);
   if (earlier >= 0) return repeat(state, channel, earlier, sequence, record, at, isDebit);
-  const status = isNew
+  state.prepares = false;
+  const found = isNew
     ? outcomeOf(state, otherUnit, record, at, event)
     : followHome(state, otherUnit, kind, record, at, event);
+  const status = found === InternalStatus.undecided ? InternalStatus.gives_way : found;
   const isBooked = status === TransferStatus.created;
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
   outcome.crossing(otherUnit, sequence);
@@ -114,6 +117,7 @@ function outcomeOf(
   const idAt = at + W.id;
   const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event);
   if (known === Known.burnt) return TransferStatus.id_already_failed;
+  if (known === Known.open && state.isSerializable) return InternalStatus.undecided;
   // A chain never waits for anybody here, so that it can be waited for.
   if (known === Known.open && isOfChain(ids.foundWords, ids.foundAt)) {
     return InternalStatus.in_flight;
@@ -123,11 +127,7 @@ function outcomeOf(
   // other.
   if (known !== Known.none) return statusOfKnown(state, record, at);
   const own = state.accounts.find(record, ownAt);
-  if (own === NO_ACCOUNT) {
-    return isDebit
-      ? TransferStatus.debit_account_not_found
-      : TransferStatus.credit_account_not_found;
-  }
+  if (own === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
   const ledger = record[at + W.ledger]!;
   if (state.accounts.pageOf(own)[state.accounts.offsetOf(own) + HotWord.ledger] !== ledger) {
     return TransferStatus.accounts_must_have_the_same_ledger;
@@ -149,13 +149,13 @@ function outcomeOf(
     : statusOfSide(state, words, w, lo, hi, chosen, own);
   if (status !== OK) return status;
   const clearing = needChosen(state, chosen, ledger, otherUnit);
-  bookSide(state, otherUnit, clearing, words, w, ids.hash, own, isDebit);
+  bookSide(state, otherUnit, clearing, words, w, ids.hash, own, isDebit, 0);
   return TransferStatus.created;
 }
 
 /**
  * Books the transfer on `own`, the account that this unit has, against that clearing account of the
- * other unit.
+ * other unit. `legFlags` are bits of LegFlag.
  */
 export function bookSide(
   state: LedgerState,
@@ -166,6 +166,7 @@ export function bookSide(
   hash: number,
   own: AccountHandle,
   isDebit: boolean,
+  legFlags: number,
 ): void {
   const flags = record[at + TransferWord.codeAndFlags]! >>> 16;
   const isPending = (flags & F.pending) !== 0;
@@ -177,11 +178,10 @@ export function bookSide(
   addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, amount);
   if ((flags & (isDebit ? F.closingDebit : F.closingCredit)) !== 0) setClosed(state, own, true);
   state.outcome.takeTimestamp(record, at + TransferWord.timestamp);
-  const leg = legOn(isDebit ? Leg.home : Leg.far, clearingAt(state, clearing));
+  const leg = legOn(isDebit ? Leg.home : Leg.far, clearingAt(state, clearing)) | legFlags;
   const time = rowTime(state, isImported(record, at));
   bookTransfer(state, record, at, hash, debit, credit, leg, otherUnit, time);
-  // A pending transfer expires in its home unit alone.
-  if (isPending) notePending(state, isDebit && record[at + TransferWord.timeout] !== 0);
+  if (isPending) notePendingSide(state, record, at, isDebit);
 }
 
 /** The record is that of an open crossing. */

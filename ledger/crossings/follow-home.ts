@@ -5,12 +5,15 @@ import { invariant } from '../invariant.ts';
 import { CrossingKind, Leg, PendingState, TransferFlag, TransferWord } from '../layout.ts';
 import { clearingOf, isImported, legOf, legOn } from '../leg.ts';
 import { HotWord } from '../state/account-store.ts';
+import { EarmarkWord } from '../state/earmarks.ts';
 import { noteRemainder } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
+import { ticketOf } from '../state/turns.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { needClearing } from '../transfers/clearing.ts';
 import { release } from '../transfers/pending-sides.ts';
 import { addToColumn, bookMovement, noteResolved, rowTime } from '../transfers/posting.ts';
+import { isPinned } from '../transfers/undecided.ts';
 
 const POSTS = TransferFlag.postPendingTransfer << 16;
 
@@ -37,6 +40,13 @@ export function followHome(
   invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
   const credit = state.accounts.find(pending, p + TransferWord.creditAccountId);
   invariant(credit !== NO_ACCOUNT, 'a pending transfer lost its credit account');
+  // The crossing that has pinned the account waits for nobody.
+  if (isPinned(state, credit)) {
+    state.turns.claim(credit, ticketOf(state));
+    return InternalStatus.in_flight;
+  }
+  const turn = state.earmarks.count(credit, EarmarkWord.turn);
+  if (turn !== 0 && turn === state.ticket) state.turns.served.add(credit);
   const number = clearingOf(pending, p);
   const clearing = needClearing(state, pending[p + TransferWord.ledger]!, homeUnit, number);
   const isExpiry = kind === CrossingKind.expiry;

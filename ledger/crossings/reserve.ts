@@ -1,15 +1,17 @@
 /**
  * A crossing is a transfer between accounts of two units. It takes three steps, each an event in
  * one unit's log. The unit where it starts, as a rule that of the debit account, tests its side and
- * reserves the amount (this file). The other unit tests its own side, and books it or refuses
- * (decide.ts). The first unit then books the transfer or gives the reservation back (complete.ts).
- * Each side is booked against a clearing account for the other unit, so each unit balances by
- * itself at every step.
+ * earmarks the amount (this file). The other unit tests its own side, and books it or refuses
+ * (decide.ts). The first unit then books the transfer or drops the earmark (complete.ts). Each side
+ * is booked against a clearing account for the other unit, so each unit balances by itself at every
+ * step.
  *
- * This is a two-phase commit in which the last participant decides. There is no coordinator to
- * lose, since the open crossing and the decision are both replicated state, and no account is
- * locked. No timeout decides anything either: while the other unit is away, the money stays
- * reserved.
+ * This is a two-phase commit in which the last participant decides, and the transfer takes effect
+ * at that moment. There is no coordinator to lose, since the open crossing and the decision are both
+ * replicated state. An earmark shows in no balance and holds up only those whose result could depend
+ * on it (transfers/undecided.ts). Whoever has an earmark never waits elsewhere, but gives way, so
+ * nobody waits in a circle. No timeout decides anything: while the other unit is away, the earmark
+ * stays.
  *
  * The ledger sends nothing. The caller reads the open crossings from the machine, asks until it has
  * an answer, and proposes that (server/core/unit/crossings.ts). Any step may come twice. So
@@ -17,11 +19,12 @@
  * the crossing is complete, and a second completion does nothing. Meanwhile the transfer's id gets
  * `in_flight` in the unit where it started.
  *
- * Other kinds of crossings use the same numbers and steps. The end of a pending transfer is decided
- * in the unit of its debit account alone, and the other unit can't refuse it (follow-home.ts). If
- * the amount or the time of the row is not known at the start, the money is earmarked instead of
- * reserved: it counts against limits but shows in no balance (earmark.ts). So is the money of a
- * chain over units (chain-member.ts, machine/chain-over-units.ts).
+ * Other kinds of crossings use the same numbers and steps: the members of a chain over units
+ * (chain-member.ts, machine/chain-over-units.ts), a post or void, which goes as a chain of one, and
+ * an expiry, which the far unit can't refuse (follow-home.ts).
+ *
+ * Rules before RuleVersion.serializable reserved most amounts by a `hold` row instead, and counted
+ * every open crossing as spent. Old logs are still applied so.
  */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import {
@@ -40,20 +43,17 @@ import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { limitToBalance, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
+import { earmark } from '../transfers/earmark.ts';
 import { importedTransferStatus } from '../transfers/import-rules.ts';
 import { addToColumn, bookMovement, noteRequested, setClosed } from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
 import { copy, equal } from '../u128.ts';
-import { earmark } from './earmark.ts';
 
 const F = TransferFlag;
 
 /**
- * Reserves a transfer in the unit where its crossing starts: if all rules of that side allow it,
- * the amount becomes pending on `own`, the account there, against the clearing account of the other
- * unit. The transfer itself is booked when the crossing is complete; until then its `hold` is. A
- * closing transfer closes the account from here on. Some kinds are earmarked instead
- * (CrossingKind.earmarked).
+ * Begins a transfer in the unit where its crossing starts, if all rules of that side allow it. `own`
+ * is the account there. The transfer is booked when the crossing is complete.
  */
 export function reserve(
   state: LedgerState,
@@ -67,6 +67,7 @@ export function reserve(
     return InternalStatus.not_across_units;
   }
   if (!mayOpen(state, otherUnit)) return InternalStatus.in_flight;
+  state.prepares = true;
   const isCredit = startsAtCredit(event, eventAt);
   const isBalancing = (flags & (F.balancingDebit | F.balancingCredit)) !== 0;
   if (isBalancing) limitToBalance(state, event, eventAt, own, isCredit);
@@ -96,7 +97,7 @@ export function reserve(
   const asks = state.wantsBalances ? OpenFlag.balances : 0;
   if (isCredit) state.outcome.credit = own;
   else state.outcome.debit = own;
-  if (isEarmarked(words, at)) {
+  if (state.isSerializable || isEarmarked(words, at)) {
     const place = openCrossing(state, otherUnit, CrossingKind.earmarked, asks, words, at, clearing);
     const requested = state.channels.pool.offsetOf(place) + OpenRowWord.requested;
     copy(event, eventAt + TransferWord.amount, state.channels.pool.pageOf(place), requested);
@@ -110,7 +111,6 @@ export function reserve(
   if (isBalancing && !equal(words, amount, event, eventAt + TransferWord.amount)) {
     noteRequested(state, event, eventAt + TransferWord.amount);
   }
-  const place = openCrossing(state, otherUnit, CrossingKind.transfer, asks, words, at, clearing);
-  state.ids.addOpen(words, at + TransferWord.id, place);
+  earmark(state, openCrossing(state, otherUnit, CrossingKind.transfer, asks, words, at, clearing));
   return InternalStatus.crossing_opened;
 }

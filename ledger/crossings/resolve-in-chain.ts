@@ -1,19 +1,30 @@
 import type { OpenPlace } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import { invariant } from '../invariant.ts';
-import { Leg, LegFlag, OpenRowWord, TransferRowWord, TransferWord } from '../layout.ts';
-import { legOf } from '../leg.ts';
+import {
+  CrossingKind,
+  Leg,
+  LegFlag,
+  OpenFlag,
+  OpenRowWord,
+  TransferRowWord,
+  TransferWord,
+} from '../layout.ts';
+import { legOf, otherUnitOf } from '../leg.ts';
+import { mayOpen, openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
+import { earmark } from '../transfers/earmark.ts';
 import { bookResolution, statusOfResolution } from '../transfers/resolve-pending.ts';
 import { copy } from '../u128.ts';
+import { copyRecord } from '../words.ts';
 
 const W = TransferWord;
 
 // A chain over units may post or void a pending transfer. Until the chain is decided that transfer
-// stays as it is, and nobody else resolves it (LedgerState.resolving). So nothing is earmarked for
-// the member: what is reserved covers what is posted.
+// stays as it is, and nobody else resolves it (LedgerState.resolving). What is reserved covers what
+// is posted, so the member can only make room.
 
 /**
  * Tests the post or void by all rules, and books it if they allow that. Must be called in an open
@@ -37,6 +48,30 @@ export function tryResolve(
   if (status !== OK) return status;
   bookResolution(state, words, at, ids.hashOf(words, at + W.id), pending, p, LegFlag.chained);
   return CREATED;
+}
+
+/**
+ * All rules of the home unit allow a single post or void of the pending transfer that `state.ids`
+ * has found. It goes to the far unit as a chain of one, because the credit account may be closed.
+ */
+export function openResolution(
+  state: LedgerState,
+  words: Uint32Array,
+  at: number,
+  event: number,
+): number {
+  const { foundWords: pending, foundAt: p } = state.ids;
+  const { stored } = state;
+  const farUnit = otherUnitOf(pending, p);
+  if (!mayOpen(state, farUnit)) return InternalStatus.in_flight;
+  copyRecord(words, at, stored, 0);
+  copy(pending, p + W.debitAccountId, stored, W.debitAccountId);
+  copy(pending, p + W.creditAccountId, stored, W.creditAccountId);
+  const asks = state.wantsBalances ? OpenFlag.balances : 0;
+  const place = openCrossing(state, farUnit, CrossingKind.chain, asks, stored, 0, 0);
+  describeResolution(state, place, event);
+  earmark(state, place);
+  return InternalStatus.crossing_opened;
 }
 
 /**
@@ -68,7 +103,6 @@ export function settleResolution(
   const { channels, deadline, ids, timeouts } = state;
   const words = channels.pool.pageOf(place);
   const record = channels.pool.offsetOf(place) + OpenRowWord.record;
-  state.resolving.remove(place);
   const known = ids.locatePending(words, record + W.pendingId, event);
   if (known !== Known.row) {
     invariant(decided !== CREATED, 'a chain has ended what is not there');

@@ -176,7 +176,7 @@ function closeHole(slots: Int32Array, mask: number, at: number): void {
  * unchanged for every seed, and ids could be chosen so that they all collide. The halves are mixed
  * side by side, which a processor does in the time of one.
  */
-function hashId(seed: number, words: Uint32Array, at: number): number {
+export function hashId(seed: number, words: Uint32Array, at: number): number {
   const low = mixWord(mixWord(seed, words[at]!), words[at + 1]!);
   const high = mixWord(mixWord(~seed, words[at + 2]!), words[at + 3]!);
   return mixWord(low, high) | 0;

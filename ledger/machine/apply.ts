@@ -1,33 +1,40 @@
 import { createAccount } from '../accounts/create-accounts.ts';
 import { isMember } from '../crossing-kind.ts';
-import { membersAt } from '../crossings/chain-route.ts';
 import { complete } from '../crossings/complete.ts';
 import { decide } from '../crossings/decide.ts';
-import { type Entry, type SubBatch, slotsAt } from '../entry.ts';
+import { askedMembers, requestedMembers } from '../crossings/members.ts';
+import { type Entry, kindOfItem, notesOf, type SubBatch, slotsAt } from '../entry.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   COMPLETE_EPOCH_WORD,
   COMPLETE_ITEM_WORDS,
-  CrossingKind,
   DECIDE_EPOCH_WORD,
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
   DecideItemWord,
   EXPIRE_ITEM_WORDS,
+  NoteWord,
   RECORD_WORDS,
   SLOT_COUNT,
   SubBatchFlag,
   SubBatchKind,
   TransferFlag,
   TransferWord,
+  TURN_ITEM_WORDS,
 } from '../layout.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
 import { noteRules, noteSlots, takeKey } from '../state/events.ts';
 import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
 import type { ResultWriter } from '../state/results.ts';
 import type { LedgerState } from '../state/state.ts';
-import { CREATED, LINKED_EVENT_CHAIN_OPEN, LINKED_EVENT_FAILED } from '../status.ts';
+import {
+  CREATED,
+  InternalStatus,
+  isRepeated,
+  LINKED_EVENT_CHAIN_OPEN,
+  LINKED_EVENT_FAILED,
+} from '../status.ts';
 import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
 import { expire } from '../transfers/expire.ts';
 import { bookIfPlain } from '../transfers/plain-transfer.ts';
@@ -50,14 +57,19 @@ export function applyEntry(
 ): void {
   if (entry.ruleVersion !== state.ruleVersion) raiseRules(state, entry.ruleVersion);
   state.time.set(entry.timestampLo, entry.timestampHi);
+  state.turns.beginEntry();
   results.begin();
   let event = 0;
   for (const subBatch of entry.subBatches) {
     const { kind, count, flags } = subBatch;
     results.beginSubBatch(kind, count, (flags & SubBatchFlag.balances) !== 0);
+    state.ticket = 0;
+    state.earlier = 0;
     applySubBatch(state, subBatch, payload, event, results);
+    state.deferred.clear();
     event += count;
   }
+  state.turns.endEntry(state);
 }
 
 function applySubBatch(
@@ -98,6 +110,13 @@ function applySubBatch(
       beginEvent(state);
       endEvent(state, takeKey(state, words, subBatch.bodyAt), results);
       break;
+    case SubBatchKind.turns:
+      for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += TURN_ITEM_WORDS) {
+        beginEvent(state);
+        state.turns.give(state, words[at]! as AccountHandle, words[at + 1]!);
+        endEvent(state, CREATED, results);
+      }
+      break;
   }
 }
 
@@ -128,12 +147,17 @@ function initUnit(state: LedgerState, unit: number, words: Uint32Array, at: numb
 /** Applies a request's events in this unit, its chains whole. */
 function createAll(
   state: LedgerState,
-  { kind, count, flags, bodyAt }: SubBatch,
+  subBatch: SubBatch,
   words: Uint32Array,
   firstEvent: number,
   results: ResultWriter,
 ): void {
-  const { chain, lookAhead, time } = state;
+  const { kind, count, flags, bodyAt } = subBatch;
+  const { chain, deferred, lookAhead, time } = state;
+  const notesAt = notesOf(subBatch);
+  let chainAt = bodyAt;
+  let isDeferred = false;
+  if (notesAt !== 0) state.ticket = words[notesAt + NoteWord.ticket]! & 0xffff;
   const isTransfers = kind === SubBatchKind.createTransfers;
   state.batchTime.set(time.lo, time.hi);
   state.isImport = (flags & SubBatchFlag.imported) !== 0;
@@ -145,6 +169,7 @@ function createAll(
       lookAhead.fill(state, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i));
     beginEvent(state);
     const isLinked = (words[at + CODE_AND_FLAGS]! & LINKED) !== 0;
+    if (!chain.open) chainAt = at;
     if (isLinked && !chain.open) chain.begin(state, results);
     let status = OK;
     if (isLinked && i === count - 1) status = LINKED_EVENT_CHAIN_OPEN;
@@ -154,34 +179,42 @@ function createAll(
       const debit = lookAhead.handles[2 * inBlock]! as AccountHandle;
       const credit = lookAhead.handles[2 * inBlock + 1]! as AccountHandle;
       const hash = lookAhead.hashes[inBlock]!;
+      if (notesAt !== 0) state.earlier = words[notesAt + NoteWord.earlier + i]! | 0;
+      state.prepares = false;
       // Within a chain accounts must be saved before they change, which bookIfPlain does not do.
-      const isBooked =
-        !chain.open && !state.isImport && bookIfPlain(state, words, at, event, debit, credit, hash);
-      status = isBooked ? CREATED : createTransfer(state, words, at, event, debit, credit, hash);
+      const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;
+      if (isOrdinary && bookIfPlain(state, words, at, event, debit, credit, hash)) status = CREATED;
+      // Rows ascend in time, so no import may overtake another one.
+      else if (state.isImport && !deferred.isEmpty) status = InternalStatus.in_flight;
+      else status = createTransfer(state, words, at, event, debit, credit, hash);
     } else status = createAccount(state, words, at, firstEvent + i);
     if (status !== CREATED) {
       if (chain.open && !chain.broken) chain.break(state, results);
       // The chain is undone, and of all that it did only this is left.
       if (isTransfers) burnIfTransient(state, status, words, at);
+      isDeferred ||= isTransfers && state.isSerializable && isRepeated(status);
     }
     endEvent(state, status, results);
-    if (chain.open && (!isLinked || i === count - 1)) chain.end();
+    if (isLinked && i < count - 1) continue;
+    if (chain.open) chain.end();
+    for (; isDeferred && chainAt <= at; chainAt += RECORD_WORDS) {
+      deferred.add(state.accounts, words, chainAt);
+    }
+    isDeferred = false;
   }
 }
 
 /** Applies whole chains of a request that touch other units too. */
 function prepareAll(
   state: LedgerState,
-  { kind, count, flags, bodyAt }: SubBatch,
+  subBatch: SubBatch,
   words: Uint32Array,
   event: number,
   results: ResultWriter,
 ): void {
-  state.isImport = (flags & SubBatchFlag.imported) !== 0;
-  const crossing = kind === SubBatchKind.createAccounts ? CrossingKind.account : CrossingKind.chain;
-  for (let i = 0; i < count; ) {
-    const at = bodyAt + i * RECORD_WORDS;
-    const members = membersAt(crossing, words, at, RECORD_WORDS, count - i, event + i);
+  state.isImport = (subBatch.flags & SubBatchFlag.imported) !== 0;
+  for (let i = 0; i < subBatch.count; ) {
+    const members = requestedMembers(subBatch, words, i, event);
     prepareChain(state, members, null, results);
     i += members.count;
   }
@@ -189,26 +222,29 @@ function prepareAll(
 
 function decideAll(
   state: LedgerState,
-  { bodyAt, count, unit }: SubBatch,
+  subBatch: SubBatch,
   words: Uint32Array,
   event: number,
   results: ResultWriter,
 ): void {
+  const { bodyAt, count, unit } = subBatch;
   invariant(unit !== state.unit, 'a unit decides its own crossing');
   const channel = state.channels.get(unit);
   state.seals.reach(words[bodyAt + DECIDE_EPOCH_WORD]!, state);
   state.channels.forgetThrough(channel, readSafeU64(words, bodyAt));
   for (let i = 0; i < count; i += 1) {
     const at = bodyAt + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
-    const kind = words[at + DecideItemWord.kind]!;
+    const kind = kindOfItem(words, at);
     const record = at + DecideItemWord.record;
     if (isMember(kind)) {
-      const members = membersAt(kind, words, record, DECIDE_ITEM_WORDS, count - i, event + i);
+      const members = askedMembers(subBatch, words, i, event);
       decideChain(state, channel, members, results);
       i += members.count - 1;
       continue;
     }
     beginEvent(state);
+    state.ticket = words[at + DecideItemWord.kind]! >>> 16;
+    state.earlier = words[at + DecideItemWord.earlier]! | 0;
     const sequence = readSafeU64(words, at + DecideItemWord.sequence);
     const status = decide(state, channel, sequence, kind, words, record, event + i);
     endEvent(state, status, results);

@@ -1,75 +1,51 @@
-import { claimAccount, statusOfNewAccount, tryAccount } from '../accounts/account-member.ts';
-import {
-  chooseMembers,
-  earmarkMember,
-  statusOfId,
-  touches,
-  tryMember,
-} from '../crossings/chain-member.ts';
-import {
-  isLinked,
-  isOtherSideTested,
-  type Members,
-  NO_UNIT,
-  nextUnit,
-  sequenceOf,
-} from '../crossings/chain-route.ts';
+import { claimAccount } from '../accounts/account-member.ts';
+import { amountToTell } from '../crossings/chain-amount.ts';
+import { touches } from '../crossings/chain-member.ts';
+import { NO_UNIT, nextUnit } from '../crossings/chain-route.ts';
+import { type Members, sequenceOf } from '../crossings/members.ts';
 import { recordDecision } from '../crossings/record-decision.ts';
-import { describeResolution, tryResolve } from '../crossings/resolve-in-chain.ts';
+import { describeResolution } from '../crossings/resolve-in-chain.ts';
+import { doubtedMember, doubtedStatus, isDoubt } from '../doubt.ts';
 import type { OpenPlace } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { invariant } from '../invariant.ts';
 import {
-  AccountWord,
   CrossingKind,
+  NoteWord,
+  OPEN_ROW_WORDS,
+  OpenFlag,
   OpenRowWord,
   TransferFlag,
-  TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { resolves } from '../leg.ts';
-import { debitHome } from '../spread.ts';
+import { balances, resolves } from '../leg.ts';
+import { HotWord } from '../state/account-store.ts';
 import { type Channel, DecidedWord } from '../state/channels.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
-import { mayOpen, openCrossing } from '../state/open-crossing.ts';
+import { openCrossing } from '../state/open-crossing.ts';
 import type { ResultWriter } from '../state/results.ts';
 import type { LedgerState } from '../state/state.ts';
 import {
   CREATED,
   InternalStatus,
-  LINKED_EVENT_CHAIN_OPEN,
+  isRepeated,
   LINKED_EVENT_FAILED,
   TransferStatus,
 } from '../status.ts';
-import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
-import { isNobodys, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
-import { statusOfResolutionFields } from '../transfers/resolve-pending.ts';
-import { copyRecord, readSafeU64, writeSafeU64 } from '../words.ts';
+import { burnIfTransient } from '../transfers/amount-rules.ts';
+import { earmark } from '../transfers/earmark.ts';
+import { copy } from '../u128.ts';
+import { readSafeU64, writeSafeU64 } from '../words.ts';
+import { type Failure, tryChain } from './try-chain.ts';
 
 const W = TransferWord;
-const F = TransferFlag;
-/**
- * Transfers with these flags move an amount that only one unit knows, or close something for good
- * before all have agreed.
- */
-const UNSUPPORTED =
-  F.balancingDebit | F.balancingCredit | F.closingDebit | F.closingCredit | F.imported;
-const RESOLVES = F.postPendingTransfer | F.voidPendingTransfer;
-
-/** A member of the chain failed with this. */
-interface Failure {
-  readonly member: number;
-  readonly status: number;
-  readonly timestampLo: number;
-  readonly timestampHi: number;
-}
 
 /**
- * Prepares a chain over units. It goes from one unit to the next: first that of its first debit
- * account, then all others that it touches, ascending. Each tests its own accounts, earmarks what
- * the chain will move, and asks the next one. The last one books, or any refuses, and that is the
- * decision: it goes back the same way, and each unit books or lets go (`settleMember`). So no unit
- * ever has to be told to give up what it has not heard of, and nobody can see or spend what may
- * still fail. `asking` is the channel of the unit that asks; null: this is the first unit.
+ * Prepares a chain over units. It goes from one unit to the next (chain-route.ts). Each tests its
+ * own accounts, earmarks what the chain will move, and asks the next one. The last one books, or any
+ * refuses, and that is the decision: it goes back the same way, and each unit books or lets go
+ * (`settleMember`). So no unit ever has to be told to give up what it has not heard of, and nobody
+ * can see or spend what may still fail. `asking` is the channel of the unit that asks; null: this is
+ * the first unit.
  */
 export function prepareChain(
   state: LedgerState,
@@ -77,29 +53,56 @@ export function prepareChain(
   asking: Channel | null,
   results: ResultWriter,
 ): void {
-  const { chain, time } = state;
+  const { chain, outcome, time } = state;
   const { lo, hi } = time;
-  const { count } = members;
+  const { kind, words, count } = members;
+  const next = nextUnit(state, members);
+  state.ticket = members.ticket;
   chain.begin(state, results);
-  const failure = tryAll(state, members, asking === null);
-  const next = failure === null ? nextUnit(state, members) : NO_UNIT;
-  if (failure !== null || next !== NO_UNIT) chain.undo(state);
+  const failure = tryChain(state, members, asking === null, next);
+  const opens = failure === null && next !== NO_UNIT;
+  if (failure !== null || opens) chain.undo(state);
+  else invariant(members.doubt === 0, 'a doomed chain is booked');
   chain.end();
   time.set(lo, hi);
-  for (let i = 0; i < count; i += 1) {
+  const isDeferred = asking === null && failure !== null && isRepeated(failure.status);
+  for (let i = 0, at = members.at; i < count; i += 1, at += members.stride) {
     beginEvent(state);
-    const status =
-      next !== NO_UNIT
-        ? openMember(state, members, i, next, asking)
-        : outcomeOf(state, members, i, failure);
-    if (asking !== null && next === NO_UNIT) {
+    const status = opens
+      ? openMember(state, members, i, next, asking)
+      : outcomeOf(state, members, i, failure);
+    if (asking !== null && !opens) {
       const sequence = sequenceOf(members, i);
-      state.outcome.reset(time.lo, time.hi);
-      state.outcome.crossing(asking.otherUnit, sequence);
-      recordDecision(state, asking, sequence, members.kind, status);
+      outcome.reset(time.lo, time.hi);
+      outcome.crossing(asking.otherUnit, sequence);
+      const told = amountToTell(kind, status, words, at, members.amounts, i * 4);
+      recordDecision(state, asking, sequence, kind, status, told);
+    }
+    if (kind === CrossingKind.chain && state.isSerializable) {
+      if (isDeferred) state.deferred.add(state.accounts, words, at);
+      if (failure !== null) tellGuess(state, members, i, failure);
+      else if (count === 1 && !opens)
+        outcome.credit = state.accounts.find(words, at + W.creditAccountId);
     }
     endEvent(state, status, results);
   }
+}
+
+/** The gateway sends a balancing member again with the amount that it has come to have here. */
+function tellGuess(state: LedgerState, members: Members, member: number, failure: Failure): void {
+  const { status } = failure;
+  const learns = status === InternalStatus.amount_differs || status === InternalStatus.refusal_gone;
+  if (!learns && !isDoubt(status)) return;
+  // The result has the timestamp of the transfer that exists.
+  if (
+    member === failure.member &&
+    isDoubt(status) &&
+    doubtedStatus(status) === TransferStatus.exists
+  ) {
+    return;
+  }
+  if (!balances(members.words, members.at + member * members.stride)) return;
+  state.outcome.amount = members.amounts.subarray(member * 4, member * 4 + 4);
 }
 
 /**
@@ -143,125 +146,6 @@ function repeat({ channels, outcome }: LedgerState, channel: Channel, sequence: 
   return status;
 }
 
-/**
- * Applies what it can of the chain in this unit. Returns the first failure, or null, and leaves the
- * clock anywhere.
- */
-function tryAll(state: LedgerState, members: Members, isFirstUnit: boolean): Failure | null {
-  const { outcome, stored, time } = state;
-  const { words, at, stride, count, event } = members;
-  const { lo, hi } = time;
-  const isOpen = isLinked(words, at + (count - 1) * stride);
-  for (let i = 0; i < count; i += 1) {
-    beginEvent(state);
-    copyRecord(words, at + i * stride, stored, 0);
-    let status: number = isOpen && i === count - 1 ? LINKED_EVENT_CHAIN_OPEN : OK;
-    if (status === OK && isFirstUnit) status = statusAtFirst(state, members, i);
-    if (status === OK) {
-      status =
-        members.kind === CrossingKind.account
-          ? tryAccount(state, stored, 0, event + i)
-          : tryTransfer(state, members, i, isFirstUnit);
-    }
-    if (status !== CREATED) {
-      const { timestampLo, timestampHi } = outcome;
-      const told = status === InternalStatus.in_flight ? waits(isFirstUnit) : status;
-      return { member: i, status: told, timestampLo, timestampHi };
-    }
-    time.next();
-  }
-  if (mayOpen(state, nextUnit(state, members))) return null;
-  return { member: 0, status: waits(isFirstUnit), timestampLo: lo, timestampHi: hi };
-}
-
-/** Tests the transfer that is in `state.stored`. */
-function tryTransfer(
-  state: LedgerState,
-  members: Members,
-  member: number,
-  isFirstUnit: boolean,
-): number {
-  const { stored } = state;
-  let status = statusOfId(state, stored, 0, members.event + member);
-  if (status === OK && isFirstUnit) status = statusOfRecord(stored);
-  return status === OK ? tryHere(state, members, member, isFirstUnit) : status;
-}
-
-/** Outside of its first unit a chain must not wait, or two could wait for each other. */
-function waits(isFirstUnit: boolean): number {
-  return isFirstUnit ? InternalStatus.in_flight : InternalStatus.chain_gives_way;
-}
-
-/** Tests what the first unit alone finds out. A transfer in `state.stored` gets its timestamp. */
-function statusAtFirst(state: LedgerState, { kind }: Members, member: number): number {
-  const { stored } = state;
-  const isAccount = kind === CrossingKind.account;
-  const status = isAccount ? statusOfNewAccount(state, stored, 0) : statusOfNewTransfer(state);
-  if (status !== OK || member !== 0) return status;
-  const home = isAccount ? AccountWord.id : debitHome(stored, 0);
-  return isNobodys(stored, home) || state.owns(stored, home) ? OK : InternalStatus.wrong_unit;
-}
-
-function statusOfNewTransfer(state: LedgerState): number {
-  const { stored, time } = state;
-  const flags = flagsOf(stored, 0);
-  if ((flags & UNSUPPORTED) !== 0) return TransferStatus.crossing_chain_unsupported;
-  const head = statusOfHead(state, stored, 0, flags);
-  if (head !== OK) return head;
-  stored[W.timestamp] = time.lo;
-  stored[W.timestamp + 1] = time.hi;
-  return OK;
-}
-
-/** Tests what the record alone decides. */
-function statusOfRecord(record: Uint32Array): number {
-  const flags = flagsOf(record, 0);
-  if ((flags & RESOLVES) === 0) return statusOfFields(record, 0, flags);
-  const status = statusOfResolutionFields(record, 0, flags);
-  if (status !== OK) return status;
-  // The gateway names both accounts, for they tell which units take part; but it can't name those
-  // of a pending transfer that no unit has.
-  const isUnnamed = isNobodys(record, W.debitAccountId) || isNobodys(record, W.creditAccountId);
-  return isUnnamed ? TransferStatus.pending_transfer_not_found : OK;
-}
-
-/** Tests the record in `state.stored`, in a unit that may have nothing to do with it. */
-function tryHere(
-  state: LedgerState,
-  members: Members,
-  member: number,
-  isFirstUnit: boolean,
-): number {
-  const { stored, ids } = state;
-  if (touches(state, stored, 0)) {
-    const status = resolves(stored, 0)
-      ? tryResolveHere(state, members, member)
-      : tryNewHere(state, members, member);
-    if (status !== CREATED) return status;
-  }
-  if (!isFirstUnit || ids.locateResident(stored, W.id) !== Known.none) return CREATED;
-  // The row lets the next member with the same id be found out, though no other unit may see both.
-  // The chain is undone here.
-  const serial = ids.addRow(ids.hashOf(stored, W.id));
-  const row = ids.rows.offsetOf(serial);
-  copyRecord(stored, 0, ids.rows.wordsOf(serial), row);
-  ids.rows
-    .wordsOf(serial)
-    .fill(0, row + TransferRowWord.previousDebit, row + TransferRowWord.rowTimestamp);
-  return CREATED;
-}
-
-function tryNewHere(state: LedgerState, members: Members, member: number): number {
-  const clearing = chooseMembers(state, state.stored, 0);
-  members.clearings[member] = clearing;
-  return tryMember(state, state.stored, 0, clearing, isOtherSideTested(state, members));
-}
-
-function tryResolveHere(state: LedgerState, { words, at, stride, event }: Members, member: number) {
-  state.outcome.takeTimestamp(state.stored, W.timestamp);
-  return tryResolve(state, words, at + member * stride, event + member);
-}
-
 /** Returns the status of a member of a chain that is decided here. */
 function outcomeOf(
   state: LedgerState,
@@ -288,31 +172,42 @@ function openMember(
   next: number,
   asking: Channel | null,
 ): number {
-  const { channels } = state;
-  const { words, stride } = members;
+  const { pool } = state.channels;
+  const { kind, words, stride, doubt } = members;
   const at = members.at + member * stride;
-  const place = openCrossing(state, next, members.kind, 0, words, at, members.clearings[member]!);
+  let flags = members.flags[member]!;
+  if (doubt !== 0) flags |= OpenFlag.doomed;
+  if (doubt !== 0 && member > doubtedMember(doubt)) flags |= OpenFlag.noMoney | OpenFlag.noId;
+  state.earlier = members.earlier[member]!;
+  const place = openCrossing(state, next, kind, flags, words, at, members.clearings[member]!);
+  const page = pool.pageOf(place);
+  const row = pool.offsetOf(place);
+  const record = row + OpenRowWord.record;
+  page[row + OPEN_ROW_WORDS + NoteWord.doubt] = doubt;
   if (asking !== null) {
-    const page = channels.pool.pageOf(place);
-    const row = channels.pool.offsetOf(place);
-    const timestamp = row + OpenRowWord.record + W.timestamp;
-    page[timestamp] = words[at + W.timestamp]!;
-    page[timestamp + 1] = words[at + W.timestamp + 1]!;
+    page[record + W.timestamp] = words[at + W.timestamp]!;
+    page[record + W.timestamp + 1] = words[at + W.timestamp + 1]!;
     page[row + OpenRowWord.askedBy] = asking.otherUnit;
     writeSafeU64(page, row + OpenRowWord.askedSequence, sequenceOf(members, member));
-    channels.decideLater(asking, sequenceOf(members, member), place);
+    state.channels.decideLater(asking, sequenceOf(members, member), place);
   }
-  if (members.kind === CrossingKind.account) {
+  if (kind === CrossingKind.account) {
     claimAccount(state, place);
     return InternalStatus.crossing_opened;
   }
-  if (resolves(words, at) && touches(state, words, at)) {
-    describeResolution(state, place, members.event + member);
+  // A chain that the client has left open must still end for the next unit.
+  if (member === members.count - 1) page[record + W.codeAndFlags]! &= ~(TransferFlag.linked << 16);
+  if (balances(words, at)) {
+    copy(members.amounts, member * 4, page, record + W.amount);
+    copy(members.requested, member * 4, page, row + OpenRowWord.requested);
   }
-  earmarkMember(state, place);
+  const isHere = touches(state, words, at) && !(flags & OpenFlag.noMoney);
+  if (isHere && resolves(words, at)) describeResolution(state, place, members.event + member);
+  if (isHere && (flags & OpenFlag.otherLedger) !== 0) {
+    const isDebit = state.debitUnitOf(words, at) === state.unit;
+    const own = state.accounts.find(words, at + (isDebit ? W.debitAccountId : W.creditAccountId));
+    page[record + W.ledger] = state.accounts.wordOf(own, HotWord.ledger);
+  }
+  earmark(state, place);
   return InternalStatus.crossing_opened;
-}
-
-function flagsOf(words: Uint32Array, at: number): number {
-  return words[at + W.codeAndFlags]! >>> 16;
 }

@@ -1,4 +1,6 @@
 import { reserve } from '../crossings/reserve.ts';
+import { openResolution } from '../crossings/resolve-in-chain.ts';
+import { doubtStatus } from '../doubt.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import { invariant } from '../invariant.ts';
@@ -6,7 +8,7 @@ import { Leg, TransferFlag, TransferWord } from '../layout.ts';
 import { legOf, resolvesPending } from '../leg.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
-import { InternalStatus, TransferStatus } from '../status.ts';
+import { InternalStatus, isRefusal, TransferStatus } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
 import {
   existingHeadStatus,
@@ -16,6 +18,7 @@ import {
 import { isNobodys, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
 import { bookHere } from '../transfers/local-transfer.ts';
 import { resolvePending } from '../transfers/resolve-pending.ts';
+import { statusOfMissing } from '../transfers/undecided.ts';
 import { isZero } from '../u128.ts';
 
 const F = TransferFlag;
@@ -43,11 +46,15 @@ export function createTransfer(
     words[at + TransferWord.debitAccountId + 3] === 0xffff_ffff ||
     (flags & F.balancingCredit) !== 0;
   if (mayBeOthers && !ownsStart(state, words, at, flags)) return InternalStatus.wrong_unit;
+  if (state.deferred.sharesId(words, at)) return InternalStatus.in_flight;
   const early = statusOfHead(state, words, at, flags);
   if (early !== OK) return early;
   const known = state.ids.locate(hash, words, at + TransferWord.id, event);
   if (known !== Known.none) return statusOfKnown(state, known, words, at, flags, event);
-  if ((flags & RESOLVES) !== 0) return resolvePending(state, words, at, flags, event);
+  if ((flags & RESOLVES) !== 0) {
+    const status = resolvePending(state, words, at, flags, event);
+    return status === OK ? openResolution(state, words, at, event) : status;
+  }
   const fields = statusOfFields(words, at, flags);
   if (fields !== OK) return fields;
   if (debit === NO_ACCOUNT || credit === NO_ACCOUNT) {
@@ -82,14 +89,23 @@ function withoutAccount(
   const { unit } = state;
   const debitOwner = state.debitUnitOf(words, at);
   const creditOwner = state.creditUnitOf(words, at);
-  if (debit === NO_ACCOUNT && debitOwner === unit) return TransferStatus.debit_account_not_found;
-  if (credit === NO_ACCOUNT && creditOwner === unit) return TransferStatus.credit_account_not_found;
+  if (debit === NO_ACCOUNT && debitOwner === unit) return statusOfMissing(state, words, at, true);
+  const isMissing = credit === NO_ACCOUNT && creditOwner === unit;
+  if (isMissing && (debitOwner === unit || !state.isSerializable)) {
+    return statusOfMissing(state, words, at, false);
+  }
   if (state.chain.open) return InternalStatus.not_across_units;
-  if ((flags & F.balancingCredit) === 0)
-    return reserve(state, words, at, flags, debit, creditOwner);
+  let status: number;
+  if (isMissing) status = statusOfMissing(state, words, at, false);
+  else if ((flags & F.balancingCredit) === 0) {
+    status = reserve(state, words, at, flags, debit, creditOwner);
+  }
   // The event's gateway knew other slots.
-  if (credit === NO_ACCOUNT) return InternalStatus.wrong_unit;
-  return reserve(state, words, at, flags, credit, debitOwner);
+  else if (credit === NO_ACCOUNT) status = InternalStatus.wrong_unit;
+  else status = reserve(state, words, at, flags, credit, debitOwner);
+  // The other unit may have a reason that comes first.
+  const isDoubted = isRefusal(status) && state.isSerializable && !state.isImport;
+  return isDoubted ? doubtStatus(unit, status) : status;
 }
 
 /** Existence is tested before validity, so a retry gets its first outcome whatever else it says. */

@@ -6,7 +6,7 @@
  * An entry is a list of sub-batches: a client's accounts or transfers, a step of transfers between
  * units, expiries, a seal, and so on (apply.ts). Its events are applied strictly one after the
  * other. Event i has the entry's timestamp plus i, gets one result, and sees all that came before
- * it, so there are no locks. The entry also names the version of the rules that it is applied by.
+ * it. One that can't be decided yet does nothing, and is sent again later. The entry also names the version of the rules that it is applied by.
  * Indexes must follow without a gap, timestamps must rise, and rules never go back.
  *
  * Apply never waits for storage. `missing` first lists the ids and rows that memory can't tell
@@ -45,11 +45,18 @@ import { Known } from '../ids/known.ts';
 import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
-import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
+import {
+  OPEN_NOTED_WORDS,
+  type PendingState,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type CrossingRows, finishedThrough } from '../state/channels.ts';
+import { EarmarkWord } from '../state/earmarks.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
+import type { TurnNews } from '../state/turns.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
 import { applyEntry } from './apply.ts';
 
@@ -340,12 +347,23 @@ export class Machine {
     return this.#state.channels.copyOpen(false, max);
   }
 
+  /** Copies the OPEN row with its notes (OPEN_NOTED_WORDS); null: the crossing is not open. */
   openCrossing(farUnit: number, sequenceLo: number, sequenceHi: number): Uint32Array | null {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
     if (channel === undefined) return null;
     const place = channels.findOpen(channel, sequenceHi * 2 ** 32 + sequenceLo);
-    return place < 0 ? null : channels.pool.copyOf(place);
+    return place < 0 ? null : channels.pool.copyOf(place, OPEN_NOTED_WORDS);
+  }
+
+  /** An open crossing touches the account. */
+  hasOpenCrossing(handle: number): boolean {
+    return this.#state.earmarks.count(handle as AccountHandle, EarmarkWord.sides) !== 0;
+  }
+
+  /** Tells who has had to wait in the last entry, and who needs a turn no longer. */
+  get turns(): TurnNews {
+    return this.#state.turns;
   }
 
   /** All sequences of the channel up to this one (low and high word) are complete. */
@@ -430,8 +448,8 @@ export class Machine {
   }
 
   get residentBytes(): number {
-    const { accounts, ids, channels, timeouts, requested, seals } = this.#state;
+    const { accounts, ids, channels, earmarks, timeouts, requested, seals } = this.#state;
     const rare = timeouts.bytes + requested.bytes + seals.bytes;
-    return accounts.bytes + ids.bytes + channels.bytes + rare;
+    return accounts.bytes + ids.bytes + channels.bytes + earmarks.bytes + rare;
   }
 }

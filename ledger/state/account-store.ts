@@ -2,7 +2,7 @@ import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../layout.ts';
-import { copy, equal } from '../u128.ts';
+import { copy, equal, isHighHalfMax } from '../u128.ts';
 import { WordBuffer } from '../words.ts';
 import { Totals } from './totals.ts';
 
@@ -12,19 +12,20 @@ const PAGE_MASK = PAGE_ROWS - 1;
 
 /**
  * An account takes 128 bytes in memory. What a transfer reads and writes lies together, in two
- * lines of the cache; what it does not lies last, or elsewhere (user_data_128).
+ * lines of the cache; what it does not lies last, or elsewhere (user_data_128 and user_data_32).
  */
 const HOT_WORDS = 32;
 export const HotWord = {
   id: 0,
   ledger: 4,
-  /** The code is in the low 16 bits, the flags and EARMARKED are in the high ones. */
+  /** The code is in the low 16 bits, the flags are in the high ones. */
   codeAndFlags: 5,
   latestTransfer: 6,
   transferCount: 8,
   /** The account's sums start here in the totals. */
   total: 9,
-  userData32: 10,
+  /** The account's earmarks start at this word (earmarks.ts); 0: it has none. */
+  earmarks: 10,
   /** This is 1 if the account has changed since the changes were taken last. */
   changed: 11,
   /** The four columns have four words each, in the order of BALANCES_WORDS. */
@@ -35,18 +36,14 @@ export const HotWord = {
   userData64: 28,
   timestamp: 30,
 } as const;
-/**
- * This flag says that some of the account's money is earmarked (earmarks.ts). It never leaves
- * memory.
- */
-export const EARMARKED = 1 << 31;
-const COLD_WORDS = 4;
+const COLD_USER_DATA_32 = 4;
+const COLD_WORDS = 5;
 
 /** All accounts of a unit stay in memory for good. */
 export class AccountStore {
   readonly #index: IdIndex;
   readonly #pages: Uint32Array[] = [];
-  /** These pages have each account's user_data_128. */
+  /** These pages have each account's user_data_128 and user_data_32. */
   readonly #coldPages: Uint32Array[] = [];
   readonly #changed = new WordBuffer();
   readonly totals = new Totals();
@@ -180,10 +177,10 @@ export class AccountStore {
     copy(cold, (handle & PAGE_MASK) * COLD_WORDS, out, to + AccountWord.userData128);
     out[to + AccountWord.userData64] = page[row + HotWord.userData64]!;
     out[to + AccountWord.userData64 + 1] = page[row + HotWord.userData64 + 1]!;
-    out[to + AccountWord.userData32] = page[row + HotWord.userData32]!;
+    out[to + AccountWord.userData32] = this.userData32Of(handle);
     out[to + AccountWord.reserved] = 0;
     out[to + AccountWord.ledger] = page[row + HotWord.ledger]!;
-    out[to + AccountWord.codeAndFlags] = page[row + HotWord.codeAndFlags]! & ~EARMARKED;
+    out[to + AccountWord.codeAndFlags] = page[row + HotWord.codeAndFlags]!;
     out[to + AccountWord.timestamp] = page[row + HotWord.timestamp]!;
     out[to + AccountWord.timestamp + 1] = page[row + HotWord.timestamp + 1]!;
     if (!whole) return;
@@ -191,6 +188,16 @@ export class AccountStore {
     out[to + AccountRowWord.latestTransfer + 1] = page[row + HotWord.latestTransfer + 1]!;
     out[to + AccountRowWord.transferCount] = page[row + HotWord.transferCount]!;
     out[to + AccountRowWord.handle] = handle;
+  }
+
+  userData32Of(handle: AccountHandle): number {
+    const cold = this.#coldPages[handle >>> PAGE_SHIFT]!;
+    return cold[(handle & PAGE_MASK) * COLD_WORDS + COLD_USER_DATA_32]!;
+  }
+
+  /** The account stands for those of another unit: its id's high half is all ones. */
+  isClearing(handle: AccountHandle): boolean {
+    return isHighHalfMax(this.pageOf(handle), this.offsetOf(handle) + HotWord.id);
   }
 
   hasUserData128(handle: AccountHandle, words: Uint32Array, at: number): boolean {
@@ -270,7 +277,9 @@ export class AccountStore {
     copy(record, at + AccountWord.userData128, cold, (handle & PAGE_MASK) * COLD_WORDS);
     page[row + HotWord.userData64] = record[at + AccountWord.userData64]!;
     page[row + HotWord.userData64 + 1] = record[at + AccountWord.userData64 + 1]!;
-    page[row + HotWord.userData32] = record[at + AccountWord.userData32]!;
+    cold[(handle & PAGE_MASK) * COLD_WORDS + COLD_USER_DATA_32] =
+      record[at + AccountWord.userData32]!;
+    page[row + HotWord.earmarks] = 0;
     page[row + HotWord.ledger] = record[at + AccountWord.ledger]!;
     page[row + HotWord.codeAndFlags] = record[at + AccountWord.codeAndFlags]!;
     page[row + HotWord.total] = this.totals.join(record, at);

@@ -1,4 +1,5 @@
-import { isMember } from '../crossing-kind.ts';
+import { isMember, openFlagsOf } from '../crossing-kind.ts';
+import { EARLIER_UNKNOWN } from '../earlier.ts';
 import { CLOSED_ROW_WORDS } from '../fold.ts';
 import type { OpenPlace } from '../handle.ts';
 import { OpenPool } from '../ids/open-pool.ts';
@@ -9,7 +10,10 @@ import {
   CrossingKind,
   DECISION_ROW_WORDS,
   DecisionRowWord,
+  NoteWord,
+  OPEN_NOTED_WORDS,
   OPEN_ROW_WORDS,
+  OpenFlag,
   OpenRowWord,
 } from '../layout.ts';
 import { InternalStatus } from '../status.ts';
@@ -26,7 +30,7 @@ export const DecidedWord = {
 const DECIDED_WORDS = 3;
 const AMOUNT_WORDS = 4;
 /**
- * This many crossings to one unit may be open (46 MiB), and so many may come after the oldest open
+ * This many crossings to one unit may be open (49 MiB), and so many may come after the oldest open
  * one, whose decisions that unit keeps.
  */
 const OPEN_MAX = 1 << 18;
@@ -132,7 +136,7 @@ export class Channels {
     page[row + OpenRowWord.farUnit] = channel.otherUnit;
     page[row + OpenRowWord.kindAndFlags] = (flags << 16) | kind;
     writeSafeU64(page, row + OpenRowWord.sequence, sequence);
-    clearWords(page, row + OpenRowWord.askedBy, OPEN_ROW_WORDS - OpenRowWord.askedBy);
+    clearWords(page, row + OpenRowWord.askedBy, OPEN_NOTED_WORDS - OpenRowWord.askedBy);
     const at = channel.open.add(sequence);
     channel.open.words[at] = place + 1;
     channel.openCount += 1;
@@ -298,7 +302,11 @@ export class Channels {
     const sequence = readSafeU64(rows, at + OpenRowWord.sequence);
     invariant(sequence <= channel.lastSequence, 'an open crossing is past its channel');
     const place = this.pool.take();
-    this.pool.pageOf(place).set(rows.subarray(at, at + OPEN_ROW_WORDS), this.pool.offsetOf(place));
+    const [page, row] = [this.pool.pageOf(place), this.pool.offsetOf(place)];
+    page.set(rows.subarray(at, at + OPEN_ROW_WORDS), row);
+    if ((openFlagsOf(rows, at) & OpenFlag.follows) !== 0) {
+      page[row + OPEN_ROW_WORDS + NoteWord.earlier] = EARLIER_UNKNOWN;
+    }
     const slot = channel.open.add(sequence);
     channel.open.words[slot] = place + 1;
     channel.openCount += 1;

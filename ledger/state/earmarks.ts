@@ -1,96 +1,136 @@
 import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, BALANCES_WORDS } from '../layout.ts';
 import { addCapped, addToSum, takeFromSum } from '../u128.ts';
-import { copyWords } from '../words.ts';
-import { type AccountStore, EARMARKED, HotWord } from './account-store.ts';
+import { copyWords, WordBuffer } from '../words.ts';
+import { type AccountStore, HotWord } from './account-store.ts';
 
 /**
- * Each sum has five words: a chain may let go of what is pending and then move as much again, which
- * is more than a balance can be.
+ * An account's room for debits is its posted credits less all its debits; its room for credits is
+ * the reverse. Limits and balancing go by these. Each sum has five words, for many amounts add up.
  */
-const DEBITS = 0;
-const CREDITS = 5;
-/** This many sides of open crossings are on the account. */
-const SIDES = 10;
-/** This many of the crossings are to close the account. */
-const CLOSERS = 11;
-const SUMS_WORDS = 12;
+export const EarmarkWord = {
+  /** Open crossings may lower the room for debits, and for credits, by so much. */
+  lowersDebitRoom: 0,
+  lowersCreditRoom: 5,
+  /** They may raise it by so much. */
+  raisesDebitRoom: 10,
+  raisesCreditRoom: 15,
+  /** This many sides of open crossings are on the account. */
+  sides: 20,
+  /** This many of them close the account, or open it again. */
+  closers: 21,
+  /** This many take all the room that there is, so it must not change. */
+  sweeps: 22,
+  /** This many balance that side and got all that they asked for, so the room must not run out. */
+  debitFloors: 23,
+  creditFloors: 24,
+  /** A waiting request has this turn, or it is 0 (turns.ts). */
+  turn: 25,
+  /** This many of the sides are of new transfers without a `hold`. */
+  newSides: 26,
+} as const;
+const EARMARK_WORDS = 27;
 const CLOSED = AccountFlag.closed << 16;
 /** Rules look at no more of an account than this. */
 const VIEW_WORDS = HotWord.debitsPending + BALANCES_WORDS;
 
+interface Owner {
+  readonly accounts: AccountStore;
+  readonly isSerializable: boolean;
+}
+
 /**
- * Open chains over units, and crossings of the kind `earmarked`, are going to take money from
- * accounts and give money to them. No balance shows it, for a chain that fails must leave no trace;
- * but to all rules it counts as pending, so that what was found to fit still does when it is
- * booked. The open crossings alone tell what is earmarked.
+ * Tells what open crossings may do to each account. No balance shows it, for a crossing that fails
+ * must leave no trace. It follows from the open rows alone (transfers/earmark.ts), and decides who
+ * must wait for them (transfers/undecided.ts).
+ *
+ * The earmarks of all accounts lie in one array, and an account has its place in HotWord.earmarks
+ * for as long as it has any. Place 0 stays all zeros.
  */
 export class Earmarks {
-  readonly #accounts: AccountStore;
-  /**
-   * The sums of debits and of credits by account handle. The map is never walked, so its order
-   * can't matter.
-   */
-  readonly #sums = new Map<number, Uint32Array>();
+  readonly #owner: Owner;
+  readonly #rows = new WordBuffer();
+  readonly #free: number[] = [];
   /** The rules see a debit and a credit account at once, so there are two views. */
   readonly #views = [new Uint32Array(VIEW_WORDS), new Uint32Array(VIEW_WORDS)] as const;
 
-  constructor(accounts: AccountStore) {
-    this.#accounts = accounts;
+  constructor(owner: Owner) {
+    this.#owner = owner;
+    this.#rows.addRow(EARMARK_WORDS);
   }
 
-  add(debit: AccountHandle, credit: AccountHandle, words: Uint32Array, amount: number): void {
-    addToSum(this.#sumsOf(debit, 1), DEBITS, words, amount);
-    addToSum(this.#sumsOf(credit, 1), CREDITS, words, amount);
+  /** These are good until the next `take`. */
+  get words(): Uint32Array {
+    return this.#rows.words;
   }
 
-  remove(debit: AccountHandle, credit: AccountHandle, words: Uint32Array, amount: number): void {
-    takeFromSum(this.#sumsOf(debit, -1), DEBITS, words, amount);
-    takeFromSum(this.#sumsOf(credit, -1), CREDITS, words, amount);
+  get bytes(): number {
+    return this.words.byteLength;
   }
 
-  /** One transfer more, or less, is to close the account. To the rules it is closed already. */
-  close(handle: AccountHandle, transfers: 1 | -1): void {
-    this.#sums.get(handle)![CLOSERS]! += transfers;
+  /** `word` is one of the counts in EarmarkWord. */
+  count(handle: AccountHandle, word: number): number {
+    return this.words[this.#placeOf(handle) + word]!;
+  }
+
+  /** Returns the account's place, which it gets now if it had none. */
+  take(handle: AccountHandle): number {
+    const known = this.#placeOf(handle);
+    if (known !== 0) return known;
+    const place = this.#free.pop() ?? this.#rows.addRow(EARMARK_WORDS);
+    this.#setPlace(handle, place);
+    return place;
+  }
+
+  /** Takes the account's place back if nothing is left in it. */
+  release(handle: AccountHandle): void {
+    const place = this.#placeOf(handle);
+    const { words } = this;
+    if ((words[place + EarmarkWord.sides]! | words[place + EarmarkWord.turn]!) !== 0) return;
+    this.#free.push(place);
+    this.#setPlace(handle, 0);
+  }
+
+  /** Adds an amount to the sum at that word, or takes it out again. */
+  move(sum: number, sign: 1 | -1, amount: Uint32Array, at: number): void {
+    if (sign === 1) addToSum(this.words, sum, amount, at);
+    else takeFromSum(this.words, sum, amount, at);
   }
 
   /**
-   * To the rules the account lies here, at `offsetOf`. A debit and a credit account each have a
-   * view of their own.
+   * To the rules the account lies here, at `offsetOf`. On a clearing account earmarks count as
+   * pending, so that what was found to fit still does when it is booked. Before
+   * RuleVersion.serializable they did so on all accounts.
    */
   pageOf(handle: AccountHandle, side: 'debit' | 'credit'): Uint32Array {
-    const page = this.#accounts.pageOf(handle);
-    const at = this.#accounts.offsetOf(handle);
-    if ((page[at + HotWord.codeAndFlags]! & EARMARKED) === 0) return page;
+    const { accounts } = this.#owner;
+    const page = accounts.pageOf(handle);
+    if (!this.#countsAsPending(handle)) return page;
     const view = this.#views[side === 'debit' ? 0 : 1];
-    copyWords(page, at, view, 0, VIEW_WORDS);
-    const sums = this.#sums.get(handle)!;
-    addCapped(view, HotWord.debitsPending, sums, DEBITS);
-    addCapped(view, HotWord.creditsPending, sums, CREDITS);
-    if (sums[CLOSERS] !== 0) view[HotWord.codeAndFlags]! |= CLOSED;
+    const place = this.#placeOf(handle);
+    const { words } = this;
+    copyWords(page, accounts.offsetOf(handle), view, 0, VIEW_WORDS);
+    addCapped(view, HotWord.debitsPending, words, place + EarmarkWord.lowersDebitRoom);
+    addCapped(view, HotWord.creditsPending, words, place + EarmarkWord.lowersCreditRoom);
+    if (words[place + EarmarkWord.closers] !== 0) view[HotWord.codeAndFlags]! |= CLOSED;
     return view;
   }
 
   offsetOf(handle: AccountHandle): number {
-    const at = this.#accounts.offsetOf(handle);
-    const isEarmarked =
-      (this.#accounts.pageOf(handle)[at + HotWord.codeAndFlags]! & EARMARKED) !== 0;
-    return isEarmarked ? 0 : at;
+    return this.#countsAsPending(handle) ? 0 : this.#owner.accounts.offsetOf(handle);
   }
 
-  /** Counts one side more, or less. With the last side the sums go. */
-  #sumsOf(handle: AccountHandle, sides: 1 | -1): Uint32Array {
-    const page = this.#accounts.pageOf(handle);
-    const flags = this.#accounts.offsetOf(handle) + HotWord.codeAndFlags;
-    const sums = this.#sums.get(handle) ?? new Uint32Array(SUMS_WORDS);
-    sums[SIDES]! += sides;
-    if (sums[SIDES] === 0) {
-      this.#sums.delete(handle);
-      page[flags]! &= ~EARMARKED;
-    } else {
-      this.#sums.set(handle, sums);
-      page[flags]! |= EARMARKED;
-    }
-    return sums;
+  #countsAsPending(handle: AccountHandle): boolean {
+    const { accounts, isSerializable } = this.#owner;
+    return this.#placeOf(handle) !== 0 && (!isSerializable || accounts.isClearing(handle));
+  }
+
+  #placeOf(handle: AccountHandle): number {
+    return this.#owner.accounts.wordOf(handle, HotWord.earmarks);
+  }
+
+  #setPlace(handle: AccountHandle, place: number): void {
+    const { accounts } = this.#owner;
+    accounts.pageOf(handle)[accounts.offsetOf(handle) + HotWord.earmarks] = place;
   }
 }

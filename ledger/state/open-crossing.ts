@@ -1,8 +1,16 @@
 import type { OpenPlace } from '../handle.ts';
-import { OpenRowWord, RuleVersion, TransferWord } from '../layout.ts';
+import {
+  NoteWord,
+  OPEN_ROW_WORDS,
+  OpenFlag,
+  OpenRowWord,
+  RuleVersion,
+  TransferWord,
+} from '../layout.ts';
 import { isImported } from '../leg.ts';
 import { copyRecord } from '../words.ts';
 import type { LedgerState } from './state.ts';
+import { ticketOf } from './turns.ts';
 
 /**
  * Opens the next crossing to that unit, which this unit's leader sends until the far unit has
@@ -11,7 +19,7 @@ import type { LedgerState } from './state.ts';
  * crossing's place in the pool.
  */
 export function openCrossing(
-  { channels, outcome, time }: LedgerState,
+  state: LedgerState,
   farUnit: number,
   kind: number,
   flags: number,
@@ -19,8 +27,9 @@ export function openCrossing(
   at: number,
   clearing: number,
 ): OpenPlace {
+  const { channels, earlier, outcome, time } = state;
   const channel = channels.get(farUnit);
-  const place = channels.open(channel, kind, flags);
+  const place = channels.open(channel, kind, earlier === 0 ? flags : flags | OpenFlag.follows);
   const page = channels.pool.pageOf(place);
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
@@ -28,6 +37,8 @@ export function openCrossing(
   page[row + OpenRowWord.clearing] = clearing;
   page[row + OpenRowWord.openedAt] = time.lo;
   page[row + OpenRowWord.openedAt + 1] = time.hi;
+  page[row + OPEN_ROW_WORDS + NoteWord.ticket] = ticketOf(state);
+  page[row + OPEN_ROW_WORDS + NoteWord.earlier] = earlier;
   if (!isImported(words, at)) {
     page[record + TransferWord.timestamp] = time.lo;
     page[record + TransferWord.timestamp + 1] = time.hi;
@@ -37,8 +48,8 @@ export function openCrossing(
 }
 
 /**
- * Tells whether a new transfer or chain may go to that unit now. Else it has to wait. The
- * resolution of a pending transfer never does, and by the first rules nothing did.
+ * Tells whether a new transfer or chain may go to that unit now. Else it has to wait. An
+ * expiry never does, and by the first rules nothing did.
  */
 export function mayOpen({ channels, ruleVersion }: LedgerState, farUnit: number): boolean {
   return ruleVersion < RuleVersion.common || !channels.isFull(farUnit);

@@ -7,9 +7,11 @@ import {
   ResultFlag,
   ResultWord,
 } from '../layout.ts';
+import { CREATED } from '../status.ts';
 import { copyWords, writeSafeU64 } from '../words.ts';
 import { HotWord } from './account-store.ts';
 import type { LedgerState } from './state.ts';
+import { ticketOf } from './turns.ts';
 
 const SPREAD = AccountFlag.spread << 16;
 
@@ -75,7 +77,7 @@ export class ResultWriter implements Results {
     if (outcome.amount !== null) {
       words[at + ResultWord.sequence + 1] = 0;
       words.set(outcome.amount, at + ResultWord.amount);
-      flags = ResultFlag.amount;
+      flags = ResultFlag.amount | (status === CREATED ? 0 : ticketOf(state) << 16);
     }
     words[at + ResultWord.epoch] = state.seals.epoch;
     if (this.#stride === RESULT_WITH_BALANCES_WORDS) {

@@ -35,12 +35,14 @@ import { AccountStore } from './account-store.ts';
 import { Chain } from './chain.ts';
 import { Channels } from './channels.ts';
 import { Deadline } from './deadline.ts';
+import { Deferred } from './deferred.ts';
 import { Earmarks } from './earmarks.ts';
 import { EventTime } from './event-time.ts';
 import { Events } from './events.ts';
 import { LookAhead } from './look-ahead.ts';
 import { Seals } from './seals.ts';
 import { Timeouts } from './timeouts.ts';
+import { Turns } from './turns.ts';
 
 export interface MachineOptions {
   readonly unit: number;
@@ -112,12 +114,21 @@ export class LedgerState {
   readonly importTime = new EventTime();
   wantsBalances = false;
   readonly lookAhead = new LookAhead();
+  /** These are the event's notes (NoteWord), or 0. */
+  ticket = 0;
+  earlier = 0;
+  /** If the event passes it is not booked at once, but earmarked until another unit has decided. */
+  prepares = false;
+  readonly deferred = new Deferred();
+  readonly turns = new Turns();
 
   // The fields from here on are scratch.
 
   readonly deadline = new Deadline();
   /** This amount is booked, where it isn't the event's own. */
   readonly amount = new Uint32Array(4);
+  /** A balancing transfer has asked for this amount. */
+  readonly asked = new Uint32Array(4);
   /** This record is booked, where it isn't the event's own. */
   readonly stored = new Uint32Array(RECORD_WORDS);
   /** The id of a clearing account is written here. */
@@ -128,11 +139,15 @@ export class LedgerState {
   constructor({ unit, hashSeed, residentTransfersMax, idFilter }: MachineOptions) {
     this.unit = unit;
     this.accounts = new AccountStore(hashSeed);
-    this.earmarks = new Earmarks(this.accounts);
+    this.earmarks = new Earmarks(this);
     this.resolving = new OpenById(hashSeed, this.channels.pool);
     this.comingAccounts = new OpenById(hashSeed, this.channels.pool);
     this.timeouts = new Timeouts(hashSeed);
     this.ids = new KnownIds(hashSeed, residentTransfersMax, idFilter, this.channels.pool);
+  }
+
+  get isSerializable(): boolean {
+    return this.ruleVersion >= RuleVersion.serializable;
   }
 
   /** Returns the unit that owns the slot of an account id. */

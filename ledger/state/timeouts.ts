@@ -24,6 +24,8 @@ export class Timeouts {
   readonly #heapPages: Uint32Array[] = [];
   readonly #free = new WordBuffer();
   readonly #key = new Uint32Array(4);
+  /** These are paused until an earmark leaves the account of that handle. */
+  readonly #held = new Map<number, Parameters<Timeouts['add']>[]>();
   #used = 0;
   #count = 0;
 
@@ -81,17 +83,31 @@ export class Timeouts {
   }
 
   /**
-   * An open chain is to resolve the pending transfer, which does not expire until the chain is
-   * decided. After a restart it may be paused once more.
+   * The pending transfer does not expire until an open crossing is decided. After a restart it may
+   * be paused once more.
    */
   pause(timestampLo: number, timestampHi: number): void {
     if (this.#slotOf(timestampLo, timestampHi) !== NONE) this.remove(timestampLo, timestampHi);
   }
 
-  /** The chain that paused the pending transfer is decided. Words are as for `add`. */
+  /** The crossing that paused the pending transfer is decided. Words are as for `add`. */
   resume(timestampLo: number, timestampHi: number, deadlineLo: number, deadlineHi: number): void {
     if (this.#slotOf(timestampLo, timestampHi) !== NONE) return;
     this.add(timestampLo, timestampHi, deadlineLo, deadlineHi);
+  }
+
+  /** Pauses the pending transfer, whose words are as for `add`, until `resumeOn` of that account. */
+  pauseOn(account: number, ...row: Parameters<Timeouts['add']>): void {
+    this.pause(row[0], row[1]);
+    const held = this.#held.get(account);
+    if (held === undefined) this.#held.set(account, [row]);
+    else held.push(row);
+  }
+
+  resumeOn(account: number): void {
+    if (this.#held.size === 0) return;
+    for (const row of this.#held.get(account) ?? []) this.resume(...row);
+    this.#held.delete(account);
   }
 
   /**

@@ -143,10 +143,10 @@ export function balanceCredit(amount: Uint32Array, page: Uint32Array, account: n
 
 /**
  * Lowers the amount to what there is on that side: `state.amount` becomes the amount, and
- * `state.stored` the record with it.
+ * `state.stored` the record with it. `state.asked` keeps what it was.
  */
 export function limitToBalance(
-  { stored, amount, earmarks }: LedgerState,
+  { stored, amount, asked, earmarks }: LedgerState,
   words: Uint32Array,
   at: number,
   own: AccountHandle,
@@ -154,6 +154,7 @@ export function limitToBalance(
 ): void {
   copyRecord(words, at, stored, 0);
   copy(words, at + TransferWord.amount, amount, 0);
+  copy(amount, 0, asked, 0);
   if (isCredit) balanceCredit(amount, earmarks.pageOf(own, 'credit'), earmarks.offsetOf(own));
   else balanceDebit(amount, earmarks.pageOf(own, 'debit'), earmarks.offsetOf(own));
   copy(amount, 0, stored, TransferWord.amount);

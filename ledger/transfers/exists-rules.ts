@@ -1,6 +1,6 @@
 import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
-import { EARMARKED, HotWord } from '../state/account-store.ts';
+import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, TransferStatus } from '../status.ts';
 import { equal, greater, isMax, isZero } from '../u128.ts';
@@ -130,8 +130,7 @@ export function existingAccountStatus(
   const W = AccountWord;
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
-  const code =
-    (event[e + W.codeAndFlags]! ^ page[row + HotWord.codeAndFlags]!) & ~(CLOSED | EARMARKED);
+  const code = (event[e + W.codeAndFlags]! ^ page[row + HotWord.codeAndFlags]!) & ~CLOSED;
   if (code >>> 16 !== 0) return AccountStatus.exists_with_different_flags;
   const isAskedClosed = (event[e + W.codeAndFlags]! & CLOSED) !== 0;
   if (ruleVersion >= RuleVersion.closedFirst && isAskedClosed !== wasClosedFirst(page, row)) {
@@ -143,7 +142,7 @@ export function existingAccountStatus(
   if (differs64(event, e + W.userData64, page, row + HotWord.userData64)) {
     return AccountStatus.exists_with_different_user_data_64;
   }
-  if (event[e + W.userData32] !== page[row + HotWord.userData32]) {
+  if (event[e + W.userData32] !== accounts.userData32Of(handle)) {
     return AccountStatus.exists_with_different_user_data_32;
   }
   if (event[e + W.ledger] !== page[row + HotWord.ledger]) {

@@ -1,10 +1,18 @@
 import { invariant } from '../invariant.ts';
-import { CrossingKind, Leg, PendingState, TransferFlag, TransferWord } from '../layout.ts';
+import {
+  CrossingKind,
+  Leg,
+  OpenFlag,
+  PendingState,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
 import { clearingOf, legOf, legOn, otherUnitOf } from '../leg.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { creditOf, debitOf, release, tellResolution } from './pending-sides.ts';
 import { bookMovement, noteResolved } from './posting.ts';
+import { isPinned } from './undecided.ts';
 
 /**
  * Lets the pending transfer expire whose row timestamp is at `at`, and returns CREATED if it does.
@@ -29,6 +37,11 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
   }
   const debit = debitOf(state, pending, p);
   const credit = creditOf(state, pending, p);
+  const pinned = isPinned(state, debit) ? debit : credit;
+  if (isPinned(state, pinned)) {
+    state.timeouts.pauseOn(pinned, words[at]!, words[at + 1]!, deadline.lo, deadline.hi);
+    return InternalStatus.not_expired;
+  }
   release(state, debit, credit, pending, p, true);
   // The record that is booked is the pending transfer's own, with its timestamp.
   outcome.takeTimestamp(pending, timestamp);
@@ -38,7 +51,8 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
   ids.resolved.add(bookMovement(state, pending, p, debit, credit, leg, farUnit));
   noteResolved(state, pending, p, PendingState.expired);
   outcome.debit = debit;
-  if (crossed) tellResolution(state, farUnit, CrossingKind.expiry, 0, pending, p, pending, p);
+  const untold = state.isSerializable ? OpenFlag.untold : 0;
+  if (crossed) tellResolution(state, farUnit, CrossingKind.expiry, untold, pending, p, pending, p);
   else outcome.credit = credit;
   return CREATED;
 }

@@ -12,8 +12,9 @@
  *
  * An account has four balances: debits and credits, each pending and posted. Posted ones only grow.
  * A pending transfer adds to the pending ones, and ends once: by a post, a void
- * (resolve-pending.ts) or its timeout (expire.ts). Limits count pending and earmarked amounts as
- * spent, so what was reserved still fits when it is posted.
+ * (resolve-pending.ts) or its timeout (expire.ts). Limits count pending amounts as spent, so what was
+ * reserved still fits when it is posted. An event whose result could depend on a transfer between
+ * units that is not decided yet has to wait (undecided.ts).
  *
  * posting.ts changes balances and writes rows. Rows ascend strictly by their timestamp, and each
  * links to the previous row of both its accounts, so an account's history needs no index.
@@ -24,9 +25,9 @@
  */
 import type { AccountHandle } from '../handle.ts';
 import { Leg, TransferFlag, TransferWord } from '../layout.ts';
-import { EARMARKED, HotWord } from '../state/account-store.ts';
+import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
-import { CREATED, TransferStatus } from '../status.ts';
+import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { copy, equal } from '../u128.ts';
 import { copyRecord } from '../words.ts';
 import {
@@ -47,6 +48,7 @@ import {
   rowTime,
   setClosed,
 } from './posting.ts';
+import { mustWait } from './undecided.ts';
 
 const F = TransferFlag;
 const BALANCES = F.balancingDebit | F.balancingCredit;
@@ -60,19 +62,10 @@ export function bookHere(
   debit: AccountHandle,
   credit: AccountHandle,
 ): number {
-  let debitPage = state.accounts.pageOf(debit);
-  let debitAt = state.accounts.offsetOf(debit);
-  let creditPage = state.accounts.pageOf(credit);
-  let creditAt = state.accounts.offsetOf(credit);
-  // Most accounts have no earmarked money.
-  const flagsOfBoth =
-    debitPage[debitAt + HotWord.codeAndFlags]! | creditPage[creditAt + HotWord.codeAndFlags]!;
-  if ((flagsOfBoth & EARMARKED) !== 0) {
-    debitPage = state.earmarks.pageOf(debit, 'debit');
-    debitAt = state.earmarks.offsetOf(debit);
-    creditPage = state.earmarks.pageOf(credit, 'credit');
-    creditAt = state.earmarks.offsetOf(credit);
-  }
+  const debitPage = state.earmarks.pageOf(debit, 'debit');
+  const debitAt = state.earmarks.offsetOf(debit);
+  const creditPage = state.earmarks.pageOf(credit, 'credit');
+  const creditAt = state.earmarks.offsetOf(credit);
   const ledger = debitPage[debitAt + HotWord.ledger];
   if (ledger !== creditPage[creditAt + HotWord.ledger]) {
     return TransferStatus.accounts_must_have_the_same_ledger;
@@ -84,17 +77,19 @@ export function bookHere(
     const imported = importedTransferStatus(state, words, at, debit, credit);
     if (imported !== OK) return imported;
   }
-  const closed = closedStatus(debitPage, debitAt, creditPage, creditAt);
-  if (closed !== OK) return closed;
   let amountWords = words;
   let amountAt = at + TransferWord.amount;
   if ((flags & BALANCES) !== 0) {
     amountWords = state.amount;
     copy(words, amountAt, amountWords, 0);
+    copy(words, amountAt, state.asked, 0);
     amountAt = 0;
     if ((flags & F.balancingDebit) !== 0) balanceDebit(amountWords, debitPage, debitAt);
     if ((flags & F.balancingCredit) !== 0) balanceCredit(amountWords, creditPage, creditAt);
   }
+  if (mustWait(state, flags, debit, credit, amountWords, amountAt)) return InternalStatus.undecided;
+  const closed = closedStatus(debitPage, debitAt, creditPage, creditAt);
+  if (closed !== OK) return closed;
   const isPending = (flags & F.pending) !== 0;
   const overflow = overflowStatus(
     debitPage,

@@ -7,6 +7,7 @@ import { openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
 import { copy } from '../u128.ts';
 import { findClearing } from './clearing.ts';
+import { earmark } from './earmark.ts';
 import { setClosed, takeFromColumn } from './posting.ts';
 
 const F = TransferFlag;
@@ -86,5 +87,5 @@ export function tellResolution(
   const place = openCrossing(state, farUnit, kind, flags, record, at, 0);
   const released = pool.offsetOf(place) + OpenRowWord.released;
   copy(pending, p + TransferWord.amount, pool.pageOf(place), released);
-  state.resolving.add(place);
+  earmark(state, place);
 }

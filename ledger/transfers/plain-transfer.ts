@@ -8,15 +8,16 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { EARMARKED, HotWord } from '../state/account-store.ts';
+import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { addWithSum } from '../u128.ts';
 import { copyRecord } from '../words.ts';
 import { creditLimitStatus, debitLimitStatus, OK } from './amount-rules.ts';
 import { addHistory } from './posting.ts';
+import { mustWait } from './undecided.ts';
 
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
-const SPECIAL_ACCOUNT = ((AccountFlag.history | AccountFlag.closed) << 16) | EARMARKED;
+const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed) << 16;
 
 /**
  * Books the event if there is nothing special about it: no flag, a new id, two accounts of its
@@ -62,6 +63,13 @@ export function bookIfPlain(
   }
   const flags = debitPage[d + HotWord.codeAndFlags]! | creditPage[c + HotWord.codeAndFlags]!;
   if ((flags & SPECIAL_ACCOUNT) !== 0) return false;
+  if (
+    (debitPage[d + HotWord.earmarks]! | creditPage[c + HotWord.earmarks]! | state.earlier) !==
+    0
+  ) {
+    const amount = at + W.amount;
+    if (!state.isSerializable || mustWait(state, 0, debit, credit, words, amount)) return false;
+  }
   const high =
     debitPage[d + debitsPending + 3]! |
     debitPage[d + debitsPosted + 3]! |

@@ -16,6 +16,7 @@ import {
 } from '../layout.ts';
 import { legOf } from '../leg.ts';
 import { HotWord } from '../state/account-store.ts';
+import { EarmarkWord } from '../state/earmarks.ts';
 import type { EventTime } from '../state/event-time.ts';
 import type { LedgerState } from '../state/state.ts';
 import { addWithSum, copy, subtract, takeFromSum } from '../u128.ts';
@@ -68,7 +69,9 @@ export function setClosed(state: LedgerState, handle: AccountHandle, closed: boo
   const at = state.accounts.offsetOf(handle) + HotWord.codeAndFlags;
   const flag = AccountFlag.closed << 16;
   page[at] = closed ? page[at]! | flag : page[at]! & ~flag;
-  state.digest.mix(page[at]!);
+  // Older rules marked an earmarked account by the highest bit of this word, and so their digests.
+  const isMarked = !state.isSerializable && state.earmarks.count(handle, EarmarkWord.newSides) > 0;
+  state.digest.mix(isMarked ? page[at]! | (1 << 31) : page[at]!);
 }
 
 /**
@@ -213,6 +216,23 @@ export function notePending(state: LedgerState, expires: boolean): void {
   const { timeouts, deadline, lastRowLo: lo, lastRowHi: hi } = state;
   addPendingRow(state, lo, hi, PendingState.pending, expires);
   if (expires) timeouts.add(lo, hi, deadline.lo, deadline.hi);
+}
+
+/**
+ * The row booked last is this unit's side of that pending transfer, which began in an earlier event.
+ * Its time has run since then, and it expires in its home unit alone.
+ */
+export function notePendingSide(
+  state: LedgerState,
+  record: Uint32Array,
+  at: number,
+  isHome: boolean,
+): void {
+  const timeout = record[at + TransferWord.timeout]!;
+  const timestamp = at + TransferWord.timestamp;
+  const expires = timeout !== 0 && isHome;
+  if (expires) state.deadline.set(record[timestamp]!, record[timestamp + 1]!, timeout);
+  notePending(state, expires);
 }
 
 /**

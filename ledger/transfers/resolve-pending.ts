@@ -1,3 +1,4 @@
+import type { AccountHandle } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import {
   CrossingKind,
@@ -26,6 +27,7 @@ import {
   noteResolved,
   rowTime,
 } from './posting.ts';
+import { mustWait } from './undecided.ts';
 
 const F = TransferFlag;
 const POST_AND_VOID = F.postPendingTransfer | F.voidPendingTransfer;
@@ -36,7 +38,8 @@ const EXCLUDED =
 
 /**
  * Applies one event that posts or voids a pending transfer, and whose id is new. Returns its
- * status.
+ * status, or OK if all rules here allow it and the far unit of the pending transfer has to decide.
+ * `state.ids` has found that transfer then.
  */
 export function resolvePending(
   state: LedgerState,
@@ -59,8 +62,9 @@ export function resolvePending(
     const waits = statusAcrossUnits(state, words, at, flags, pending, p);
     if (waits !== OK) return waits;
   }
+  state.prepares = state.isSerializable && legOf(pending, p) === Leg.home && !state.isImport;
   const status = statusOfResolution(state, words, at, flags, pending, p);
-  if (status !== OK) return status;
+  if (status !== OK || state.prepares) return status;
   const { outcome } = state;
   if ((flags & F.imported) !== 0) outcome.takeTimestamp(words, at + TransferWord.timestamp);
   bookResolution(state, words, at, hash, pending, p, 0);
@@ -130,7 +134,11 @@ export function statusOfResolution(
   const status = statusOfPending(state, words, at, isVoid, pending, p);
   if (status !== OK) return status;
   const late = statusOfTime(state, words, at, flags, pending, p);
-  return late !== OK || isVoid ? late : closedOf(state, pending, p);
+  if (late !== OK) return late;
+  const debit = debitOf(state, pending, p);
+  const credit = creditOf(state, pending, p);
+  if (mustWait(state, flags, debit, credit, state.amount, 0)) return InternalStatus.undecided;
+  return isVoid ? OK : closedOf(state, debit, credit, pending, p);
 }
 
 /** Sets state.amount to what is posted or voided. */
@@ -228,14 +236,14 @@ function statusOfTime(
   return isLate ? TransferStatus.pending_transfer_expired : OK;
 }
 
-/**
- * All that is known of a credit account in another unit is whether the pending transfer itself has
- * closed it.
- */
-function closedOf(state: LedgerState, pending: Uint32Array, p: number): number {
-  const { accounts } = state;
-  const debit = debitOf(state, pending, p);
-  const credit = creditOf(state, pending, p);
+/** Of a credit account in another unit this one knows only whether the pending transfer closed it. */
+function closedOf(
+  { accounts }: LedgerState,
+  debit: AccountHandle,
+  credit: AccountHandle,
+  pending: Uint32Array,
+  p: number,
+): number {
   const closed = closedStatus(
     accounts.pageOf(debit),
     accounts.offsetOf(debit),

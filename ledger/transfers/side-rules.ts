@@ -1,7 +1,7 @@
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferFlag, TransferWord } from '../layout.ts';
 import type { LedgerState } from '../state/state.ts';
-import { TransferStatus } from '../status.ts';
+import { InternalStatus, TransferStatus } from '../status.ts';
 import {
   closedStatus,
   creditLimitStatus,
@@ -9,8 +9,7 @@ import {
   OK,
   overflowStatus,
 } from './amount-rules.ts';
-
-const PENDING = TransferFlag.pending << 16;
+import { mustWait } from './undecided.ts';
 
 /**
  * Tests the rules of one side of a crossing, after those on its ledger. One of `debit` and `credit`
@@ -27,13 +26,15 @@ export function statusOfSide(
   credit: AccountHandle,
 ): number {
   const { earmarks, zeroAccount, deadline } = state;
+  const flags = words[at + TransferWord.codeAndFlags]! >>> 16;
+  const amount = at + TransferWord.amount;
+  if (mustWait(state, flags, debit, credit, words, amount)) return InternalStatus.undecided;
   const debitPage = debit === NO_ACCOUNT ? zeroAccount : earmarks.pageOf(debit, 'debit');
   const debitAt = debit === NO_ACCOUNT ? 0 : earmarks.offsetOf(debit);
   const creditPage = credit === NO_ACCOUNT ? zeroAccount : earmarks.pageOf(credit, 'credit');
   const creditAt = credit === NO_ACCOUNT ? 0 : earmarks.offsetOf(credit);
   const closed = closedStatus(debitPage, debitAt, creditPage, creditAt);
   if (closed !== OK) return closed;
-  const amount = at + TransferWord.amount;
   const overflow = overflowStatus(
     debitPage,
     debitAt,
@@ -41,7 +42,7 @@ export function statusOfSide(
     creditAt,
     words,
     amount,
-    (words[at + TransferWord.codeAndFlags]! & PENDING) !== 0,
+    (flags & TransferFlag.pending) !== 0,
   );
   if (overflow !== OK) return overflow;
   const timeout = words[at + TransferWord.timeout]!;

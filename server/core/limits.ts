@@ -192,7 +192,7 @@ export const ANSWER_MS_AT_FIRST = 500;
 export const REFUSED_MS_MIN = 5;
 export const REFUSED_MS_MAX = 100;
 /**
- * An event that met an open crossing of its id is asked again after this time, doubling up to the
+ * An event that must wait for an open crossing is asked again after this time, doubling up to the
  * maximum.
  */
 export const IN_FLIGHT_MS_MIN = 5;
@@ -202,6 +202,29 @@ export const IN_FLIGHT_MS_MAX = 100;
  * question costs an entry.
  */
 export const IN_FLIGHT_WAITED_SHARE = 0.1;
+/** A request whose events wait for undecided money ends as unavailable after so long without a result. */
+export const UNDECIDED_MS_MAX = 10_000;
+/**
+ * A chain that has learnt what to try next is sent again at once, for so many rounds in a row. After
+ * that it pauses like all others.
+ */
+export const PROMPT_ROUNDS_MAX = 32;
+/**
+ * A round sends at least so many of a request's unfinished transfers and chains. More go while the
+ * request has sent no more than so many times its own size and its results.
+ */
+export const ROUND_SIZE_MIN = 64;
+export const ROUND_SENDS_PER_RESULT = 4;
+/** A unit's leader gives turns on so many accounts at once. */
+export const TURNS_MAX = 256;
+/** A turn lasts for as long as its request has waited so far, within these bounds. */
+export const TURN_MS_MIN = 250;
+export const TURN_MS_MAX = 5_000;
+/**
+ * No turns are given while a crossing of the unit has been open for so long: a unit is away, and
+ * those who wait for it must not hold up others.
+ */
+export const TURNS_STALLED_MS = 2_000;
 
 /**
  * Messages to a peer go by way of another server once it was out of touch for this long beyond

@@ -1,5 +1,5 @@
 import { Leg, TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { hadHold, resolvesPending, startedHere } from '../../../ledger/leg.ts';
+import { hadHold, isChained, resolvesPending, startedHere } from '../../../ledger/leg.ts';
 import { flagsOf, legOf, rowTimestampOf } from '../reads/row.ts';
 import type { Source } from '../reads/source.ts';
 import { concat, u64At } from '../words.ts';
@@ -12,8 +12,8 @@ const ADJUSTED =
   TransferFlag.balancingCredit;
 
 /**
- * The requested amounts of those rows that booked another one, by row timestamp. For a crossing
- * only the unit that it started in knows the amount.
+ * The requested amounts of those rows that booked another one, by row timestamp. For a single
+ * crossing only the unit that it started in knows the amount.
  */
 export function requestedAmounts(
   { machine, books }: Source,
@@ -40,7 +40,7 @@ export function requestedAmounts(
 
 function isAskedHere(row: Uint32Array): boolean {
   if (legOf(row) === Leg.both || startedHere(row)) return true;
-  return legOf(row) === Leg.home && resolvesPending(row);
+  return resolvesPending(row) ? legOf(row) === Leg.home : isChained(row);
 }
 
 /**

@@ -3,7 +3,6 @@ import { sameId } from '../books/row.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
 import type { GatewayContext } from './context.ts';
-import { splitByUnit } from './routing.ts';
 
 /**
  * Finds out when the accounts of a chain over units were created: each unit created its own at
@@ -19,9 +18,9 @@ export function askAccountTimes(
   done: () => void,
 ): SentRequest[] {
   const unitOf = (event: number) => context.unitOf(records, event * RECORD_WORDS);
-  const byUnit = splitByUnit(events, unitOf);
-  let waiting = byUnit.length;
-  return byUnit.map(([unit, ofUnit]) => {
+  const byUnit = Map.groupBy(events, unitOf);
+  let waiting = byUnit.size;
+  return [...byUnit].map(([unit, ofUnit]) => {
     const ids = new Uint32Array(ofUnit.length * 4);
     for (const [i, event] of ofUnit.entries()) {
       const from = event * RECORD_WORDS;

@@ -97,6 +97,7 @@ function start(
     units: () => units,
     partBytesMax,
     checksTokens: () => true,
+    takesNotes: () => true,
     nowMs: () => clock.nowMs,
     random: () => 0,
     later: (dueMs, callback) => {
@@ -213,12 +214,11 @@ describe('a request of transfers', () => {
     });
   });
 
-  it('asks again, later, only for what met an open crossing of its id', () => {
-    const { asked, later, finished } = setUp(five.slice(0, 3));
+  it('asks again, once all units have answered, only for what met an open crossing of its id', () => {
+    const { asked, finished } = setUp(five.slice(0, 3));
     asked[0]!.done(ReplyOutcome.done, results([InternalStatus.in_flight, 13]));
-    asked[1]!.done(ReplyOutcome.done, results([InternalStatus.wrong_unit]));
     expect([finished.length, asked.length]).toEqual([0, 2]);
-    for (const callback of later) callback();
+    asked[1]!.done(ReplyOutcome.done, results([InternalStatus.wrong_unit]));
     expect(asked.slice(2).map((entry) => [entry.unit, idsOf(entry)])).toEqual([
       [2, [1]],
       [1, [2]],
@@ -305,7 +305,7 @@ describe('a request of more than plain transfers', () => {
       { id: 2, debit: 301, credit: 0, flags: post },
       { id: 3, debit: 101, credit: 202, flags: pending | closingDebit | balancingDebit },
       { id: 4, debit: 0, credit: 301 },
-      { id: 5, debit: 101, credit: 202, flags: balancingCredit },
+      { id: 5, debit: 102, credit: 203, flags: balancingCredit },
     ]);
     expect(asked.map((entry) => [entry.unit, idsOf(entry)])).toEqual([
       [2, [1, 5]],
@@ -342,11 +342,11 @@ describe('a request of more than plain transfers', () => {
       { id: 5, debit: 202, credit: 201 },
     ]);
     expect(asked.map((entry) => [entry.unit, idsOf(entry), flagsOf(entry)])).toEqual([
-      [2, [4, 5], 0],
       [2, [1, 2, 3], SubBatchFlag.overUnits],
+      [2, [4, 5], SubBatchFlag.notes],
     ]);
-    asked[0]!.done(ReplyOutcome.done, results([14, 15]));
-    asked[1]!.done(ReplyOutcome.done, results([11, 12, 13]));
+    asked[1]!.done(ReplyOutcome.done, results([14, 15]));
+    asked[0]!.done(ReplyOutcome.done, results([11, 12, 13]));
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
   });
 
@@ -355,7 +355,7 @@ describe('a request of more than plain transfers', () => {
       { id: 1, debit: 201, credit: 102, flags: linked },
       { id: 2, debit: 101, credit: 102 },
     ]);
-    asked[0]!.done(ReplyOutcome.done, results([1, InternalStatus.chain_gives_way]));
+    asked[0]!.done(ReplyOutcome.done, results([1, InternalStatus.gives_way]));
     runLater();
     expect(asked.map(idsOf)).toEqual([
       [1, 2],
@@ -463,14 +463,14 @@ describe('a request of more than plain transfers', () => {
     ]);
   });
 
-  it('asks all units for a post or void that names no debit account, after all else is settled', () => {
+  it('asks all units for a post or void that names no debit account', () => {
     const { asked, finished } = setUp([
-      { id: 1, debit: 0, credit: 0, flags: post },
+      { id: 1, debit: 0, credit: 0, flags: post, of: 7 },
       { id: 2, debit: 201, credit: 202, flags: pending },
-      { id: 3, debit: 0, credit: 102, flags: voidPendingTransfer },
-      { id: 4, debit: 0, credit: 0, flags: post },
+      { id: 3, debit: 0, credit: 102, flags: voidPendingTransfer, of: 8 },
+      { id: 4, debit: 0, credit: 0, flags: post, of: 9 },
     ]);
-    expect(asked.map((entry) => [entry.unit, idsOf(entry)])).toEqual([[2, [2]]]);
+    expect([asked[0]!.unit, idsOf(asked[0]!)]).toEqual([2, [2]]);
     asked[0]!.done(ReplyOutcome.done, results([12]));
     const questions = asked.slice(1);
     expect(questions.map(({ unit }) => unit)).toEqual([1, 1, 2, 2, 3, 3]);
@@ -575,9 +575,10 @@ describe('a request of more than plain transfers', () => {
       { id: 2, debit: 201, credit: 202 },
     ]);
     expect(asked.map(flagsOf)).toEqual([SubBatchFlag.imported, SubBatchFlag.imported]);
+    asked[0]!.done(ReplyOutcome.done, results([11]));
     asked[1]!.done(ReplyOutcome.done, results([InternalStatus.in_flight]));
     runLater();
-    expect(flagsOf(asked[2]!)).toBe(SubBatchFlag.imported);
+    expect(flagsOf(asked[2]!)).toBe(SubBatchFlag.imported | SubBatchFlag.notes);
     const other = setUp([
       { id: 1, debit: 101, credit: 102 },
       { id: 2, debit: 201, credit: 202, flags: imported },

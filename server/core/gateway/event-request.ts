@@ -5,38 +5,52 @@ import {
   RESULT_WITH_BALANCES_WORDS,
   RESULT_WORDS,
   ResultWord,
-  SUB_BATCH_HEADER_WORDS,
   SubBatchFlag,
-  SubBatchKind,
-  SubBatchWord,
   TransferFlag,
   TransferWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
-import { InternalStatus, TransferStatus } from '../../../ledger/status.ts';
-import { copyRecord, copyWords } from '../../../ledger/words.ts';
+import { isRepeated, LINKED_EVENT_CHAIN_OPEN, TransferStatus } from '../../../ledger/status.ts';
+import { copyWords } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
-import { IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN, IN_FLIGHT_WAITED_SHARE } from '../limits.ts';
+import {
+  IN_FLIGHT_MS_MAX,
+  IN_FLIGHT_MS_MIN,
+  IN_FLIGHT_WAITED_SHARE,
+  PROMPT_ROUNDS_MAX,
+  ROUND_SENDS_PER_RESULT,
+  ROUND_SIZE_MIN,
+  UNDECIDED_MS_MAX,
+} from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
+import { Attempts } from './attempts.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
 import { askMissingBalances } from './missing-balances.ts';
 import { nameAccounts } from './name-accounts.ts';
 import { Parts } from './parts.ts';
-import { chainEnd, type EventKind, isInChain, NO_UNIT, Routing, splitByUnit } from './routing.ts';
+import { RequestOrder } from './request-order.ts';
+import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
 const NO_WORDS = new Uint32Array(0);
 
+/** These events go to one unit in one sub-batch. They ascend, and hold whole chains. */
+interface Group {
+  readonly unit: number;
+  readonly isOverUnits: boolean;
+  readonly doubt: number;
+  readonly events: number[];
+}
+
 /**
  * One client request for accounts or transfers on its way through the units (routing.ts).
  *
- * Events that met an open crossing of their id are sent again after a pause, each with its whole
- * chain. Events whose unit has to be found come last, because their pending transfer may be in the
- * same request. The same holds for chains whose posts and voids leave out accounts that tell which
- * units take part.
+ * It goes in rounds, and nearly always needs one. A round sends all events at once, but for those
+ * that must wait for earlier ones (request-order.ts). What the units could not decide is sent again
+ * in the next round, each event with its whole chain and with what was learnt (attempts.ts).
  */
 export class EventRequest implements RequestHandle {
   readonly #context: GatewayContext;
@@ -47,28 +61,28 @@ export class EventRequest implements RequestHandle {
   /** The SubBatchFlag bits of the whole request. Chains over units import nothing. */
   readonly #flags: number;
   readonly #done: GatewayDone;
-  #results: Uint32Array;
+  readonly #results: Uint32Array;
+  readonly #routing: Routing;
+  readonly #attempts: Attempts;
+  /** The single events and the first events of chains that had no result when the round began. */
+  #open: number[] = [];
   #unsettled: number;
   /** Without chains the records need not be read again, when they have long left the cache. */
   #hasChains = false;
-  /** The units of these events have to be found. */
-  #withoutUnit: number[] = [];
-  /** Events of chains whose posts and voids name all accounts that could be found. */
-  readonly #named = new Set<number>();
   /** Accounts that are created by chains over units. */
   readonly #overUnits = new Set<number>();
-  /** Events of chains of which only their unit knew that they go over units. */
-  readonly #crossing = new Set<number>();
-  /**
-   * Requests without an answer. Answered ones are removed, because those that are repeated while a
-   * crossing is open must not pile up.
-   */
+  /** Requests without an answer. Answered ones are removed, so that repeated ones don't pile up. */
   readonly #sent = new Set<RequestHandle>();
   readonly #parts: Parts;
   /** Counts the proposals so far. */
   #proposed = 0;
-  readonly #startMs: number;
-  #pauseMs = IN_FLIGHT_MS_MIN;
+  /** The round ends when so many more answers have come. */
+  #underWay = 0;
+  /** So many more transfers and chains may be sent in rounds of full size. */
+  #allowance = 0;
+  /** An event got its result at this time last, and so many rounds have ended since. */
+  #progressMs: number;
+  #idleRounds = 0;
   #ended = false;
 
   constructor(
@@ -80,11 +94,13 @@ export class EventRequest implements RequestHandle {
     done: GatewayDone,
   ) {
     this.#context = context;
-    this.#startMs = context.nowMs();
+    this.#progressMs = context.nowMs();
     this.#kind = kind;
     this.#records = records;
     this.#count = count;
     this.#stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
+    this.#routing = new Routing(context, kind, records);
+    this.#attempts = new Attempts(context, kind, records, count);
     const firstFlags = records[TransferWord.codeAndFlags]! >>> 16;
     this.#flags =
       (balances ? SubBatchFlag.balances : 0) |
@@ -97,10 +113,12 @@ export class EventRequest implements RequestHandle {
   }
 
   start(): void {
-    if (this.#ended) return;
-    const events: number[] = [];
-    for (let event = 0; event < this.#count; event += 1) events.push(event);
-    this.#send(events);
+    for (let event = 0; event < this.#count; event = chainEnd(this.#records, this.#count, event)) {
+      this.#open.push(event);
+      this.#hasChains ||= isLinked(this.#records, event);
+    }
+    this.#allowance = this.#open.length * ROUND_SENDS_PER_RESULT;
+    this.#beginRound();
   }
 
   cancel(): void {
@@ -109,33 +127,76 @@ export class EventRequest implements RequestHandle {
     for (const sent of this.#sent) sent.cancel();
   }
 
-  /** Proposes these events, which ascend, in one sub-batch for each unit. */
-  #send(events: readonly number[]): void {
-    const found = { named: this.#named, crossing: this.#crossing };
-    const routing = new Routing(this.#context, this.#kind, this.#records, this.#count, found);
-    const units = routing.route();
-    this.#hasChains = routing.hasChains;
-    const inChains = routing.overUnits;
-    const chains = inChains === null ? [] : events.filter((event) => inChains[event] !== 0);
-    if (this.#kind === 'accounts') for (const event of chains) this.#overUnits.add(event);
-    const others = inChains === null ? events : events.filter((event) => inChains[event] === 0);
-    for (const [unit, ofUnit] of splitByUnit(others, (event) => units[event]!)) {
-      if (unit === NO_UNIT) this.#withoutUnit.push(...ofUnit);
-      else this.#ask(unit, ofUnit, this.#flags);
-    }
-    for (const [unit, ofUnit] of splitByUnit(chains, (event) => units[event]!)) {
-      this.#ask(unit, ofUnit, this.#flags | SubBatchFlag.overUnits);
-    }
-    this.#findHomes();
+  #endOf(first: number): number {
+    return this.#hasChains ? chainEnd(this.#records, this.#count, first) : first + 1;
   }
 
-  #ask(unit: number, events: readonly number[], flags: number): void {
-    this.#parts.add(events.length * RECORD_WORDS * WORD_BYTES, (done) =>
-      this.#propose(unit, events, flags, (results) => {
-        done();
-        this.#answered(events, results);
-      }),
-    );
+  /**
+   * Events that depend on each other one by one need a round each. Such a request runs out of
+   * allowance, so that it does not send all the rest every time.
+   */
+  #beginRound(): void {
+    if (this.#ended) return;
+    const size = Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
+    this.#allowance = Math.max(0, this.#allowance - size);
+    const mayCross = this.#kind === 'transfers' && this.#context.units().length > 1;
+    const events = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
+    const isImport = (this.#flags & SubBatchFlag.imported) !== 0;
+    const order =
+      mayCross && size > 1
+        ? new RequestOrder(
+            this.#context,
+            this.#records,
+            events,
+            !isImport && this.#context.takesNotes(),
+          )
+        : null;
+    this.#attempts.beginRound(order);
+    const groups = new Map<number, Group>();
+    const lost: number[] = [];
+    for (let i = 0; i < size; i += 1) {
+      const first = this.#open[i]!;
+      const end = this.#endOf(first);
+      const unit = this.#routing.unitOf(first, end, this.#attempts.of(first));
+      const { isOverUnits } = this.#routing;
+      const hasPlace = unit !== NO_UNIT && (this.#attempts.of(first)?.doubt ?? 0) === 0;
+      if (order?.add(first, end, hasPlace ? unit : NO_UNIT, isOverUnits) === false) continue;
+      if (unit === NO_UNIT) lost.push(first);
+      else this.#join(groups, first, unit, isOverUnits);
+    }
+    this.#underWay += 1;
+    this.#sendAll(groups);
+    this.#nameAccounts(lost.filter((first) => isLinked(this.#records, first)));
+    this.#findHomes(lost.filter((first) => !isLinked(this.#records, first)));
+    this.#partEnded();
+  }
+
+  #join(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
+    const doubt = this.#attempts.of(first)?.doubt ?? 0;
+    const key = doubt * 2 ** 17 + unit * 2 + Number(isOverUnits);
+    let group = groups.get(key);
+    if (group === undefined) {
+      group = { unit, isOverUnits, doubt, events: [] };
+      groups.set(key, group);
+    }
+    for (let event = first, end = this.#endOf(first); event < end; event += 1) {
+      group.events.push(event);
+      if (isOverUnits && this.#kind === 'accounts') this.#overUnits.add(event);
+    }
+  }
+
+  #sendAll(groups: ReadonlyMap<number, Group>): void {
+    for (const { unit, isOverUnits, doubt, events } of groups.values()) {
+      const flags = this.#flags | (isOverUnits ? SubBatchFlag.overUnits : 0);
+      this.#underWay += 1;
+      this.#parts.add(events.length * RECORD_WORDS * WORD_BYTES, (done) => {
+        const answered = (results: Uint32Array) => {
+          done();
+          this.#answered(events, results);
+        };
+        this.#propose(unit, events, flags, answered, doubt);
+      });
+    }
   }
 
   #propose(
@@ -143,12 +204,13 @@ export class EventRequest implements RequestHandle {
     events: readonly number[],
     flags: number,
     answered: (results: Uint32Array) => void,
+    doubt = 0,
   ): void {
     invariant(unit !== NO_UNIT, 'events are proposed before their unit is known');
     this.#proposed += 1;
     const sent = this.#context.router.proposeOrFail(
       unit,
-      this.#subBatch(events, flags),
+      this.#attempts.subBatch(events, flags, doubt),
       (outcome, results) => {
         this.#sent.delete(sent);
         if (outcome === ReplyOutcome.diskFull)
@@ -159,57 +221,42 @@ export class EventRequest implements RequestHandle {
     this.#sent.add(sent);
   }
 
-  /** Looks for the missing units once nothing else is left to do. */
-  #findHomes(): void {
-    const events = this.#withoutUnit;
-    invariant(events.length <= this.#unsettled, 'events that have a result wait for a unit');
-    if (events.length === 0 || events.length < this.#unsettled) return;
-    this.#withoutUnit = [];
-    events.sort((a, b) => a - b);
-    const inChains = events.filter((event) => isInChain(this.#records, event));
-    if (inChains.length > 0) this.#nameAccounts(inChains);
-    this.#findHomesOf(events.filter((event) => !isInChain(this.#records, event)));
-  }
-
-  #nameAccounts(events: readonly number[]): void {
+  /** Looks up the accounts that the posts and voids of these chains leave out, and sends the chains. */
+  #nameAccounts(chains: readonly number[]): void {
+    if (chains.length === 0) return;
+    const eventsOf = (first: number) =>
+      Array.from({ length: this.#endOf(first) - first }, (_, i) => first + i);
     const asked: RequestHandle[] = [];
     const keep = (one: RequestHandle) => {
       asked.push(one);
       this.#sent.add(one);
     };
-    nameAccounts(this.#context, this.#records, events, keep, (early) => {
+    this.#underWay += 1;
+    nameAccounts(this.#context, this.#records, chains.flatMap(eventsOf), keep, (early) => {
       if (this.#ended) return;
       for (const one of asked) this.#sent.delete(one);
-      const waits = this.#chainsOf(events, new Set(early));
-      const ready = events.filter((event) => !waits.has(event));
-      for (const event of ready) this.#named.add(event);
-      if (waits.size > 0) this.#sendLater([...waits]);
-      if (ready.length > 0) this.#send(ready);
+      const waits = new Set(early);
+      const groups = new Map<number, Group>();
+      for (const first of chains) {
+        if (eventsOf(first).some((event) => waits.has(event))) continue;
+        const found = this.#attempts.named(first);
+        const unit = this.#routing.unitOf(first, this.#endOf(first), found);
+        this.#join(groups, first, unit, this.#routing.isOverUnits);
+      }
+      this.#sendAll(groups);
+      this.#partEnded();
     });
   }
 
-  /**
-   * Finds all events of the chains that contain one of `some`. `events` holds whole chains in
-   * ascending order.
-   */
-  #chainsOf(events: readonly number[], some: ReadonlySet<number>): ReadonlySet<number> {
-    const found = new Set<number>();
-    for (let i = 0; i < events.length; ) {
-      const end = i + chainEnd(this.#records, this.#count, events[i]!) - events[i]!;
-      const chain = events.slice(i, end);
-      if (chain.some((event) => some.has(event))) for (const event of chain) found.add(event);
-      i = end;
-    }
-    return found;
-  }
-
-  #findHomesOf(events: readonly number[]): void {
+  #findHomes(events: readonly number[]): void {
     if (events.length === 0) return;
-    const asked = findHomes(this.#context, this.#records, events, (found) => {
+    this.#underWay += 1;
+    const asked = findHomes(this.#context, this.#records, events, (homes) => {
       for (const sent of asked) this.#sent.delete(sent);
-      for (const [unit, ofUnit] of splitByUnit(events, (_, i) => found[i]!)) {
-        this.#ask(unit, ofUnit, this.#flags);
-      }
+      const groups = new Map<number, Group>();
+      for (const [i, event] of events.entries()) this.#join(groups, event, homes[i]!, false);
+      this.#sendAll(groups);
+      this.#partEnded();
     });
     for (const sent of asked) this.#sent.add(sent);
   }
@@ -220,98 +267,77 @@ export class EventRequest implements RequestHandle {
     this.#done(error, NO_WORDS);
   }
 
-  #subBatch(events: readonly number[], flags: number): Uint32Array {
-    const words = this.#context.slab.take(SUB_BATCH_HEADER_WORDS + events.length * RECORD_WORDS);
-    const kind =
-      this.#kind === 'accounts' ? SubBatchKind.createAccounts : SubBatchKind.createTransfers;
-    words[SubBatchWord.kindAndFlags] = (flags << 16) | kind;
-    words[SubBatchWord.count] = events.length;
-    words[SubBatchWord.bodyWords] = events.length * RECORD_WORDS;
-    let at = SUB_BATCH_HEADER_WORDS;
-    for (const event of events) {
-      copyRecord(this.#records, event * RECORD_WORDS, words, at);
-      at += RECORD_WORDS;
-    }
-    return words;
-  }
-
   /** `events` ascend and hold whole chains, because a chain is never split or sent in part. */
   #answered(events: readonly number[], results: Uint32Array): void {
     if (this.#ended) return;
-    const again: number[] = [];
+    const stride = this.#stride;
     for (let i = 0; i < events.length; ) {
       const first = events[i]!;
-      const end = i + (this.#hasChains ? chainEnd(this.#records, this.#count, first) - first : 1);
-      invariant(events[end - 1] === first + (end - i) - 1, 'a chain was sent in part');
-      if (this.#mustGoOverUnits(results, i, end, first)) {
-        const chain = events.slice(i, end);
-        for (const event of chain) this.#crossing.add(event);
-        this.#withoutUnit.push(...chain);
-      } else if (this.#isFinal(results, i, end)) this.#keepResults(events, results, i, end);
-      else for (let k = i; k < end; k += 1) again.push(events[k]!);
-      i = end;
+      const count = this.#endOf(first) - first;
+      invariant(events[i + count - 1] === first + count - 1, 'a chain was sent in part');
+      let isFinal = true;
+      for (let k = i; k < i + count; k += 1) isFinal &&= !isRepeated(results[k * stride]!);
+      if (isFinal || !this.#attempts.learn(first, count, results.subarray(i * stride), stride)) {
+        this.#keepResults(first, count, results, i * stride);
+      }
+      i += count;
     }
-    if (again.length > 0) this.#sendLater(again);
-    else if (this.#unsettled === 0) this.#finish();
-    else this.#findHomes();
+    this.#partEnded();
   }
 
-  #sendLater(events: readonly number[]): void {
-    const nowMs = this.#context.nowMs();
-    const pauseMs = Math.max(this.#pauseMs, (nowMs - this.#startMs) * IN_FLIGHT_WAITED_SHARE);
-    // The pause is up to half as long again, at random, so that two chains that give way to each
-    // other don't meet for ever.
-    const share = 1 + this.#context.random() / 2 ** 33;
-    this.#context.later(nowMs + pauseMs * share, () => {
-      if (!this.#ended) this.#send(events);
-    });
-    this.#pauseMs = Math.min(IN_FLIGHT_MS_MAX, this.#pauseMs * 2);
-  }
-
-  /**
-   * True if only the unit knew that a pending transfer has crossed: the chain that is to end it
-   * must go over units.
-   */
-  #mustGoOverUnits(results: Uint32Array, from: number, to: number, first: number): boolean {
-    const mayGo = to - from > 1 && !this.#crossing.has(first);
-    for (let i = from; i < to && mayGo; i += 1) {
-      const status = results[i * this.#stride + ResultWord.status];
-      if (status === InternalStatus.not_across_units) return true;
-    }
-    return false;
-  }
-
-  /** False if the chain must be sent again. */
-  #isFinal(results: Uint32Array, from: number, to: number): boolean {
-    for (let i = from; i < to; i += 1) {
-      const status = results[i * this.#stride + ResultWord.status]!;
-      const isLater =
-        status === InternalStatus.in_flight ||
-        status === InternalStatus.wrong_unit ||
-        status === InternalStatus.chain_gives_way;
-      if (isLater) return false;
-    }
-    return true;
-  }
-
-  #keepResults(events: readonly number[], results: Uint32Array, from: number, to: number): void {
+  #keepResults(first: number, count: number, results: Uint32Array, from: number): void {
     const stride = this.#stride;
-    for (let i = from; i < to; i += 1) {
-      const at = events[i]! * stride;
-      copyWords(results, i * stride, this.#results, at, stride);
+    copyWords(results, from, this.#results, first * stride, count * stride);
+    for (let at = first * stride; at < (first + count) * stride; at += stride) {
       // Only the unit knows that its rules are too old for this crossing. That may last for hours,
       // and waiting for it would hold up everything that comes after it on a stream.
-      if (this.#results[at + ResultWord.status] === InternalStatus.not_across_units) {
+      if (isRepeated(this.#results[at + ResultWord.status]!)) {
         this.#results[at + ResultWord.status] = TransferStatus.crossing_chain_unsupported;
       }
     }
-    this.#unsettled -= to - from;
+    const last = first + count - 1;
+    if (last === this.#count - 1 && isLinked(this.#records, last)) {
+      this.#results[last * stride + ResultWord.status] = LINKED_EVENT_CHAIN_OPEN;
+    }
+    this.#attempts.settle(first, this.#results, stride);
+    this.#unsettled -= count;
     invariant(this.#unsettled >= 0, 'an event has got two results');
   }
 
+  #partEnded(): void {
+    this.#underWay -= 1;
+    if (this.#underWay > 0 || this.#ended) return;
+    if (this.#unsettled === 0) {
+      this.#finish();
+      return;
+    }
+    const before = this.#open.length;
+    // No status is 0.
+    this.#open = this.#open.filter((first) => this.#results[first * this.#stride] === 0);
+    const settled = before - this.#open.length;
+    const nowMs = this.#context.nowMs();
+    this.#allowance += settled * ROUND_SENDS_PER_RESULT;
+    this.#idleRounds = settled > 0 ? 0 : this.#idleRounds + 1;
+    if (settled > 0) this.#progressMs = nowMs;
+    const { hasLearnt, metUndecided } = this.#attempts;
+    if (settled > 0 || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
+    else if (metUndecided && nowMs - this.#progressMs >= UNDECIDED_MS_MAX) this.#fail(undecided());
+    else this.#context.later(nowMs + this.#pauseMs(nowMs), () => this.#beginRound());
+  }
+
+  #pauseMs(nowMs: number): number {
+    const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
+    const pauseMs = Math.max(doubled, (nowMs - this.#progressMs) * IN_FLIGHT_WAITED_SHARE);
+    // The pause is up to half as long again, at random, so that two that give way to each other don't
+    // meet for ever.
+    return pauseMs * (1 + this.#context.random() / 2 ** 33);
+  }
+
   #finish(): void {
-    const isIdle = this.#sent.size === 0 && this.#withoutUnit.length === 0;
-    invariant(isIdle, 'a request is finished while some of its events are under way');
+    invariant(
+      this.#sent.size === 0,
+      'a request is finished while some of its events are under way',
+    );
     const [records, results] = [this.#records, this.#results];
     if (this.#kind === 'accounts') {
       const rest = {
@@ -349,5 +375,12 @@ function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
     'disk_full',
     `disk_full: the disk of the server that leads unit ${unit} is full, and no other server can take over${known}; try again with the same ids once it has room`,
     { nothingDone: !mayBeDone },
+  );
+}
+
+function undecided(): EvenkeelError {
+  return new EvenkeelError(
+    'unavailable',
+    `unavailable: the result of a transfer depends on another one between units, which has not been decided for ${UNDECIDED_MS_MAX / 1_000} s; a unit may be down (see 'evenkeel status'). No id is used up by waiting: send the request again with the same ids`,
   );
 }

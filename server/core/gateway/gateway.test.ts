@@ -59,6 +59,7 @@ function setUp(knownRules: number = RuleVersion.last) {
     () => 0,
     () => {},
     (ruleVersion) => ruleVersion <= knownRules,
+    () => true,
   );
   return { registry, gateway, open, asked, clock };
 }

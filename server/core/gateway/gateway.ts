@@ -11,9 +11,9 @@
  * A write is an `EventRequest`. routing.ts picks the unit of each event: for a transfer that is as
  * a rule the unit of its debit account, and for a post or void that names none all units are asked
  * first. The events for one unit travel together and in order, and a linked chain is never split.
- * Between units there is no order. An event that meets an unfinished transfer between units is sent
- * again after a pause, with its chain. Each event gets exactly one final result, and the client is
- * answered when all have theirs.
+ * An event whose result could depend on an earlier one in another unit (request-order.ts), or on an
+ * unfinished transfer between units, is sent again in a later round, with its chain. Each event gets
+ * exactly one final result, and the client is answered when all have theirs.
  *
  * Each unit answers a read linearizably, but a read of several units is no snapshot unless it asks
  * for one (consistent-read.ts). The trial balance is taken at a cut that is kept (trial-balance.ts).
@@ -90,6 +90,10 @@ interface Delayed {
   readonly callback: () => void;
 }
 
+const ENDS: Readonly<Record<string, keyof RequestEnds>> = {
+  disk_full: 'diskFull',
+  unavailable: 'sentAway',
+};
 const NO_WORDS = new Uint32Array(0);
 const NO_TOKEN = new Uint8Array(0);
 
@@ -118,6 +122,7 @@ export class UnitGateway implements Gateway {
     random: () => number,
     wake: () => void,
     doAllKnow: (ruleVersion: number) => boolean,
+    takesNotes: () => boolean,
   ) {
     this.#registry = registry;
     this.#open = open;
@@ -129,6 +134,7 @@ export class UnitGateway implements Gateway {
       slab: new Slab(),
       partBytesMax: Number.POSITIVE_INFINITY,
       checksTokens: () => doAllKnow(RuleVersion.checkedTokens),
+      takesNotes,
       nowMs,
       random,
       unitOf: (words, offset) => registry.slotOwners![slotOf(words, offset)]!,
@@ -335,7 +341,7 @@ export class UnitGateway implements Gateway {
     };
     const finish: GatewayDone = (error, words) => {
       if (ended) return;
-      end(error === null ? 'answered' : error.code === 'disk_full' ? 'diskFull' : 'refused');
+      end(error === null ? 'answered' : (ENDS[error.code] ?? 'refused'));
       done(error, words);
     };
     const start = () => {

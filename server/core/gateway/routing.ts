@@ -1,3 +1,4 @@
+import { doomedUnitAfter } from '../../../ledger/crossings/chain-route.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax, isZero } from '../../../ledger/u128.ts';
@@ -17,13 +18,14 @@ export type EventKind = 'accounts' | 'transfers';
  */
 export const NO_UNIT = 0;
 
-/**
- * Events of chains whose accounts were looked up already, and events of chains that go over units
- * whatever they name.
- */
-interface FoundChains {
-  readonly named: ReadonlySet<number>;
-  readonly crossing: ReadonlySet<number>;
+/** What earlier rounds have found out about a transfer or chain. */
+export interface Found {
+  /** Its posts and voids name all accounts that could be found. */
+  isNamed: boolean;
+  /** Only its unit knew that it goes over units. */
+  crosses: boolean;
+  /** It is expected to be refused in this way (ledger/doubt.ts), unless this is 0. */
+  doubt: number;
 }
 
 /**
@@ -35,53 +37,34 @@ export class Routing {
   readonly #context: GatewayContext;
   readonly #kind: EventKind;
   readonly #records: Uint32Array;
-  readonly #count: number;
-  readonly #found: FoundChains;
-  readonly #units: Uint16Array;
-  /**
-   * An event has 1 here if it is in a chain whose accounts live in several units. This is null if
-   * there is no such chain.
-   */
-  overUnits: Uint8Array | null = null;
-  hasChains = false;
+  /** The last result of `unitOf` is the first unit of a chain whose accounts live in several. */
+  isOverUnits = false;
 
-  constructor(
-    context: GatewayContext,
-    kind: EventKind,
-    records: Uint32Array,
-    count: number,
-    found: FoundChains,
-  ) {
-    this.#found = found;
+  constructor(context: GatewayContext, kind: EventKind, records: Uint32Array) {
     this.#context = context;
     this.#kind = kind;
     this.#records = records;
-    this.#count = count;
-    this.#units = new Uint16Array(count);
   }
 
   /**
-   * Gives each event its unit. Posts and voids that don't name their accounts, and the chains that
-   * they are in, get NO_UNIT.
+   * Finds the unit of the single event or the chain from `start` up to `end`. Posts and voids that
+   * don't name their accounts, and the chains that they are in, get NO_UNIT.
    */
-  route(): Uint16Array {
-    for (let event = 0; event < this.#count; ) {
-      const end = chainEnd(this.#records, this.#count, event);
-      if (this.#isChain(event)) this.#routeChain(event, end);
-      else this.#units[event] = this.#homeOf(event);
-      event = end;
+  unitOf(start: number, end: number, found: Readonly<Found> | undefined): number {
+    const doubt = found?.doubt ?? 0;
+    this.isOverUnits = doubt !== 0;
+    if (doubt !== 0) {
+      const records = { words: this.#records, at: start * RECORD_WORDS, stride: RECORD_WORDS };
+      return doomedUnitAfter(NO_UNIT, records, doubt, (words, at) =>
+        this.#context.unitOf(words, at),
+      );
     }
-    return this.#units;
+    return isLinked(this.#records, start) ? this.#ofChain(start, end, found) : this.#homeOf(start);
   }
 
-  #isChain(event: number): boolean {
-    return (this.#flags(event) & TransferFlag.linked) !== 0;
-  }
-
-  #routeChain(start: number, end: number): void {
-    this.hasChains = true;
+  #ofChain(start: number, end: number, found: Readonly<Found> | undefined): number {
     let unit = NO_UNIT;
-    let crosses = this.#found.crossing.has(start);
+    let crosses = found?.crosses === true;
     for (let event = start; event < end; event += 1) {
       const own = this.#firstUnit(event);
       if (unit === NO_UNIT) unit = own;
@@ -91,21 +74,15 @@ export class Routing {
           : own === unit && this.#lastUnit(event) === unit;
       crosses ||= !isWhole || this.#isEverywhere(event);
     }
-    const isNamed = this.#found.named.has(start);
+    const isNamed = found?.isNamed === true;
     const isUnnamed = this.#kind === 'transfers' && this.#hasUnnamed(start, end);
+    if (crosses && isUnnamed && !isNamed) return NO_UNIT;
     // An event whose pending transfer nobody knows is refused as in any chain over units. Any other
     // chain may turn out to be within one unit, now that its accounts are named.
-    if (crosses || (isNamed && isUnnamed)) {
-      if (!isNamed && isUnnamed) {
-        this.#units.fill(NO_UNIT, start, end);
-        return;
-      }
-      this.overUnits ??= new Uint8Array(this.#count);
-      this.overUnits.fill(1, start, end);
-    }
+    this.isOverUnits = crosses || (isNamed && isUnnamed);
     // The chain begins where its first account lives. If it names no account, every unit gives the
     // same answer.
-    this.#units.fill(unit === NO_UNIT ? this.#context.units()[0]! : unit, start, end);
+    return unit === NO_UNIT ? this.#context.units()[0]! : unit;
   }
 
   /** True if the event creates a spread account. */
@@ -171,25 +148,6 @@ export class Routing {
   }
 }
 
-/** Groups events by their unit, and keeps the order within each unit. */
-export function splitByUnit(
-  events: readonly number[],
-  unitOf: (event: number, i: number) => number,
-): [unit: number, events: number[]][] {
-  const byUnit: [number, number[]][] = [];
-  const position: number[] = [];
-  for (let i = 0; i < events.length; i += 1) {
-    const event = events[i]!;
-    const unit = unitOf(event, i);
-    const at = position[unit];
-    if (at === undefined) {
-      position[unit] = byUnit.length;
-      byUnit.push([unit, [event]]);
-    } else byUnit[at]![1].push(event);
-  }
-  return byUnit;
-}
-
 /**
  * Gives the index after the last event of the chain that `event` begins. An event outside of chains
  * counts as a chain of one.
@@ -198,10 +156,6 @@ export function chainEnd(records: Uint32Array, count: number, event: number): nu
   let last = event;
   while (last < count - 1 && isLinked(records, last)) last += 1;
   return last + 1;
-}
-
-export function isInChain(records: Uint32Array, event: number): boolean {
-  return isLinked(records, event) || (event > 0 && isLinked(records, event - 1));
 }
 
 export function isLinked(records: Uint32Array, event: number): boolean {

@@ -173,6 +173,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       slots: slotOwners(topology.units),
       ruleVersion: release.ruleVersion,
       ruleVersionOf: (server) => health.ruleVersionOf(server),
+      doAllKnow: (ruleVersion) => doAllKnow(shared, ruleVersion),
       isRegistered: () => registry.topology !== null,
       isInside: shared.isInside,
       unpacker: shared.unpacker,
@@ -202,19 +203,47 @@ export function openGateway(
     env.random,
     () => env.wake(),
     (ruleVersion) => doAllKnow(shared, ruleVersion),
+    () => takesNotes(shared),
   );
 }
 
 /**
- * True if all servers know these rules, which must be no newer than RuleVersion.layout. Without a
- * layout all servers replicate all units, so one unit that has adopted the rules proves it.
+ * True if the cluster's state proves that all servers know these rules. Up to RuleVersion.layout a
+ * layout does, and so does one unit that has adopted them, for without a layout all servers replicate
+ * all units. No unit adopts RuleVersion.serializable before all servers have said that they know it.
  */
-export function doAllKnow(
+export function isAdopted(
   { cluster, replicas }: Pick<SharedParts, 'cluster' | 'replicas'>,
   ruleVersion: number,
 ): boolean {
-  if (cluster.topology.layout !== undefined) return true;
+  if (ruleVersion <= RuleVersion.layout && cluster.topology.layout !== undefined) return true;
   return replicas.units.some(({ machine }) => machine.ruleVersion >= ruleVersion);
+}
+
+/** True if all servers know these rules. Of RuleVersion.serializable their own word is enough. */
+function doAllKnow(shared: SharedParts, ruleVersion: number): boolean {
+  const { cluster, health, options } = shared;
+  if (isAdopted(shared, ruleVersion)) return true;
+  const versionOf = (id: ServerId) =>
+    id === options.self ? options.release.ruleVersion : health.ruleVersionOf(id);
+  const { servers } = cluster.topology;
+  return (
+    ruleVersion >= RuleVersion.serializable &&
+    servers.every(({ id }) => versionOf(id) >= ruleVersion)
+  );
+}
+
+/**
+ * True if the gateway may send notes, which no older leader can read. A server without a copy can't
+ * see by which rules the units go. It takes the word of the servers that it hears, and a leader drops
+ * notes that come too early.
+ */
+function takesNotes(shared: SharedParts): boolean {
+  const { cluster, replicas, health, options } = shared;
+  const { serializable } = RuleVersion;
+  if (replicas.units.length > 0) return doAllKnow(shared, serializable);
+  const heard = cluster.topology.servers.map(({ id }) => health.ruleVersionOf(id)).filter(Boolean);
+  return heard.length > 0 && Math.min(options.release.ruleVersion, ...heard) >= serializable;
 }
 
 /** Gives the shortest and the longest candidacy timeout. A remote server campaigns last. */

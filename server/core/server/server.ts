@@ -66,7 +66,7 @@ import { Holdings } from './holdings.ts';
 import type { ServerOptions } from './options.ts';
 import {
   candidacyTicksOf,
-  doAllKnow,
+  isAdopted,
   lookIntoUnits,
   openCopies,
   openGateway,
@@ -436,7 +436,7 @@ export class Server implements PeerHandlers {
     if (nowMs < this.#cleanDueMs) return;
     this.#cleanDueMs = nowMs + (this.#log.isCleaningLate ? 0 : LOG_CLEAN_MS);
     if (this.#log.cleanSegments(LOG_CLEAN_BYTES)) this.#flushes.request();
-    if (doAllKnow({ cluster: this.#cluster, replicas: this.#replicas }, COMPRESSED_LOG_RULES))
+    if (isAdopted({ cluster: this.#cluster, replicas: this.#replicas }, COMPRESSED_LOG_RULES))
       this.#log.compressSegments();
   }
 

@@ -1,31 +1,25 @@
-import { isMember, kindOf } from '../../../ledger/crossing-kind.ts';
+import { isMember, kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
 import { type CompleteItem, completeSubBatch } from '../../../ledger/entry-builder.ts';
 import {
-  BALANCES_WORDS,
-  DECIDE_EPOCH_WORD,
-  DECIDE_HEADER_WORDS,
-  DECIDE_ITEM_WORDS,
-  DecideItemWord,
+  CrossingKind,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
-  RESULT_WORDS,
   ResultFlag,
   ResultWord,
-  SUB_BATCH_HEADER_WORDS,
   SubBatchFlag,
   SubBatchKind,
-  SubBatchWord,
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import { resolves } from '../../../ledger/leg.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
-import { InternalStatus } from '../../../ledger/status.ts';
-import { copyRecord } from '../../../ledger/words.ts';
+import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
 import { safeIntegerAt } from '../words.ts';
+import { decideOf } from './decide-sub-batch.ts';
 import { crossingKey, type Proposals } from './proposals.ts';
 
 const CODE_AND_FLAGS = OpenRowWord.record + TransferWord.codeAndFlags;
@@ -47,11 +41,11 @@ interface Channel {
 }
 
 /**
- * The home unit's leader drives its open crossings: once one is reserved here, the far unit is
+ * The home unit's leader drives its open crossings: once one is opened here, the far unit is
  * asked to decide, and then it is completed here. All that this knows is in the machine's state
  * too, so a successor starts from the open crossings. No time-out decides anything: the far unit is
  * asked until it has answered. A chain may wait there until further units have answered, but never
- * in a circle, for after the first unit a chain only moves to higher unit numbers.
+ * in a circle, for its route has no unit twice.
  */
 export class Crossings {
   readonly #unit: number;
@@ -61,10 +55,10 @@ export class Crossings {
   /** Channels ascend by the far unit. */
   #channels: Channel[] = [];
   /**
-   * These credit balances came with decisions that are yet to be completed. The map is only looked
-   * up by key.
+   * These results of decisions, which are yet to be completed, tell the client more than the log
+   * does: the credit account's balances, or a chain's next guess. The map is only looked up by key.
    */
-  #creditBalances = new Map<number, Uint32Array>();
+  #farResults = new Map<number, Uint32Array>();
   #driving = false;
   /** The far unit itself waits for an answer of ours before it can decide these. */
   #askAgain: Uint32Array[] = [];
@@ -89,9 +83,11 @@ export class Crossings {
   /** This server leads the unit now, and drives on whatever is open. */
   start(): void {
     this.#driving = true;
-    const open = this.#state.machine.openCrossings();
+    const { machine } = this.#state;
+    const open = machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
-      this.#queue(open.slice(at, at + OPEN_ROW_WORDS));
+      const [farUnit, sequence] = [open[at + OpenRowWord.farUnit]!, at + OpenRowWord.sequence];
+      this.#queue(machine.openCrossing(farUnit, open[sequence]!, open[sequence + 1]!)!);
     }
   }
 
@@ -102,7 +98,7 @@ export class Crossings {
     }
     this.#channels = [];
     this.#askAgain = [];
-    this.#creditBalances = new Map();
+    this.#farResults = new Map();
   }
 
   /**
@@ -141,7 +137,7 @@ export class Crossings {
   /** Besides decisions and completions only an event that has opened a crossing names a unit. */
   #opened(words: Uint32Array, at: number): void {
     const farUnit = words[at + ResultWord.unit]!;
-    if (farUnit === 0) return;
+    if (farUnit === 0 || (words[at + ResultWord.flags]! & ResultFlag.amount) !== 0) return;
     const row = this.#state.machine.openCrossing(
       farUnit,
       words[at + ResultWord.sequence]!,
@@ -167,13 +163,13 @@ export class Crossings {
     const farUnit = words[at + ResultWord.unit]!;
     const sequence = safeIntegerAt(words, at + ResultWord.sequence);
     const key = crossingKey(farUnit, sequence);
-    const credit = this.#creditBalances.get(key) ?? null;
-    this.#creditBalances.delete(key);
-    this.#proposals.crossingDone(farUnit, sequence, words.subarray(at, at + stride), credit);
+    const far = this.#farResults.get(key) ?? null;
+    if (far !== null) this.#farResults.delete(key);
+    this.#proposals.crossingDone(farUnit, sequence, words.subarray(at, at + stride), far);
   }
 
   #queue(row: Uint32Array): void {
-    const isChains = isMember(kindOf(row));
+    const isChains = isMember(kindOf(row)) && !this.#isLoneResolution(row);
     const channel = this.#channelOf(row[OpenRowWord.farUnit]!, isChains);
     const last = channel.toSend.at(-1);
     if (last !== undefined && goesWith(last, isChains)) last.push(row);
@@ -182,6 +178,15 @@ export class Crossings {
       channel.openedThrough,
       safeIntegerAt(row, OpenRowWord.sequence),
     );
+  }
+
+  /** A post or void by itself is decided by the next unit at once, so it need not travel alone. */
+  #isLoneResolution(row: Uint32Array): boolean {
+    const isLast = kindOf(row) === CrossingKind.chain && (row[CODE_AND_FLAGS]! & LINKED) === 0;
+    if (!isLast || !resolves(row, OpenRowWord.record)) return false;
+    if ((openFlagsOf(row) & OpenFlag.doomed) !== 0) return false;
+    const before = this.#channelOf(row[OpenRowWord.farUnit]!, true).toSend.at(-1);
+    return before === undefined || !goesWith(before, true);
   }
 
   #channelOf(farUnit: number, isChains: boolean): Channel {
@@ -199,10 +204,9 @@ export class Crossings {
   }
 
   #send(channel: Channel, rows: readonly Uint32Array[]): void {
-    const asked = (row: Uint32Array) => row[OpenRowWord.kindAndFlags]! >>> 16;
-    const balances = rows.some((row) => (asked(row) & OpenFlag.balances) !== 0);
+    const balances = rows.some((row) => (openFlagsOf(row) & OpenFlag.balances) !== 0);
     const flags = balances ? SubBatchFlag.balances : 0;
-    const words = this.#decideSubBatch(channel.farUnit, rows, flags);
+    const words = decideOf(this.#state.machine, channel.farUnit, rows, flags);
     const sent = this.#router.propose(channel.farUnit, words, (outcome, results) => {
       channel.sent.delete(sent);
       if (outcome !== ReplyOutcome.done) {
@@ -212,29 +216,6 @@ export class Crossings {
       this.#onDecided();
     });
     channel.sent.add(sent);
-  }
-
-  #decideSubBatch(farUnit: number, rows: readonly Uint32Array[], flags: number): Uint32Array {
-    const bodyWords = DECIDE_HEADER_WORDS + rows.length * DECIDE_ITEM_WORDS;
-    const words = new Uint32Array(SUB_BATCH_HEADER_WORDS + bodyWords);
-    words[SubBatchWord.kindAndFlags] = (flags << 16) | SubBatchKind.decide;
-    words[SubBatchWord.count] = rows.length;
-    words[SubBatchWord.bodyWords] = bodyWords;
-    words[SubBatchWord.unit] = this.#unit;
-    const [finishedLo, finishedHi] = this.#state.machine.finishedThrough(farUnit);
-    let at = SUB_BATCH_HEADER_WORDS;
-    words[at] = finishedLo;
-    words[at + 1] = finishedHi;
-    words[at + DECIDE_EPOCH_WORD] = this.#state.machine.epoch;
-    at += DECIDE_HEADER_WORDS;
-    for (const row of rows) {
-      words[at + DecideItemWord.sequence] = row[OpenRowWord.sequence]!;
-      words[at + DecideItemWord.sequence + 1] = row[OpenRowWord.sequence + 1]!;
-      words[at + DecideItemWord.kind] = kindOf(row);
-      copyRecord(row, OpenRowWord.record, words, at + DecideItemWord.record);
-      at += DECIDE_ITEM_WORDS;
-    }
-    return words;
   }
 
   /** The far unit's answers go into our own log. */
@@ -260,17 +241,14 @@ export class Crossings {
       const sequenceHi = row[OpenRowWord.sequence + 1]!;
       const epoch = results[at + ResultWord.epoch]!;
       const item = { sequenceLo, sequenceHi, status, epoch };
-      const tellsAmount = (results[at + ResultWord.flags]! & ResultFlag.amount) !== 0;
+      const told = results[at + ResultWord.flags]!;
+      const tellsAmount = (told & ResultFlag.amount) !== 0;
       const amountAt = at + ResultWord.amount;
-      items.push(
-        tellsAmount ? { ...item, amount: results.subarray(amountAt, amountAt + 4) } : item,
-      );
-      if ((results[at + ResultWord.flags]! & ResultFlag.creditBalances) === 0) continue;
-      const from = at + RESULT_WORDS + BALANCES_WORDS;
-      this.#creditBalances.set(
-        crossingKey(farUnit, safeIntegerAt(row, OpenRowWord.sequence)),
-        results.slice(from, from + BALANCES_WORDS),
-      );
+      const isBooked = tellsAmount && status === CREATED;
+      items.push(isBooked ? { ...item, amount: results.subarray(amountAt, amountAt + 4) } : item);
+      if ((told & ResultFlag.creditBalances) === 0 && tellsAmount === isBooked) continue;
+      const key = crossingKey(farUnit, safeIntegerAt(row, OpenRowWord.sequence));
+      this.#farResults.set(key, results.slice(at, at + stride));
     }
     if (items.length === 0) return;
     this.#proposals.add(completeSubBatch(farUnit, items, flags), () => {

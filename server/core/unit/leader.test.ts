@@ -12,7 +12,7 @@ import { UnitLeader } from './leader.ts';
  * Lets server 1 lead a unit whose last entry has these rules, beside a server that knows others,
  * and gives the rules of its entries.
  */
-function proposedRules(ruleVersion: number, peerKnows: number): number[] {
+function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKnows): number[] {
   const proposed: number[] = [];
   const machine: Partial<Machine> = {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, unfoldedBytes: 0 },
@@ -32,6 +32,7 @@ function proposedRules(ruleVersion: number, peerKnows: number): number[] {
     slots: new Uint16Array(0),
     ruleVersion: RuleVersion.last,
     ruleVersionOf: () => peerKnows,
+    doAllKnow: (version: number) => version <= allKnow,
     isRegistered: () => true,
     isFlushing: () => false,
     onWork: () => {},
@@ -56,4 +57,9 @@ it.each([
   ['nothing while another server is older', RuleVersion.common, RuleVersion.common, []],
 ])('an idle unit goes over to %s', (_, before, peerKnows, after) => {
   expect(proposedRules(before, peerKnows)).toEqual(after);
+});
+
+it('a unit does not become serializable while any server of the cluster is older', () => {
+  const before = RuleVersion.serializable - 1;
+  expect(proposedRules(RuleVersion.common, RuleVersion.last, before)).toEqual([before]);
 });

@@ -1,7 +1,12 @@
 import type { Entry, ServerId } from '../../../consensus/types.ts';
 import { asEntryWords, eventCount } from '../../../ledger/entry.ts';
 import { compareSubBatch, EntryBuilder, unitInitSubBatch } from '../../../ledger/entry-builder.ts';
-import { ENTRY_BYTES_FULL, RuleVersion, SubBatchKind } from '../../../ledger/layout.ts';
+import {
+  ENTRY_BYTES_FULL,
+  ENTRY_BYTES_MAX,
+  RuleVersion,
+  SubBatchKind,
+} from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
 import { packEntry } from '../../../ledger/packed-entry.ts';
 import { IN_FLIGHT_ENTRIES_MAX, QUEUED_BYTES_MAX, UNFOLDED_BYTES_SLOW } from '../limits.ts';
@@ -13,6 +18,8 @@ import { Crossings } from './crossings.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { Expiry } from './expiry.ts';
 import { type ProposalDone, Proposals } from './proposals.ts';
+import { hasNotes, needsNotes, withoutNotes } from './sub-batches.ts';
+import { GivenTurns } from './turns.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
 export interface UnitLeaderOptions {
@@ -23,6 +30,8 @@ export interface UnitLeaderOptions {
   readonly ruleVersion: number;
   /** The newest rules that another server can apply; 0 if nothing tells. */
   readonly ruleVersionOf: (server: ServerId) => number;
+  /** True if every server of the cluster can apply these rules. */
+  readonly doAllKnow: (ruleVersion: number) => boolean;
   /**
    * True once the registry has said that this is the cluster which the server is configured for.
    */
@@ -57,10 +66,13 @@ export class UnitLeader {
   readonly #proposals = new Proposals();
   readonly #crossings: Crossings;
   readonly #expiry: Expiry;
+  readonly #turns = new GivenTurns();
   /** The last timestamp that this leader gave to an entry. */
   #lastStamped = 0n;
   /** The rules of the last entry that this leader proposed. */
   #ruleVersion = 0;
+  /** Another unit has adopted RuleVersion.serializable, so every server knows it. */
+  #isSerializableElsewhere = false;
   /** Digests up to this index were sent to the other replicas, or are on their way. */
   #comparedTo = 0;
   #initProposed = false;
@@ -111,6 +123,7 @@ export class UnitLeader {
   /** Call this when this server no longer leads the unit; everybody who waits is told. */
   stop(): void {
     this.#crossings.stop();
+    this.#turns.clear();
     this.#proposals.fail();
   }
 
@@ -119,7 +132,10 @@ export class UnitLeader {
   }
 
   take(subBatch: Uint32Array, done: ProposalDone, request: UnansweredRequest): void {
-    this.#proposals.add(subBatch, done, request);
+    const isEarly = this.#ruleVersion < RuleVersion.serializable && hasNotes(subBatch);
+    this.#isSerializableElsewhere ||= isEarly && needsNotes(subBatch);
+    const taken = isEarly && !this.#isSerializableElsewhere ? withoutNotes(subBatch) : subBatch;
+    this.#proposals.add(taken, done, request);
   }
 
   dropCancelled(): void {
@@ -176,6 +192,7 @@ export class UnitLeader {
     // it, the question that it answers.
     this.#proposals.applied(index, term, results);
     this.#crossings.applied(results);
+    this.#turns.applied(this.#state.machine);
   }
 
   /** The unit's first entry says which slots the unit owns. */
@@ -190,7 +207,8 @@ export class UnitLeader {
 
   /**
    * The newest rules that all servers of the unit's group can apply, or those in force if these are
-   * as new.
+   * as new. RuleVersion.serializable changes what units and gateways say to each other, so it needs
+   * all servers of the cluster.
    */
   #nextRules(): number {
     const { self, ruleVersion, ruleVersionOf } = this.#options;
@@ -200,7 +218,10 @@ export class UnitLeader {
     for (const server of [...voters, ...outgoing, ...learners]) {
       if (server !== self) common = Math.min(common, ruleVersionOf(server));
     }
-    return Math.max(common, this.#ruleVersion, RuleVersion.common);
+    const { serializable } = RuleVersion;
+    const isKnown = this.#isSerializableElsewhere || this.#options.doAllKnow(serializable);
+    common = isKnown ? Math.max(common, serializable) : Math.min(common, serializable - 1);
+    return Math.max(Math.min(common, ruleVersion), this.#ruleVersion, RuleVersion.common);
   }
 
   /** Newer rules come with an empty entry of their own, so that an idle unit adopts them too. */
@@ -229,6 +250,7 @@ export class UnitLeader {
       !isPaused &&
       !diskFull &&
       !auditLags &&
+      (!this.#isSerializableElsewhere || this.#ruleVersion >= RuleVersion.serializable) &&
       !this.#isGathering() &&
       this.#proposals.entriesInFlight < IN_FLIGHT_ENTRIES_MAX &&
       this.#state.machine.unfoldedBytes < UNFOLDED_BYTES_SLOW
@@ -242,8 +264,14 @@ export class UnitLeader {
 
   #proposeEntry(proposals: ReturnType<Proposals['take']>): boolean {
     const builder = new EntryBuilder();
-    for (const proposal of proposals) builder.add(proposal.words);
     const timestamp = this.#nextTimestamp();
+    const turns = this.#turns.subBatch(this.#state.machine, timestamp);
+    const bytes = proposals.reduce((sum, { words }) => sum + words.byteLength, builder.byteLength);
+    const hasTurns = turns !== null && bytes + turns.byteLength <= ENTRY_BYTES_MAX;
+    const all = hasTurns
+      ? [{ words: turns, done: () => {}, request: null }, ...proposals]
+      : proposals;
+    for (const proposal of all) builder.add(proposal.words);
     const payload = builder.finish(timestamp, Math.max(this.#ruleVersion, RuleVersion.common));
     const mayPack = this.#ruleVersion >= RuleVersion.packedEntries;
     const proposed = this.#group.propose(mayPack ? packEntry(payload) : payload);
@@ -253,7 +281,7 @@ export class UnitLeader {
     }
     const events = BigInt(eventCount(asEntryWords(payload)));
     if (events > 0n) this.#lastStamped = timestamp + events - 1n;
-    this.#proposals.proposed(proposed.index, proposed.term, proposals);
+    this.#proposals.proposed(proposed.index, proposed.term, all);
     return true;
   }
 

@@ -11,7 +11,7 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
-import { InternalStatus } from '../../../ledger/status.ts';
+import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { renewed } from '../renewed.ts';
@@ -194,21 +194,21 @@ export class Proposals {
   }
 
   /**
-   * A crossing has its outcome. `complete` is the result of the Complete; `credit` has the far
-   * unit's balances, or is null.
+   * A crossing has its outcome. `complete` is the result of the Complete; `far` is the far
+   * unit's result if it tells more, or null.
    */
   crossingDone(
     farUnit: number,
     sequence: number,
     complete: Uint32Array,
-    credit: Uint32Array | null,
+    far: Uint32Array | null,
   ): void {
     const key = crossingKey(farUnit, sequence);
     // A crossing that an earlier leader opened has nobody waiting here: they were told `unknown`.
     const latest = this.#crossings.get(key) ?? null;
     this.#crossings.delete(key);
     for (let waiter = latest; waiter !== null; waiter = waiter.earlier) {
-      tellOutcome(waiter, complete, credit);
+      tellOutcome(waiter, complete, far);
     }
   }
 
@@ -255,7 +255,7 @@ export class Proposals {
 function tellOutcome(
   { partial, event }: Waiter,
   complete: Uint32Array,
-  credit: Uint32Array | null,
+  far: Uint32Array | null,
 ): void {
   const at = event * partial.stride;
   copyWords(complete, 0, partial.words, at, RESULT_WORDS);
@@ -264,10 +264,16 @@ function tellOutcome(
       complete.subarray(RESULT_WORDS, RESULT_WITH_BALANCES_WORDS),
       at + RESULT_WORDS,
     );
-    if (credit !== null) {
-      partial.words.set(credit, at + RESULT_WORDS + BALANCES_WORDS);
+    if (far !== null && (far[ResultWord.flags]! & ResultFlag.creditBalances) !== 0) {
+      const credit = RESULT_WORDS + BALANCES_WORDS;
+      copyWords(far, credit, partial.words, at + credit, BALANCES_WORDS);
       partial.words[at + ResultWord.flags]! |= ResultFlag.creditBalances;
     }
+  }
+  const isGuess = far !== null && (far[ResultWord.flags]! & ResultFlag.amount) !== 0;
+  if (isGuess && complete[ResultWord.status] !== CREATED) {
+    copyWords(far, ResultWord.amount, partial.words, at + ResultWord.amount, 4);
+    partial.words[at + ResultWord.flags] = far[ResultWord.flags]!;
   }
   partial.missing -= 1;
   if (partial.missing === 0) partial.done(ReplyOutcome.done, partial.words);

@@ -1,4 +1,11 @@
-import { SUB_BATCH_HEADER_WORDS, SubBatchWord } from '../../../ledger/layout.ts';
+import {
+  NoteWord,
+  RECORD_WORDS,
+  SUB_BATCH_HEADER_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  SubBatchWord,
+} from '../../../ledger/layout.ts';
 
 /** The results are views of `words`. Throws RangeError if a sub-batch doesn't fit. */
 export function splitSubBatches(words: Uint32Array): Uint32Array[] {
@@ -12,4 +19,29 @@ export function splitSubBatches(words: Uint32Array): Uint32Array[] {
     offset = end;
   }
   return subBatches;
+}
+
+export function hasNotes(subBatch: Uint32Array): boolean {
+  return (subBatch[SubBatchWord.kindAndFlags]! & (SubBatchFlag.notes << 16)) !== 0;
+}
+
+/**
+ * Only a unit that follows RuleVersion.serializable sends such notes, or causes them. Those of any
+ * other sub-batch may come from a gateway that does not know by which rules the units go.
+ */
+export function needsNotes(subBatch: Uint32Array): boolean {
+  if ((subBatch[SubBatchWord.kindAndFlags]! & 0xffff) === SubBatchKind.decide) return true;
+  return subBatch[endOfRecords(subBatch) + NoteWord.doubt] !== 0;
+}
+
+/** Makes a `createTransfers` that older rules can apply. */
+export function withoutNotes(subBatch: Uint32Array): Uint32Array {
+  const plain = subBatch.slice(0, endOfRecords(subBatch));
+  plain[SubBatchWord.kindAndFlags]! &= ~((SubBatchFlag.notes | SubBatchFlag.amounts) << 16);
+  plain[SubBatchWord.bodyWords] = plain.length - SUB_BATCH_HEADER_WORDS;
+  return plain;
+}
+
+function endOfRecords(subBatch: Uint32Array): number {
+  return SUB_BATCH_HEADER_WORDS + subBatch[SubBatchWord.count]! * RECORD_WORDS;
 }

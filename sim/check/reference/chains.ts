@@ -49,7 +49,7 @@ export function tryMember(state: ReferenceState, member: Member, isFirst: boolea
   // The first unit lets its client wait. No other unit does, or two chains could wait for each
   // other.
   const givesWay = status === InternalStatus.in_flight && !isFirst;
-  return givesWay ? InternalStatus.chain_gives_way : status;
+  return givesWay ? InternalStatus.gives_way : status;
 }
 
 function tryTransfer(

@@ -6,7 +6,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../../ledger/layout.ts';
-import { isEarmarked, startedHere } from '../../../../ledger/leg.ts';
+import { isChained, isEarmarked, startedHere } from '../../../../ledger/leg.ts';
 import { legOf, resolvesPending } from '../../../core/books/row.ts';
 import { addSums, requestedSum } from '../../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -90,8 +90,8 @@ export class RequestedCheck {
 }
 
 /**
- * The requested amount of a transfer between units belongs to its hold, because the hold is booked
- * when the transfer is requested.
+ * The requested amount of a transfer between units belongs to its hold if it had one, and else to
+ * its row in the unit where it started. That of a chain's member belongs to both of its rows.
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
   const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
@@ -100,6 +100,7 @@ function mayDiffer(rows: Uint32Array, at: number): boolean {
     leg === Leg.both ||
     leg === Leg.hold ||
     (leg === Leg.home && resolvesPending(rows, at)) ||
+    (isChained(rows, at) && !resolvesPending(rows, at)) ||
     (startedHere(rows, at) && isEarmarked(rows, at));
   return isFirst && (flags & ASKS_FOR_ANOTHER) !== 0;
 }

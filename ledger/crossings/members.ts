@@ -1,0 +1,153 @@
+import { kindOfItem, notesOf, type SubBatch } from '../entry.ts';
+import {
+  CrossingKind,
+  DECIDE_DOUBT_WORD,
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  DecideItemWord,
+  NoteWord,
+  OpenFlag,
+  RECORD_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
+import { balances } from '../leg.ts';
+import { copy } from '../u128.ts';
+import { readSafeU64 } from '../words.ts';
+
+const LINKED = TransferFlag.linked << 16;
+/** These flags pass from one unit to the next. The others are each unit's own. */
+const PASSED_ON = OpenFlag.doomed | OpenFlag.otherLedger | OpenFlag.guessed;
+const NO_AMOUNTS = new Uint32Array(0);
+
+/** A chain lies in an entry as records that are `stride` words apart. */
+export interface Members {
+  /** The kind is CrossingKind.chain or CrossingKind.account. */
+  readonly kind: number;
+  readonly words: Uint32Array;
+  /** The first record is at this word. */
+  readonly at: number;
+  readonly stride: number;
+  readonly count: number;
+  /** The first member is event number `event` of its entry. */
+  readonly event: number;
+  /** These are the chain's notes (NoteWord). */
+  readonly ticket: number;
+  readonly doubt: number;
+  readonly earlier: Int32Array;
+  /** Each member has these bits of OpenFlag, and its leg is on this clearing account here. */
+  readonly flags: Uint8Array;
+  readonly clearings: Uint8Array;
+  /**
+   * If any member balances, each has a u128 in both: what it is to move as far as is known, and what
+   * it has asked for.
+   */
+  readonly amounts: Uint32Array;
+  readonly requested: Uint32Array;
+}
+
+/** Reads the chain that begins with event `first` of a gateway's sub-batch. */
+export function requestedMembers(
+  subBatch: SubBatch,
+  words: Uint32Array,
+  first: number,
+  event: number,
+): Members {
+  const isAccounts = subBatch.kind === SubBatchKind.createAccounts;
+  const kind = isAccounts ? CrossingKind.account : CrossingKind.chain;
+  const at = subBatch.bodyAt + first * RECORD_WORDS;
+  const notes = notesOf(subBatch);
+  const ticket = notes === 0 ? 0 : words[notes + NoteWord.ticket]! & 0xffff;
+  const doubt = notes === 0 ? 0 : words[notes + NoteWord.doubt]!;
+  const left = subBatch.count - first;
+  const members = membersAt(kind, words, at, RECORD_WORDS, left, event + first, ticket, doubt);
+  if (notes === 0) return members;
+  const earlier = notes + NoteWord.earlier + first;
+  members.earlier.set(words.subarray(earlier, earlier + members.count));
+  takeAmounts(
+    subBatch,
+    words,
+    notes + NoteWord.earlier + subBatch.count + first * 4,
+    members.amounts,
+  );
+  return members;
+}
+
+/** Reads the chain that begins with item `first` of a `decide`. */
+export function askedMembers(
+  subBatch: SubBatch,
+  words: Uint32Array,
+  first: number,
+  event: number,
+): Members {
+  const items = subBatch.bodyAt + DECIDE_HEADER_WORDS;
+  const item = items + first * DECIDE_ITEM_WORDS;
+  const members = membersAt(
+    kindOfItem(words, item),
+    words,
+    item + DecideItemWord.record,
+    DECIDE_ITEM_WORDS,
+    subBatch.count - first,
+    event + first,
+    words[item + DecideItemWord.kind]! >>> 16,
+    (subBatch.flags & SubBatchFlag.notes) === 0 ? 0 : words[subBatch.bodyAt + DECIDE_DOUBT_WORD]!,
+  );
+  for (let i = 0, at = item; i < members.count; i += 1, at += DECIDE_ITEM_WORDS) {
+    members.flags[i] = (words[at + DecideItemWord.kind]! >>> 8) & PASSED_ON;
+    members.earlier[i] = words[at + DecideItemWord.earlier]!;
+  }
+  const amounts = items + subBatch.count * DECIDE_ITEM_WORDS + first * 4;
+  takeAmounts(subBatch, words, amounts, members.requested);
+  return members;
+}
+
+/** Returns the sequence of a member that another unit has sent. */
+export function sequenceOf({ words, at, stride }: Members, member: number): number {
+  return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);
+}
+
+export function isLinked(words: Uint32Array, at: number): boolean {
+  return (words[at + TransferWord.codeAndFlags]! & LINKED) !== 0;
+}
+
+/** The chain ends with the first of `countMax` records that isn't linked. */
+function membersAt(
+  kind: number,
+  words: Uint32Array,
+  at: number,
+  stride: number,
+  countMax: number,
+  event: number,
+  ticket: number,
+  doubt: number,
+): Members {
+  let count = 1;
+  while (count < countMax && isLinked(words, at + (count - 1) * stride)) count += 1;
+  let amounts = NO_AMOUNTS;
+  for (let i = 0; i < count && kind === CrossingKind.chain; i += 1) {
+    if (!balances(words, at + i * stride)) continue;
+    if (amounts === NO_AMOUNTS) amounts = new Uint32Array(count * 4);
+    copy(words, at + i * stride + TransferWord.amount, amounts, i * 4);
+  }
+  return {
+    kind,
+    words,
+    at,
+    stride,
+    count,
+    event,
+    ticket,
+    doubt,
+    earlier: new Int32Array(count),
+    flags: new Uint8Array(count),
+    clearings: new Uint8Array(count),
+    amounts,
+    requested: amounts === NO_AMOUNTS ? amounts : amounts.slice(),
+  };
+}
+
+function takeAmounts({ flags }: SubBatch, words: Uint32Array, at: number, into: Uint32Array): void {
+  if ((flags & SubBatchFlag.amounts) !== 0) into.set(words.subarray(at, at + into.length));
+}

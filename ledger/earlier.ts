@@ -1,0 +1,97 @@
+/**
+ * The events of a request are sent to their units all at once, and still must get the results that
+ * they would get one by one. So each carries a note for each of its two accounts, which bounds what
+ * the earlier, unfinished events of its request may do there. The unit counts that as undecided
+ * money (transfers/undecided.ts): the event runs at once unless the order could matter.
+ *
+ * A note has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for `Earlier`. A
+ * sum is given as a power of two that it does not exceed, by its exponent; 0: there is none. An
+ * event's word has the note of its debit account in the low half.
+ */
+import { TransferFlag, TransferWord } from './layout.ts';
+
+/** Besides plain debits and credits the earlier events have these. Each includes those above it. */
+export const Earlier = {
+  plain: 0,
+  /** A post may free money. */
+  posts: 1,
+  /** A void may also open a closed account again. */
+  voids: 2,
+  /** One balances or closes the account, or may overflow it: all later ones must wait. */
+  exclusive: 3,
+} as const;
+
+/** Nothing is known of what precedes an event with this word, so it must be sent again. */
+export const EARLIER_UNKNOWN = 0xffff_ffff;
+/** Amounts of more bits than this could make a balance overflow. */
+export const ORDINARY_BITS_MAX = 120;
+/** This exponent bounds nothing. */
+export const EXPONENT_MAX = 127;
+
+/**
+ * A tally collects events of one account. It has a word for the debits and one for the credits, each
+ * with the bits of the greatest amount above a count of 16 bits, and a word for `Earlier`.
+ */
+export const TALLY_WORDS = 3;
+const KIND = 2;
+const F = TransferFlag;
+
+/** Adds one side of the transfer record at `r` to the tally at `at`. */
+export function addToTally(
+  tally: Int32Array,
+  at: number,
+  record: Uint32Array,
+  r: number,
+  isDebit: boolean,
+): void {
+  const flags = record[r + TransferWord.codeAndFlags]! >>> 16;
+  let kind: number = Earlier.plain;
+  if ((flags & F.voidPendingTransfer) !== 0) kind = Earlier.voids;
+  else if ((flags & F.postPendingTransfer) !== 0) kind = Earlier.posts;
+  else {
+    const bits = bitsOf(record, r + TransferWord.amount);
+    const sum = isDebit ? at : at + 1;
+    tally[sum] = (Math.max(tally[sum]! >>> 16, bits) << 16) | ((tally[sum]! & 0xffff) + 1);
+    const own = isDebit ? F.balancingDebit | F.closingDebit : F.balancingCredit | F.closingCredit;
+    const isHuge = bits > ORDINARY_BITS_MAX && !(flags & (F.balancingDebit | F.balancingCredit));
+    if ((flags & own) !== 0 || isHuge) kind = Earlier.exclusive;
+  }
+  tally[at + KIND] = Math.max(tally[at + KIND]!, kind);
+}
+
+export function noteOf(tally: Int32Array, at: number): number {
+  return exponentOf(tally[at]!) | (exponentOf(tally[at + 1]!) << 7) | (tally[at + KIND]! << 14);
+}
+
+/** Returns a note that bounds the events of both. */
+export function joinNotes(a: number, b: number): number {
+  if (a === 0 || b === 0) return a | b;
+  const debits = joinExponents(exponentIn(a, true), exponentIn(b, true));
+  const credits = joinExponents(exponentIn(a, false), exponentIn(b, false));
+  return debits | (credits << 7) | (Math.max(kindIn(a), kindIn(b)) << 14);
+}
+
+export function exponentIn(note: number, isDebit: boolean): number {
+  return (isDebit ? note : note >>> 7) & EXPONENT_MAX;
+}
+
+/** Returns one of `Earlier`. */
+export function kindIn(note: number): number {
+  return note >>> 14;
+}
+
+function joinExponents(a: number, b: number): number {
+  return a === 0 || b === 0 ? a | b : Math.min(EXPONENT_MAX, Math.max(a, b) + 1);
+}
+
+function exponentOf(sum: number): number {
+  if (sum === 0) return 0;
+  const countBits = 32 - Math.clz32((sum & 0xffff) - 1);
+  return Math.min(EXPONENT_MAX, Math.max(1, (sum >>> 16) + countBits));
+}
+
+function bitsOf(words: Uint32Array, at: number): number {
+  let limb = 3;
+  while (limb > 0 && words[at + limb] === 0) limb -= 1;
+  return 32 * limb + 32 - Math.clz32(words[at + limb]!);
+}

@@ -1,0 +1,113 @@
+import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { invariant } from '../invariant.ts';
+import { CrossingKind, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
+import { resolves } from '../leg.ts';
+import { EarmarkWord } from '../state/earmarks.ts';
+import type { LedgerState } from '../state/state.ts';
+import { equal } from '../u128.ts';
+import { needClearing } from './clearing.ts';
+import { CREDIT, DEBIT } from './undecided.ts';
+
+const W = TransferWord;
+const E = EarmarkWord;
+
+/**
+ * The crossing at `place` has been opened, or was open before a restart. It claims its id, and the
+ * pending transfer that it resolves, and earmarks what it may do to this unit's accounts.
+ */
+export function earmark(state: LedgerState, place: OpenPlace): void {
+  change(state, place, 1);
+}
+
+/** The crossing is decided, and claims nothing any more. */
+export function removeEarmark(state: LedgerState, place: OpenPlace): void {
+  change(state, place, -1);
+}
+
+/**
+ * Returns the account of one side of the transfer record, or the clearing account of that number if
+ * the side is another unit's. NO_ACCOUNT: it does not exist.
+ */
+export function accountOfSide(
+  state: LedgerState,
+  record: Uint32Array,
+  at: number,
+  isDebit: boolean,
+  clearing: number,
+): AccountHandle {
+  const unit = isDebit ? state.debitUnitOf(record, at) : state.creditUnitOf(record, at);
+  return unit === state.unit
+    ? state.accounts.find(record, at + (isDebit ? W.debitAccountId : W.creditAccountId))
+    : needClearing(state, record[at + W.ledger]!, unit, clearing);
+}
+
+function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
+  const { ids, resolving, unit } = state;
+  const words = state.channels.pool.pageOf(place);
+  const row = state.channels.pool.offsetOf(place);
+  const record = row + OpenRowWord.record;
+  const kind = kindOf(words, row);
+  const openFlags = openFlagsOf(words, row);
+  if ((isNewTransfer(kind) || kind === CrossingKind.chain) && !(openFlags & OpenFlag.noId)) {
+    if (sign === 1) ids.addOpen(words, record + W.id, place);
+    else ids.removeOpen(words, record + W.id);
+  }
+  const hasDebit = state.debitUnitOf(words, record) === unit;
+  const hasCredit = state.creditUnitOf(words, record) === unit;
+  if ((!hasDebit && !hasCredit) || (openFlags & OpenFlag.noMoney) !== 0) return;
+  const isResolution = kind === CrossingKind.expiry || resolves(words, record);
+  if (isResolution && sign === 1) resolving.add(place);
+  else if (isResolution) resolving.remove(place);
+  // What is going to be booked on a clearing account must still fit there.
+  const clears = !isResolution && kind !== CrossingKind.transfer && !(openFlags & OpenFlag.doomed);
+  if (hasDebit || clears) changeSide(state, words, row, true, sign);
+  if (hasCredit || clears) changeSide(state, words, row, false, sign);
+}
+
+function changeSide(
+  state: LedgerState,
+  words: Uint32Array,
+  row: number,
+  isDebit: boolean,
+  sign: 1 | -1,
+): void {
+  const { earmarks } = state;
+  const record = row + OpenRowWord.record;
+  const handle = accountOfSide(state, words, record, isDebit, words[row + OpenRowWord.clearing]!);
+  invariant(handle !== NO_ACCOUNT, 'the account of an open crossing is gone');
+  const at = earmarks.take(handle);
+  const counts = earmarks.words;
+  const side = isDebit ? DEBIT : CREDIT;
+  const kind = kindOf(words, row);
+  const openFlags = openFlagsOf(words, row);
+  const flags = words[record + W.codeAndFlags]! >>> 16;
+  const amount = record + W.amount;
+  counts[at + E.sides]! += sign;
+  if (kind === CrossingKind.transfer || (kind === CrossingKind.chain && resolves(words, record))) {
+    // The amount is pending already, and may be posted or given back.
+    const pending = kind === CrossingKind.transfer ? amount : row + OpenRowWord.released;
+    earmarks.move(at + E.raisesDebitRoom, sign, words, pending);
+    earmarks.move(at + E.raisesCreditRoom, sign, words, pending);
+  } else if (kind === CrossingKind.expiry || kind === CrossingKind.resolution) {
+    if ((openFlags & OpenFlag.untold) !== 0) {
+      earmarks.move(at + side.lowers, sign, words, amount);
+      if ((flags & side.closing) !== 0) counts[at + E.closers]! += sign;
+    }
+  } else {
+    counts[at + E.newSides]! += sign;
+    earmarks.move(at + side.lowers, sign, words, amount);
+    if (!state.accounts.isClearing(handle)) {
+      const mayPost = !(flags & TransferFlag.pending) && !(openFlags & OpenFlag.doomed);
+      if (mayPost) earmarks.move(at + (isDebit ? CREDIT : DEBIT).raises, sign, words, amount);
+      if ((flags & side.closing) !== 0) counts[at + E.closers]! += sign;
+      if ((flags & side.balancing) !== 0) {
+        const isWhole = equal(words, amount, words, row + OpenRowWord.requested);
+        counts[at + (isWhole ? side.floors : E.sweeps)]! += sign;
+      }
+    }
+  }
+  if (sign === 1) return;
+  earmarks.release(handle);
+  state.timeouts.resumeOn(handle);
+}

@@ -1,0 +1,197 @@
+import {
+  addToTally,
+  Earlier,
+  joinNotes,
+  kindIn,
+  noteOf,
+  TALLY_WORDS,
+} from '../../../ledger/earlier.ts';
+import { hashId } from '../../../ledger/ids/index.ts';
+import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { balances, resolves } from '../../../ledger/leg.ts';
+import { isSpreadId } from '../../../ledger/spread.ts';
+import { equal, isZero } from '../../../ledger/u128.ts';
+import type { GatewayContext } from './context.ts';
+import { NO_UNIT } from './routing.ts';
+
+const W = TransferWord;
+/**
+ * An event reaches an account in one of three ways: in the sub-batch of single transfers and local
+ * chains that goes to the account's unit, in that of chains over units, or from anywhere else. A unit
+ * keeps the order within one sub-batch by itself.
+ */
+const Way = { plain: 0, overUnits: 1, other: 2 } as const;
+const ACCOUNT_WORDS = 3 * TALLY_WORDS;
+
+/**
+ * Keeps the order of a request's events for one round, wherever they share an account or an id. It
+ * gives each event the notes by which its units tell whether it may run before the earlier ones are
+ * finished (ledger/earlier.ts), and holds back those that surely may not. A spread account has no
+ * limit and is never closed, so no order matters on it.
+ */
+export class RequestOrder {
+  readonly #context: GatewayContext;
+  readonly #records: Uint32Array;
+  readonly #takesNotes: boolean;
+  readonly #accounts: IdTable;
+  readonly #ids: IdTable;
+  /** Each account has a tally for each Way. */
+  readonly #tallies: Int32Array;
+  /** Each id has the unit whose plain sub-batch alone uses it, or -1 if any other does. */
+  readonly #users: Int32Array;
+  /** A post or void may leave an account out. Then it follows all events, and precedes all. */
+  readonly #all = new Int32Array(TALLY_WORDS);
+  readonly #unnamed = new Int32Array(TALLY_WORDS);
+  /** These have a word for each event from the first one of the round on. */
+  readonly #earlier: Int32Array;
+  readonly #places: Int32Array;
+  #first = -1;
+
+  /** The round's events lie within `span` records. Without `takesNotes` only ids are looked at. */
+  constructor(context: GatewayContext, records: Uint32Array, span: number, takesNotes: boolean) {
+    this.#context = context;
+    this.#records = records;
+    this.#takesNotes = takesNotes;
+    const { slab } = context;
+    const ints = (count: number) => {
+      const words = slab.take(count);
+      return new Int32Array(words.buffer, words.byteOffset, count);
+    };
+    const seed = context.random();
+    this.#accounts = new IdTable(records, 2 * span, seed, ints);
+    this.#ids = new IdTable(records, 2 * span, seed, ints);
+    this.#tallies = ints(2 * span * ACCOUNT_WORDS);
+    this.#users = ints(2 * span);
+    this.#earlier = ints(span);
+    this.#places = ints(2 * span);
+  }
+
+  /** Returns the event's word of NoteWord.earlier. */
+  earlierOf(event: number): number {
+    return this.#earlier[event - this.#first]!;
+  }
+
+  /**
+   * Takes the next single event or chain, from `first` up to `end`. It goes to that unit, or with
+   * NO_UNIT in a sub-batch of its own kind. Returns false if it must wait for a later round.
+   */
+  add(first: number, end: number, unit: number, isOverUnits: boolean): boolean {
+    if (this.#first < 0) this.#first = first;
+    const way = isOverUnits ? Way.overUnits : Way.plain;
+    // Two chains may meet an id in a later unit, where they come in any order.
+    let user = unit === NO_UNIT || isOverUnits ? -1 : unit;
+    let goes = true;
+    let isGuessed = false;
+    for (let event = first; event < end; event += 1) {
+      const debit = this.#takesNotes ? this.#noteFor(event, 0, unit, way) : 0;
+      const credit = this.#takesNotes ? this.#noteFor(event, 1, unit, way) : 0;
+      this.#earlier[event - this.#first] = debit | (credit << 16);
+      goes &&= Math.max(kindIn(debit), kindIn(credit)) !== Earlier.exclusive;
+      const at = event * RECORD_WORDS;
+      isGuessed ||= isOverUnits && balances(this.#records, at);
+      goes &&= this.#mayUse(at + W.id, user);
+      if (resolves(this.#records, at)) goes &&= this.#mayUse(at + W.pendingId, user);
+    }
+    if (!goes) user = -1;
+    // What a unit earmarks for a guessed amount does not bound what the chain will move.
+    const seenBy = goes && !isGuessed ? unit : NO_UNIT;
+    for (let event = first; event < end; event += 1) {
+      const at = event * RECORD_WORDS;
+      this.#use(at + W.id, user);
+      if (resolves(this.#records, at)) this.#use(at + W.pendingId, user);
+      if (!this.#takesNotes) continue;
+      this.#count(event, 0, seenBy, way);
+      this.#count(event, 1, seenBy, way);
+    }
+    return goes;
+  }
+
+  #mayUse(id: number, user: number): boolean {
+    const known = this.#users[this.#ids.numberOf(id)]!;
+    return known === 0 || (known === user && user > 0);
+  }
+
+  #use(id: number, user: number): void {
+    const number = this.#ids.numberOf(id);
+    this.#users[number] = this.#users[number] === 0 || this.#users[number] === user ? user : -1;
+  }
+
+  /** `side` is 0 for the debit account and 1 for the credit account. */
+  #noteFor(event: number, side: number, unit: number, way: number): number {
+    const records = this.#records;
+    const id = idAt(event, side);
+    const place = 2 * (event - this.#first) + side;
+    this.#places[place] = -1;
+    if (isSpreadId(records, id)) return 0;
+    if (isZero(records, id)) {
+      return resolves(records, event * RECORD_WORDS) ? noteOf(this.#all, 0) : 0;
+    }
+    const isNew = this.#accounts.count;
+    const number = this.#accounts.numberOf(id);
+    this.#places[place] = number;
+    let note = noteOf(this.#unnamed, 0);
+    if (number === isNew) return note;
+    const own = this.#wayOf(id, unit, way);
+    for (let other = 0; other <= Way.other; other += 1) {
+      if (other === own && own !== Way.other) continue;
+      note = joinNotes(note, noteOf(this.#tallies, number * ACCOUNT_WORDS + other * TALLY_WORDS));
+    }
+    return note;
+  }
+
+  #count(event: number, side: number, unit: number, way: number): void {
+    const records = this.#records;
+    const [at, id] = [event * RECORD_WORDS, idAt(event, side)];
+    const number = this.#places[2 * (event - this.#first) + side]!;
+    addToTally(this.#all, 0, records, at, side === 0);
+    if (number >= 0) {
+      const tally = number * ACCOUNT_WORDS + this.#wayOf(id, unit, way) * TALLY_WORDS;
+      addToTally(this.#tallies, tally, records, at, side === 0);
+    } else if (isZero(records, id) && resolves(records, at)) {
+      addToTally(this.#unnamed, 0, records, at, side === 0);
+    }
+  }
+
+  #wayOf(id: number, unit: number, way: number): number {
+    return this.#context.unitOf(this.#records, id) === unit ? way : Way.other;
+  }
+}
+
+function idAt(event: number, side: number): number {
+  return event * RECORD_WORDS + (side === 0 ? W.debitAccountId : W.creditAccountId);
+}
+
+/** Numbers the different ids in a request's records from 0, by open addressing. */
+class IdTable {
+  count = 0;
+  readonly #records: Uint32Array;
+  readonly #seed: number;
+  /** A slot has a number plus 1, and each number the word at which its id stands. */
+  readonly #slots: Int32Array;
+  readonly #ids: Int32Array;
+
+  constructor(
+    records: Uint32Array,
+    most: number,
+    seed: number,
+    ints: (count: number) => Int32Array,
+  ) {
+    this.#records = records;
+    this.#seed = seed;
+    this.#slots = ints(2 << (32 - Math.clz32(most - 1)));
+    this.#ids = ints(most);
+  }
+
+  numberOf(id: number): number {
+    const [records, slots] = [this.#records, this.#slots];
+    const mask = slots.length - 1;
+    let slot = hashId(this.#seed, records, id) & mask;
+    for (; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      if (equal(records, this.#ids[slots[slot]! - 1]!, records, id)) return slots[slot]! - 1;
+    }
+    this.#ids[this.count] = id;
+    this.count += 1;
+    slots[slot] = this.count;
+    return this.count - 1;
+  }
+}
