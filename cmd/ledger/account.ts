@@ -12,6 +12,7 @@ import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { lookUpTogether } from './accounts-together.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 
@@ -111,7 +112,7 @@ async function show(
 ): Promise<void> {
   const wanted = ids.map((id) => parseId('id', id));
   const ledgers = await client.ledgers();
-  const accounts = await client.lookupAccounts(wanted);
+  const accounts = await lookUpTogether(client, wanted);
   for (const account of accounts) {
     console.log(flags.json ? toJson(account) : accountText(ledgers, account));
   }

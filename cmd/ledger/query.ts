@@ -14,6 +14,7 @@ import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { together } from './accounts-together.ts';
 import { type FilterFlags, filterOf, withFilter } from './filter.ts';
 import { kindText } from './transfer-text.ts';
 
@@ -124,10 +125,12 @@ async function printAccounts(
   signal: AbortSignal,
 ): Promise<void> {
   const ledgers = await client.ledgers();
-  const accounts = client.queryAccounts({
+  const queried = client.queryAccounts({
     ...filterOf(flags, ledgers),
     ...(await unitFilterOf(client, flags)),
   });
+  // One unit's list has its own part of each spread account, and may be of a past time.
+  const accounts = flags.unit === undefined ? together(client, queried) : queried;
   if (flags.json) {
     for await (const account of accounts) await printLine(toJson(account), signal);
     return;

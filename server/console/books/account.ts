@@ -14,6 +14,7 @@ import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { parseTime } from '../text/time.ts';
 import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { together } from './accounts-together.ts';
 import { pages } from './pages.ts';
 import {
   booksHidden,
@@ -46,14 +47,16 @@ function Found({ session, id, at }: Props): Markup {
     const ids = [bytesOf(parseNumber(id))];
     const { accounts } = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
     await ledgers.learn(accounts, signal);
-    return { account: accounts[0], readMs: Date.now() };
+    const { rows, note } = await together(consoles, accounts, signal);
+    return { account: rows[0], note, readMs: Date.now() };
   });
-  return shown(loaded, ({ account, readMs }) => {
+  return shown(loaded, ({ account, note, readMs }) => {
     if (account === undefined) return html`<p class="note">There is no such account.</p>`;
     const path = `#/account/${idText(numberOf(account.id))}`;
     return [
       section(
         'Balances now',
+        note,
         balanceTiles(session, account.ledger, account),
         html`<div class="row">
           <p class="quiet">Read at ${format.clock(readMs)}.</p>

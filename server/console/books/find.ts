@@ -6,6 +6,7 @@ import { goTo, heading, idLink, moment, problem, section } from '../parts/pieces
 import type { Session } from '../parts/session.ts';
 import { type Column, table } from '../parts/table.ts';
 import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { together } from './accounts-together.ts';
 import { pages } from './pages.ts';
 import { booksHidden, outcomeOf, postedOf, scopeNote } from './records.ts';
 
@@ -110,6 +111,7 @@ function byUserData(session: Session, bits: string, value: bigint): Markup {
       await ledgers.learn(answer.accounts, signal);
       return { ...answer, rows: answer.accounts };
     },
+    finish: (rows, signal) => together(consoles, rows, signal),
   });
   const transfers = pages({
     ...{

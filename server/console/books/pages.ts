@@ -19,6 +19,11 @@ export interface PagedRead<Row> {
     request: { readonly pageToken: Uint8Array; readonly limit: number },
     signal: AbortSignal,
   ) => Promise<{ readonly rows: readonly Row[]; readonly nextPageToken: Uint8Array }>;
+  /** This may replace the rows of a whole page before they are shown, and put a note above them. */
+  readonly finish?: (
+    rows: readonly Row[],
+    signal: AbortSignal,
+  ) => Promise<{ readonly rows: readonly Row[]; readonly note?: Markup }>;
 }
 
 /** A page begins at this token, after so many rows. */
@@ -34,7 +39,7 @@ export function pages<Row>(read: PagedRead<Row>): Markup {
   return h(Pages<Row>, read);
 }
 
-function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Markup {
+function Pages<Row>({ name, columns, none, format, read, finish }: PagedRead<Row>): Markup {
   const [size, setSize] = useState(PAGE_SIZES[0]!);
   const [wanted, setStarts] = useState(FIRST);
   const loaded = useLoaded(
@@ -47,7 +52,8 @@ function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Mark
         pageToken = page.nextPageToken;
         if (pageToken.length === 0) break;
       }
-      return { starts: wanted, rows, pageToken };
+      const finished = await finish?.(rows, signal);
+      return { starts: wanted, rows: finished?.rows ?? rows, note: finished?.note, pageToken };
     },
     [wanted, size],
   );
@@ -56,7 +62,7 @@ function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Mark
   const sizes = html`<label>Rows <select value=${size} onChange=${onChange}>
     ${PAGE_SIZES.map((one) => html`<option value=${one}>${format.count(one)}</option>`)}
   </select></label>`;
-  return shown(loaded, ({ starts, rows, pageToken }) => {
+  return shown(loaded, ({ starts, rows, note, pageToken }) => {
     const leadsOn = pageToken.length > 0;
     if (rows.length === 0 && starts.length === 1 && !leadsOn)
       return html`<p class="quiet">${none}</p>`;
@@ -70,6 +76,7 @@ function Pages<Row>({ name, columns, none, format, read }: PagedRead<Row>): Mark
       on: leadsOn ? () => setStarts([...starts, { pageToken, rowsBefore: rowsAfter }]) : null,
     };
     return [
+      note,
       !isAll && pager({ name, text: rows.length > 0 ? range : empty, ...ways }, sizes),
       rows.length > 0 && table({ name, columns, rows }),
     ];
