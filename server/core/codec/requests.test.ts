@@ -113,6 +113,12 @@ describe('requests that protobufjs encodes', () => {
 });
 
 describe('protobuf rules', () => {
+  it('takes the last `consistent` of a look-up, wherever it stands', () => {
+    const consistent = (bytes: string) => decodeLookup(hex(bytes)).consistent;
+    const requests = ['0a 01 05', '0a 01 05 10 01', '10 01 0a 01 05', '10 01 0a 01 05 10 00'];
+    expect(requests.map(consistent)).toEqual([false, true, true, false]);
+  });
+
   it('takes the last of a repeated scalar, also when it is shorter', () => {
     const bytes = hex(`0a 15 0a 10 ${'ff '.repeat(16)} 0a 01 05`);
     expect([...decodeCreateTransfers(bytes).records.subarray(0, 4)]).toEqual([5, 0, 0, 0]);

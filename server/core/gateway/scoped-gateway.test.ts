@@ -39,3 +39,32 @@ it.each([
     expect(outcomes).toEqual([outcome]);
   },
 );
+
+it('passes `consistent` on, and leaves out the statements of accounts outside', () => {
+  const handle = { cancel: () => {} };
+  const asked: (boolean | undefined)[] = [];
+  const lookUp: LedgerGateway['lookupAccounts'] = (_ids, _count, _done, consistent) => {
+    asked.push(consistent);
+    return handle;
+  };
+  const pages = [840, OWN_LEDGER].map((ledger) => ({
+    words: accountIn(ledger),
+    token: new Uint8Array(0),
+  }));
+  const gateway: Partial<LedgerGateway> = {
+    lookupAccounts: lookUp,
+    lookupTransfers: lookUp,
+    consistentStatements: (_queries, done) => {
+      done(null, pages);
+      return handle;
+    },
+  };
+  const rights = rightsOf([{ ...unlimitedGrant('clerk', 'reader'), ledger: OWN_LEDGER }]);
+  const scoped = new ScopedGateway(gateway as LedgerGateway, () => undefined, 'clerk', rights);
+  scoped.lookupAccounts(new Uint32Array(4), 1, () => {}, true);
+  scoped.lookupTransfers(new Uint32Array(4), 1, () => {}, true);
+  expect(asked).toEqual([true, true]);
+  const shown: unknown[] = [];
+  scoped.consistentStatements([], (_error, some) => shown.push(...some));
+  expect(shown).toEqual([pages[1]]);
+});
