@@ -122,7 +122,11 @@ export class BareCluster {
   }
 
   createAccounts(events: readonly AccountFields[]): Result[] {
-    return this.finish(this.#begin('accounts', packAccounts(events), false));
+    return this.finish(this.sendAccounts(events));
+  }
+
+  sendAccounts(events: readonly AccountFields[]): Call {
+    return this.#begin('accounts', packAccounts(events), false);
   }
 
   createTransfers(events: readonly TransferFields[], balances = false): Result[] {
