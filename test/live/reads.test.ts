@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   accountId,
   type Balances,
+  chain,
   type EvenkeelClient,
   id,
   type LedgerEvent,
@@ -102,6 +103,81 @@ test(
     await watchers.check(accounts, sums);
     console.log(`${kills} servers killed; ${[...leaders].sort().join(', ')}`);
     expect(leaders.size).toBeGreaterThan(4);
+  },
+  BUDGET_MS,
+);
+
+test(
+  'consistent reads of busy accounts have whole transfers and chains',
+  async () => {
+    const { random } = seededRandom('consistent reads');
+    const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+    const clients = clientsOf(cluster);
+    const [first] = clients as [EvenkeelClient];
+    const parties = await Promise.all([1, 2, UNITS].map((unit) => first.partyIn(unit)));
+    const ids = [...parties, ...parties].map((party) => accountId(party));
+    await first.createAccounts(ids.map((account) => ({ id: account, ledger: LEDGER, code: 1 })));
+    const consistent = { consistent: true };
+    // Units adopt the rules a moment after the start.
+    const isTaken = () => first.lookupAccounts(ids, consistent).then(Boolean, () => false);
+    await until('a consistent read', 30_000, isTaken);
+
+    const chains: bigint[][] = [];
+    let isReading = true;
+    const write = async (client: EvenkeelClient, length: number) => {
+      while (isReading) {
+        const members = Array.from({ length }, () => {
+          const pair = [...ids];
+          random.shuffle(pair);
+          const [debitAccountId, creditAccountId] = pair as [bigint, bigint];
+          return { id: id(), debitAccountId, creditAccountId, amount: 1n, ledger: LEDGER, code: 1 };
+        });
+        chains.push(members.map((member) => member.id));
+        await client.createTransfers(chain(members));
+      }
+    };
+    const writing = clients.flatMap((client) =>
+      [1, 1, 2, 3].map((length) => write(client, length)),
+    );
+    const totalOf = (accounts: readonly Balances[]) =>
+      accounts.reduce((sum, one) => sum + one.creditsPosted - one.debitsPosted, 0n);
+    const tookMs = { plain: [] as number[], consistent: [] as number[] };
+    const timedTotal = async (client: EvenkeelClient, how: keyof typeof tookMs) => {
+      const begunMs = performance.now();
+      const accounts = await client.lookupAccounts(ids, { consistent: how === 'consistent' });
+      tookMs[how].push(Math.round(performance.now() - begunMs));
+      return totalOf(accounts);
+    };
+    let unevenPlain = 0;
+    try {
+      for (let n = 0; n < 30 || unevenPlain === 0; n += 1) {
+        const client = clients[n % clients.length]!;
+        if ((await timedTotal(client, 'plain')) !== 0n) unevenPlain += 1;
+        expect(await timedTotal(client, 'consistent')).toBe(0n);
+
+        const query = { reversed: true, limit: 1, balances: true };
+        const pages = await client.statementPages(ids, query, consistent);
+        expect(totalOf(pages.map(({ account }) => account))).toBe(0n);
+        for (const { account, transfers } of pages) {
+          if (transfers.length > 0) expect(account).toMatchObject(transfers[0]!.balances!);
+        }
+
+        const newest = chains.slice(-20);
+        const found = await client.lookupTransfers(newest.flat(), consistent);
+        const has = (member: bigint) => found.some((transfer) => transfer.id === member);
+        expect(newest.filter((members) => members.some(has) && !members.every(has))).toEqual([]);
+      }
+    } finally {
+      isReading = false;
+      await Promise.all(writing);
+    }
+    console.log(`${chains.length} transfers and chains, ${unevenPlain} uneven plain reads`);
+    for (const [how, all] of Object.entries(tookMs)) {
+      all.sort((a, b) => a - b);
+      console.log(
+        `${all.length} ${how} reads: median ${all[all.length >> 1]} ms, at most ${all.at(-1)} ms`,
+      );
+    }
   },
   BUDGET_MS,
 );
