@@ -191,7 +191,7 @@ function areQuiet(machine: Machine, ids: Uint32Array, since: Position): boolean 
         ? !machine.progress.isComing(ids, at)
         : handle < since.accountCount &&
           machine.accountLatestTransfer(handle) <= since.lastRowTimestamp &&
-          machine.openCrossingCount === 0;
+          !machine.hasOpenCrossing(handle);
     if (!isQuiet) return false;
   }
   return true;
