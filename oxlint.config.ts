@@ -162,7 +162,7 @@ export default defineConfig({
     ...Object.keys(MAY_IMPORT).flatMap(partRules),
     {
       // These are functions that call each other, in a file for each subject.
-      files: ['consensus/**/*.ts', 'sim/check/reference/**/*.ts', ...TESTS],
+      files: ['consensus/**/*.ts', ...TESTS],
       rules: { 'import/no-cycle': 'off' },
     },
     {

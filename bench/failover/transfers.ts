@@ -21,7 +21,7 @@ export class Transfers {
   readonly #poor: readonly (number | undefined)[];
 
   constructor(accounts: Accounts) {
-    const flags = accountsOf(accounts, 0, accounts.count).map((account) => account.flags);
+    const flags = accountsOf(accounts.records(0, accounts.count)).map((account) => account.flags);
     const having = (wanted: number) =>
       accounts.ofUnit.slice(1).map((all) => [...all].filter((one) => flags[one] === wanted));
     this.#rich = having(0).map((all) => all.slice(0, RICH_PER_UNIT));

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { drawPlan } from '../../sim/plan/draw.ts';
+import { drawContendedPlan, drawPlan } from '../../sim/plan/draw.ts';
 import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
@@ -16,6 +16,7 @@ interface Flags {
   readonly from: string;
   readonly jobs: string;
   readonly keep: string;
+  readonly contended?: true;
   readonly json?: true;
 }
 
@@ -32,6 +33,7 @@ export function register(drill: Command): void {
     .option('--from <n>', 'the first seed', '1')
     .option('--jobs <n>', 'processes at a time', '2')
     .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures')
+    .option('--contended', 'only small runs in which all clients use the same few accounts')
     .option('--json', 'one JSON line on stdout')
     .action((flags: Flags) => interruptible((signal) => swarm(flags, signal)));
 }
@@ -54,7 +56,7 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
     progress.update(`swarm: ${results.length} of ${seeds} seeds, ${failed} failed`);
   };
   try {
-    await runPlans(tasksOf(from, seeds), jobs, take, signal);
+    await runPlans(tasksOf(from, seeds, flags), jobs, take, signal);
     progress.done();
   } finally {
     progress.stop();
@@ -67,9 +69,10 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-function* tasksOf(from: number, seeds: number): Generator<PlanTask> {
+function* tasksOf(from: number, seeds: number, { contended }: Flags): Generator<PlanTask> {
+  const draw = contended ? drawContendedPlan : drawPlan;
   for (let i = 0; i < seeds; i += 1) {
-    yield { plan: drawPlan((from + i) % (SEED_MAX + 1)), bounds: {} };
+    yield { plan: draw((from + i) % (SEED_MAX + 1)), bounds: {} };
   }
 }
 

@@ -3,15 +3,18 @@ import {
   type ClientError,
   type EvenkeelClient,
   id,
+  type NewAccount,
   type NewTransfer,
   type TransferResult,
 } from '../../client/index.ts';
 import { TransferStatus } from '../../ledger/status.ts';
+import { idsIn } from '../../sim/check/transactions.ts';
 import { Accounts, CODE, LEDGER } from '../../sim/load/accounts.ts';
 import type { Arrivals } from '../../sim/load/arrivals.ts';
 import { STATEMENT_ROWS } from '../../sim/load/calls.ts';
 import { nearestFirst } from '../../sim/load/load.ts';
-import type { Mix } from '../../sim/load/mix.ts';
+import type { RequestSource } from '../../sim/load/mix.ts';
+import type { Reading } from '../../sim/load/readings.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
 import { NO_STATUS, RequestKind, Requests } from '../../sim/load/requests.ts';
 import { Wire } from '../../sim/load/wire.ts';
@@ -22,22 +25,23 @@ import type { Told } from '../checks/told.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { isAnswered } from './answers.ts';
-import { accountsOf, transfersOf } from './wire.ts';
+import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
 const ACCOUNTS_AT_ONCE = 4_096;
 /** The servers' code is compiled after so many transfers. */
 const WARM_UP_TRANSFERS = 10_000;
+const WARM_UP_ACCOUNTS = 64;
 const WARM_UP_IN_FLIGHT = 32;
 
 export interface LoadSetup extends Pick<Plan, 'seed' | 'units'> {
-  readonly load: Pick<LoadPlan, 'accounts' | 'patienceMs'>;
+  readonly load: Pick<LoadPlan, 'accounts' | 'contended' | 'patienceMs'>;
 }
 
 /** Says when requests fall due, and which. */
 export interface Traffic {
   readonly arrivals: Arrivals;
-  readonly mix: Pick<Mix, 'next' | 'booked'>;
+  readonly mix: RequestSource;
 }
 
 interface LoadClient {
@@ -53,6 +57,7 @@ interface LoadClient {
  */
 export class LiveLoad {
   readonly requests = new Requests();
+  readonly readings: Reading[] = [];
   readonly accounts: Accounts;
   readonly wire: Wire;
   readonly #cluster: LocalCluster;
@@ -72,7 +77,7 @@ export class LiveLoad {
     patient: EvenkeelClient,
     nowMs: () => number,
   ) {
-    this.accounts = new Accounts(load.accounts, units);
+    this.accounts = new Accounts(load.accounts, units, load.contended);
     this.wire = new Wire(this.requests, this.accounts, 0, seed);
     this.#random = new Random(seed, 'clients');
     this.#cluster = cluster;
@@ -85,23 +90,33 @@ export class LiveLoad {
   async createAccounts(): Promise<void> {
     const { count } = this.accounts;
     for (let from = 0; from < count; from += ACCOUNTS_AT_ONCE) {
-      const accounts = accountsOf(this.accounts, from, Math.min(count, from + ACCOUNTS_AT_ONCE));
-      const refused = (await this.#patient.createAccounts(accounts)).find(({ ok }) => !ok);
-      if (refused !== undefined) throw new Error(`an account was refused: ${refused.status}`);
+      await this.#create(
+        accountsOf(this.accounts.records(from, Math.min(count, from + ACCOUNTS_AT_ONCE))),
+      );
     }
+    await this.#create(accountsOf(this.accounts.spreadRecord()));
+  }
+
+  async #create(accounts: readonly NewAccount[]): Promise<void> {
+    const refused = (await this.#patient.createAccounts(accounts)).find(({ ok }) => !ok);
+    if (refused !== undefined) throw new Error(`an account was refused: ${refused.status}`);
   }
 
   /**
    * Books transfers of nothing until the servers are as fast as those that have run for long: just
-   * after their start they take many times longer.
+   * after their start they take many times longer. They have accounts of their own.
    */
   async warmUp(): Promise<void> {
-    const { count } = this.accounts;
+    // The first id after those of the load is the one that is never created.
+    const ids = Array.from({ length: WARM_UP_ACCOUNTS }, (_, i) =>
+      BigInt(this.accounts.count + 2 + i),
+    );
+    await this.#create(ids.map((own) => ({ id: own, ledger: LEDGER, code: CODE })));
     let left = WARM_UP_TRANSFERS;
     const ask = async (client: EvenkeelClient) => {
       for (; left > 0; left -= 1) {
-        const debitAccountId = BigInt((left % count) + 1);
-        const creditAccountId = BigInt(((left + 1) % count) + 1);
+        const debitAccountId = ids[left % ids.length]!;
+        const creditAccountId = ids[(left + 1) % ids.length]!;
         const transfer = { id: id(), debitAccountId, creditAccountId, amount: 0n };
         const { ok, status } = await client.transfer({ ...transfer, ledger: LEDGER, code: CODE });
         if (!ok) throw new Error(`a transfer of nothing was refused: ${status}`);
@@ -225,23 +240,36 @@ export class LiveLoad {
     const options: CallOptions = {
       onSent: () => requests.sent(row, this.#nowMs()),
     };
-    const account = BigInt(requests.debit[row]! + 1);
-    switch (requests.kind[row]) {
-      case RequestKind.look:
-        await client.lookupAccounts([account], options);
-        return Outcome.ok;
-      case RequestKind.statement:
-        await client.accountTransfers(account, { reversed: true, limit: STATEMENT_ROWS }, options);
-        return Outcome.ok;
-      default: {
-        const transfers = this.#transfers(row);
-        const results =
-          transfers.length > 1
-            ? await client.createTransfers(transfers, options)
-            : [await client.transfer(transfers[0]!, options)];
-        return this.#told(row, results);
-      }
+    if (requests.transfers[row] === 0) {
+      const seen = await this.#read(row, client, options);
+      this.readings.push({ row, accounts: [], transfers: [], ...seen });
+      return Outcome.ok;
     }
+    const transfers = this.#transfers(row);
+    const results =
+      transfers.length > 1
+        ? await client.createTransfers(transfers, options)
+        : [await client.transfer(transfers[0]!, options)];
+    return this.#told(row, results);
+  }
+
+  async #read(row: number, client: EvenkeelClient, call: CallOptions): Promise<Partial<Reading>> {
+    const { requests } = this;
+    const options = { ...call, consistent: requests.isConsistent(row) };
+    if (requests.kind[row] === RequestKind.find) {
+      const found = await client.lookupTransfers(idsIn(this.wire.ids(requests.of[row]!)), options);
+      return { transfers: found.map(seenTransfer) };
+    }
+    const ids = requests.accountsRead(row).map((account) => BigInt(account + 1));
+    if (requests.kind[row] === RequestKind.look) {
+      const found = await client.lookupAccounts(ids, options);
+      return { accounts: found.map((account) => seenAccount(account, null)) };
+    }
+    const query = { reversed: true, limit: STATEMENT_ROWS };
+    const pages = options.consistent
+      ? await client.statementPages(ids, query, options)
+      : [await client.accountTransfers(ids[0]!, query, call)];
+    return { accounts: pages.map(({ account, transfers }) => seenAccount(account, transfers)) };
   }
 
   #transfers(row: number): NewTransfer[] {
@@ -258,6 +286,11 @@ export class LiveLoad {
     const { status, timestamp } = first!.ok ? first! : (own ?? first!);
     const { requests } = this;
     requests.status[row] = STATUSES[status] ?? NO_STATUS;
+    if (results.length > 1)
+      requests.statuses.set(
+        row,
+        results.map((result) => STATUSES[result.status] ?? NO_STATUS),
+      );
     requests.timestampLo[row] = Number(timestamp & 0xffff_ffffn);
     requests.timestampHi[row] = Number(timestamp >> 32n);
     return first!.ok ? Outcome.ok : Outcome.refused;

@@ -2,11 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   acknowledgedProof,
   CHECKERS_OF_BOOKS,
+  CHECKERS_OF_HISTORY,
+  type CheckedHistory,
   LIVENESS,
   moneyProofs,
 } from '../../sim/check/index.ts';
 import { SteadyArrivals } from '../../sim/load/arrivals.ts';
-import { Mix } from '../../sim/load/mix.ts';
+import { mixOf } from '../../sim/load/mix.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
@@ -29,6 +31,8 @@ const IMPATIENT = {
   silenceTimeoutMs: ANSWER_MS_MAX,
 };
 const PROGRESS_MS = 1_000;
+/** No row is booked this long before the load, so that those of the warm-up are told by their time. */
+const QUIET_MS = 100;
 const ATTEMPTS_MAX = 3;
 
 type Proofs = Pick<RunRecord, 'acknowledged' | 'money'>;
@@ -94,11 +98,12 @@ class LiveRun {
     await load.warmUp();
     // Leaders may have left home meanwhile on a machine with other work.
     await this.#home();
+    await sleep(2 * QUIET_MS);
     this.#engine.resetClock();
     this.#startEpochMs = Date.now();
     load.start({
       arrivals: new SteadyArrivals(new Random(seed, 'arrivals'), perSecond, durationMs),
-      mix: new Mix(this.#plan, load.accounts, load.requests),
+      mix: mixOf(this.#plan, load.accounts, load.requests),
     });
   }
 
@@ -144,11 +149,10 @@ class LiveRun {
       const books = new LiveBooks(this.#engine.cluster);
       try {
         const { world } = books;
-        const run = { world, load: this.#engine.load };
-        const results = CHECKERS_OF_BOOKS.map((checker) => ({
-          name: checker.name,
-          ...checker.check(run),
-        }));
+        const run = { world, load: this.#engine.load, timing: this.#timing() };
+        const results = [...CHECKERS_OF_BOOKS, ...CHECKERS_OF_HISTORY]
+          .filter((checker) => checker.appliesTo?.(run) !== false)
+          .map((checker) => ({ name: checker.name, ...checker.check(run) }));
         const acknowledged = acknowledgedProof(world, this.#engine.load);
         const money = moneyProofs(world);
         if (books.isQuiet || attempt === ATTEMPTS_MAX) {
@@ -160,6 +164,19 @@ class LiveRun {
       }
       await settle(this.#engine);
     }
+  }
+
+  /** All servers are of this release, and have the one clock of this machine. */
+  #timing(): CheckedHistory['timing'] {
+    const startNs = BigInt(this.#startEpochMs) * 1_000_000n;
+    return {
+      serializableFromMs: 0,
+      doClocksAgree: true,
+      bookedMs(_unit, rowTimestamp) {
+        const ms = Number(rowTimestamp - startNs) / 1_000_000;
+        return ms < -QUIET_MS ? null : Math.max(0, ms);
+      },
+    };
   }
 
   #checkSeen(): void {

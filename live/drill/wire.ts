@@ -1,11 +1,10 @@
-import type { NewAccount, NewTransfer } from '../../client/index.ts';
-import { AccountWord, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
+import type { Account, NewAccount, NewTransfer, Transfer } from '../../client/index.ts';
+import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import { u128At } from '../../sim/check/sums.ts';
-import type { Accounts } from '../../sim/load/accounts.ts';
+import type { SeenAccount, SeenTransfer } from '../../sim/load/readings.ts';
 
-/** Gives the accounts `from` to `to` - 1 of a load as the client takes them. */
-export function accountsOf(accounts: Accounts, from: number, to: number): NewAccount[] {
-  const words = accounts.records(from, to);
+/** Gives accounts of the simulator's load as the client takes them. */
+export function accountsOf(words: Uint32Array): NewAccount[] {
   return recordsOf(words).map((at) => ({
     id: u128At(words, at + AccountWord.id),
     ledger: words[at + AccountWord.ledger]!,
@@ -22,11 +21,21 @@ export function transfersOf(words: Uint32Array): NewTransfer[] {
     creditAccountId: u128At(words, at + TransferWord.creditAccountId),
     amount: u128At(words, at + TransferWord.amount),
     pendingId: u128At(words, at + TransferWord.pendingId),
+    userData32: words[at + TransferWord.userData32]!,
     timeout: words[at + TransferWord.timeout]!,
     ledger: words[at + TransferWord.ledger]!,
     code: words[at + TransferWord.codeAndFlags]! & 0xffff,
     flags: words[at + TransferWord.codeAndFlags]! >>> 16,
   }));
+}
+
+export function seenAccount(account: Account, transfers: readonly Transfer[] | null): SeenAccount {
+  return { ...account, transfers: transfers?.map(seenTransfer) ?? null };
+}
+
+export function seenTransfer(transfer: Transfer): SeenTransfer {
+  const { id, debitAccountId: debit, creditAccountId: credit, amount, timestamp } = transfer;
+  return { id, debit, credit, amount, timestamp, state: PendingState[transfer.pendingState] };
 }
 
 function recordsOf(words: Uint32Array): number[] {

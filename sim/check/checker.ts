@@ -5,7 +5,7 @@ import type { Copies } from './unit-copies.ts';
 import type { Watch } from './watch.ts';
 
 /** The load of a checked run has ended, and its world has healed and settled. */
-export interface CheckedRun {
+export interface CheckedRun extends CheckedHistory {
   readonly world: World;
   readonly load: RunningLoad;
   /** The world was made with this watch. */
@@ -23,6 +23,22 @@ export interface CheckedRun {
 export interface CheckedBooks {
   readonly world: Copies;
   readonly load: Pick<RunningLoad, 'requests' | 'accounts' | 'wire'>;
+}
+
+/** With this part, too, the history of a run can be judged. */
+export interface CheckedHistory extends CheckedBooks {
+  readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;
+  readonly timing: Timing;
+}
+
+/** Times are milliseconds from the start of the load. */
+export interface Timing {
+  /** All units and servers went by serializable rules from then on. Infinity means never. */
+  readonly serializableFromMs: number;
+  /** No clock of a server was wrong. */
+  readonly doClocksAgree: boolean;
+  /** Guesses when a row was booked. Null means that it is older than the load. */
+  bookedMs(unit: number, rowTimestamp: bigint): number | null;
 }
 
 /** Each checker looks for one kind of wrong. */

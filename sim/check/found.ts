@@ -1,50 +1,94 @@
-import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS, TransferRowWord } from '../../ledger/layout.ts';
-import { Outcome } from '../load/request-log.ts';
-import { isBalancing } from '../load/wire.ts';
-import { type CheckedRun, type Checker, resultOf } from './checker.ts';
-import { isBookedAs } from './kept.ts';
+import { Leg, PendingState } from '../../ledger/layout.ts';
+import { unpackTransfer } from '../../ledger/model/unpack.ts';
+import type { Reading, SeenTransfer } from '../load/readings.ts';
+import { RequestKind } from '../load/requests.ts';
+import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
+import type { RunHistory } from './history-of-run.ts';
+import { judgementOf } from './judge.ts';
+import { idText } from './serial/story.ts';
+import { acknowledgedMs, idsIn } from './transactions.ts';
 
 /**
- * Whoever looks a transfer up finds it as it was sent, once its client or another reader knew of
- * it, and never finds a refused one.
+ * A look-up finds a transfer once a client was told of it, or a statement or another look-up has
+ * shown it. It finds it as the books have it, and never pending again after it was seen ended. Of
+ * two transfers with one id it finds the same one each time, once both are booked.
  */
-export const found: Checker<Pick<CheckedRun, 'load'>> = {
+export const found: Checker<CheckedHistory> = {
   name: 'booked transfers found',
-  appliesTo({ load }) {
-    return load.readings.found.length > 0;
+  appliesTo(run) {
+    const { readings, requests } = run.load;
+    return (
+      readings.some(({ row }) => requests.kind[row] === RequestKind.find) &&
+      judgementOf(run).found !== null
+    );
   },
-  check({ load: { requests, readings, wire } }) {
+  check(run) {
+    const { history } = judgementOf(run);
+    const { requests, readings, wire } = run.load;
+    const shownMs = firstShown(run, () => true);
+    const endedMs = firstShown(run, ({ state }) => state > PendingState.pending);
+    const lookUps = readings.filter(({ row }) => requests.kind[row] === RequestKind.find);
+    const chosen = new Map<bigint, bigint>();
     const wrong: string[] = [];
-    /** Somebody had found the transfers of a request first at this time. */
-    const shownMs = new Map<number, number>();
-    for (const { row, words } of readings.found) {
-      const of = requests.of[row]!;
-      // A post or void that names no accounts ends whichever hold has the id that it names.
-      const mayEndAnother = requests.isUnnamed[of] === 1 && requests.clashing.has(requests.of[of]!);
-      if (requests.clashing.has(of) || mayEndAnother) continue;
-      const text = `client ${requests.client[row]} at ${requests.answeredMs[row]} ms: transfer ${of}`;
-      const isTold = requests.outcome[of] === Outcome.ok;
-      const knownMs = Math.min(
-        isTold ? requests.answeredMs[of]! : Infinity,
-        shownMs.get(of) ?? Infinity,
-      );
-      const count = requests.transfers[of]!;
-      if (words.length < count * TRANSFER_ROW_WORDS) {
-        if (knownMs <= requests.dueMs[row]!) wrong.push(`${text} was known, and is not found`);
-        continue;
-      }
-      shownMs.set(of, Math.min(knownMs, requests.answeredMs[row]!));
-      if (requests.outcome[of] === Outcome.refused) wrong.push(`${text} was refused, and is found`);
-      for (let member = 0; member < count; member += 1) {
-        const record = new Uint32Array(RECORD_WORDS);
-        wire.put(of, record, 0, member);
-        const at = member * TRANSFER_ROW_WORDS;
-        const booked = words.subarray(at, at + TRANSFER_ROW_WORDS);
-        const isFar = (booked[TransferRowWord.leg]! & 0xff) === Leg.far;
-        const isSame = isBookedAs(record, booked, isBalancing(requests.kind[of]!));
-        if (isFar || !isSame) wrong.push(`${text} is found as another one`);
+    for (const { row, transfers } of lookUps) {
+      const fromMs = requests.dueMs[row]!;
+      for (const id of idsIn(wire.ids(requests.of[row]!))) {
+        const say = (text: string) =>
+          wrong.push(
+            `client ${requests.client[row]} at ${fromMs.toFixed(1)} ms: ${idText(id)} ${text}`,
+          );
+        const toldMs = toldTimes(history, id);
+        const seen = transfers.find((transfer) => transfer.id === id);
+        if (seen === undefined) {
+          if (Math.min(...toldMs) < fromMs) say('was acknowledged, and is not found');
+          else if ((shownMs.get(id) ?? Infinity) < fromMs) say('was shown, and is not found');
+        } else if (!isStored(history, seen)) say('is found as the books never had it');
+        else if (Math.max(...toldMs) < fromMs && (chosen.get(id) ?? seen.debit) !== seen.debit)
+          say('is found as another transfer than before');
+        else if (
+          seen.state === PendingState.pending &&
+          !history.sharedIds.has(id) &&
+          (endedMs.get(id) ?? Infinity) < fromMs
+        )
+          say('was shown as ended, and is found pending');
+        else if (Math.max(...toldMs) < fromMs) chosen.set(id, seen.debit);
       }
     }
-    return resultOf(this.name, readings.found.length, wrong);
+    return resultOf(this.name, lookUps.length, wrong);
   },
 };
+
+/** Tells for each id when the first read ended that showed it so. Older rules promised less. */
+function firstShown(
+  { load: { requests, readings }, timing }: CheckedHistory,
+  isSo: (transfer: SeenTransfer) => boolean,
+): ReadonlyMap<bigint, number> {
+  const times = new Map<bigint, number>();
+  const listed = ({ accounts }: Reading) => accounts.flatMap(({ transfers }) => transfers ?? []);
+  for (const reading of readings) {
+    const atMs = requests.answeredMs[reading.row]!;
+    const shown = [
+      ...reading.transfers,
+      ...(atMs < timing.serializableFromMs ? [] : listed(reading)),
+    ];
+    for (const { id } of shown.filter(isSo))
+      times.set(id, Math.min(atMs, times.get(id) ?? Infinity));
+  }
+  return times;
+}
+
+/** Tells when each booked transfer with this id was acknowledged. */
+function toldTimes({ rowsById, senders }: RunHistory, id: bigint): number[] {
+  return (rowsById.get(id) ?? []).flatMap((row) => {
+    const sent = senders.get(row);
+    return sent === undefined ? [] : [acknowledgedMs(sent)];
+  });
+}
+
+function isStored({ rowsById }: RunHistory, seen: SeenTransfer): boolean {
+  return (rowsById.get(seen.id) ?? []).some(({ leg, words }) => {
+    const { debit, credit, amount, timestamp } = unpackTransfer(words, 0);
+    const isSame = debit === seen.debit && credit === seen.credit && amount === seen.amount;
+    return leg < Leg.far && isSame && timestamp === seen.timestamp;
+  });
+}

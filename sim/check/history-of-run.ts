@@ -1,150 +1,219 @@
-import { Leg, TransferWord } from '../../ledger/layout.ts';
-import { STATEMENT_ROWS } from '../load/calls.ts';
-import type { RunningLoad } from '../load/load.ts';
-import { READING_WORDS, type Reading, ReadingWord } from '../load/readings.ts';
-import { Outcome } from '../load/request-log.ts';
-import { NONE as NO_ROW, RequestKind } from '../load/requests.ts';
-import { isBalancing, startsAtCredit } from '../load/wire.ts';
-import type { CheckedRun } from './checker.ts';
-import { History, NONE, type ReadRow, StepKind, Told } from './history/history.ts';
-import { type Judgement, judgementsOf } from './judge.ts';
+import { Leg, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
+import { isExpiry, isTransfer } from '../../ledger/leg.ts';
+import {
+  type AccountFields,
+  Flag,
+  has,
+  isSpread,
+  SECOND_NS,
+  type TransferFields,
+} from '../../ledger/model/fields.ts';
+import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { TransferStatus } from '../../ledger/status.ts';
+import type { CheckedHistory } from './checker.ts';
+import { type Row, rowsOf, rowTimestampOf } from './rows.ts';
+import type { Expiry, Given, Hint, History } from './serial/history.ts';
+import { idText } from './serial/story.ts';
+import {
+  acknowledgedMs,
+  isBookedAs,
+  namesAny,
+  type Sent,
+  sharedIdsOf,
+  transactionsOf,
+} from './transactions.ts';
 
-const NS_PER_S = 1_000_000_000;
+/** Clocks that agree may still differ by this much. */
+const CLOCK_ERROR_MS = 50;
 
-/** The reference has followed the run's log to its end. */
-export function historyOf(run: CheckedRun): History {
-  const { load } = run;
-  const history = new History(load.accounts.unitOf.length, STATEMENT_ROWS);
-  const writes = addWrites(history, load);
-  for (const judgement of judgementsOf(run)) addSteps(history, run, judgement, writes);
-  for (const reading of load.readings.all) addRead(history, load, reading, writes);
-  return history;
+/** The rows of one transfer or expiry. They are the same row if both accounts are in one unit. */
+interface Sides {
+  readonly debit: Row;
+  readonly credit: Row;
 }
 
-/**
- * Each request has the number of its first transfer, and those of a chain follow. A repetition is
- * no other write.
- */
-type FirstWrites = Int32Array;
+/** Joins what clients sent and were told with the rows of the final books. */
+export class RunHistory implements History {
+  readonly accounts: readonly AccountFields[];
+  readonly transactions: Sent[] = [];
+  readonly expiries: Expiry[] = [];
+  readonly given: Given[] = [];
+  readonly rows: readonly Row[];
+  readonly rowsById: ReadonlyMap<bigint, readonly Row[]>;
+  /** The transaction that each row of a transfer books. */
+  readonly senders = new Map<Row, Sent>();
+  readonly sharedIds: ReadonlySet<bigint>;
+  /** What is wrong with the rows, whatever their order. */
+  readonly wrong: string[] = [];
+  readonly #timing: CheckedHistory['timing'];
 
-function addWrites(history: History, load: RunningLoad): FirstWrites {
-  const { requests, accounts, wire } = load;
-  const first = new Int32Array(requests.count).fill(NONE);
-  const answers = answersOf(load);
-  for (let row = 0; row < requests.count; row += 1) {
-    if (requests.again[row] !== NO_ROW) continue;
-    for (let member = 0; member < requests.transfers[row]!; member += 1) {
-      const debit = wire.debitOf(row, member);
-      const credit = wire.creditOf(row, member);
-      const of = requests.of[row]!;
-      const isPayment = member === wire.paymentOf(row);
-      const number = history.addWrite({
-        name: member === 0 ? `transfer ${row}` : `transfer ${row}.${member}`,
-        invokedMs: requests.dueMs[row]!,
-        completedMs: answers.completedMs[row]!,
-        told: answers.told[row]! as Told,
-        debit,
-        credit,
-        amount: isPayment ? requests.amount[row]! : 1,
-        isMost: isBalancing(requests.kind[row]!),
-        startsAtCredit: startsAtCredit(requests.kind[row]!),
-        hasNoHold: requests.kind[row] === RequestKind.balancingBoth || row < requests.firstOfNow,
-        crosses: accounts.unitOf[debit] !== accounts.unitOf[credit],
-        chain: requests.transfers[row]! > 1 ? history.writes.length - member : NONE,
-        of: wire.postsOwn(row, member)
-          ? history.writes.length - member
-          : of === NO_ROW || !isPayment
-            ? NONE
-            : first[of]!,
+  constructor(run: CheckedHistory) {
+    this.#timing = run.timing;
+    this.accounts = accountsOf(run.load);
+    this.rows = rowsOf(run);
+    this.rowsById = Map.groupBy(this.rows, ({ id }) => id);
+    this.sharedIds = sharedIdsOf(run.load);
+    const all = transactionsOf(run.load);
+    const outside = this.#outsidePromise(all);
+    // Of transactions with one id and content, the one that was told `created` gets the rows.
+    const byClaim = Map.groupBy(all, (sent) =>
+      sent.answers.some(({ statuses }) => statuses[0] === TransferStatus.created)
+        ? 0
+        : Number(acknowledgedMs(sent) === Infinity) + 1,
+    );
+    for (const claim of [0, 1, 2])
+      for (const sent of byClaim.get(claim) ?? []) this.#claimRows(sent, outside.has(sent));
+    for (const sent of all) if (!outside.has(sent)) this.transactions.push(sent);
+    for (const row of this.rows) this.#judgeRow(row);
+    keepRequestOrder(this.transactions);
+  }
+
+  /** The model has each id once, so a shared one is made unique by the account of its home. */
+  modelIdOf(id: bigint, { debit, credit }: TransferFields): bigint {
+    return this.sharedIds.has(id) ? id + ((isSpread(debit) ? credit : debit) << 128n) : id;
+  }
+
+  /**
+   * Nothing is promised of the results of imports, of ids that are shared by unrelated accounts, or
+   * of what began under older rules (docs/guarantees.md); nor then of what takes an id of theirs.
+   */
+  #outsidePromise(all: readonly Sent[]): ReadonlySet<Sent> {
+    const ids = new Set<bigint>();
+    const outside = new Set<Sent>();
+    for (const sent of all) {
+      const isOutside =
+        sent.fromMs < this.#timing.serializableFromMs ||
+        namesAny(sent, this.sharedIds) ||
+        sent.events.some((event) => has(event, Flag.imported) || ids.has(event.id));
+      if (!isOutside) continue;
+      outside.add(sent);
+      for (const { id } of sent.events) ids.add(id);
+    }
+    return outside;
+  }
+
+  #claimRows(sent: Sent, isOutside: boolean): void {
+    const members = sent.events.flatMap((event) => this.#sidesOf(event) ?? []);
+    if (members.length < sent.events.length) return;
+    for (const { debit, credit } of members) this.senders.set(debit, sent).set(credit, sent);
+    const records = members.map(({ debit }) => unpackTransfer(debit.words, 0));
+    const isEnd = records.length === 1 && records[0]!.pendingId !== 0n;
+    const { rank, group } = this.#hintOf(members, isEnd);
+    if (isOutside) {
+      const isShared = namesAny(sent, this.sharedIds);
+      const span = isShared
+        ? { fromMs: 0, toMs: Infinity }
+        : { fromMs: sent.fromMs, toMs: acknowledgedMs(sent) };
+      this.given.push({
+        records: records.map((record) => this.#forModel(record)),
+        ...span,
+        rank,
+        group,
       });
-      if (member === 0) first[row] = number;
+    } else sent.booking = { amounts: records.map(({ amount }) => amount), rank, group };
+    if (isEnd) this.#judgeDeadline(records[0]!, members[0]!.debit);
+  }
+
+  #sidesOf(event: TransferFields): Sides | null {
+    const rows = (this.rowsById.get(event.id) ?? []).filter(
+      (row) => isTransfer(row.words) && !this.senders.has(row),
+    );
+    for (const debit of rows) {
+      if (debit.leg === Leg.far || !isBookedAs(event, unpackTransfer(debit.words, 0))) continue;
+      const credit =
+        debit.leg === Leg.both
+          ? debit
+          : rows.find((row) => row.leg === Leg.far && isSame(row, debit));
+      if (credit !== undefined) return { debit, credit };
+    }
+    return null;
+  }
+
+  /**
+   * A transaction takes effect with its first row. An end of a hold that the debit account's unit
+   * books first takes effect when the other unit follows, though not under older rules.
+   */
+  #hintOf(members: readonly Sides[], isEnd: boolean): Hint {
+    const { credit } = members[0]!;
+    const row =
+      isEnd && credit.hintMs >= this.#timing.serializableFromMs
+        ? credit
+        : members.flatMap(Object.values).reduce((a: Row, b: Row) => (b.rank < a.rank ? b : a));
+    return { rank: row.rank, group: row.unit };
+  }
+
+  #forModel(record: TransferFields): TransferFields {
+    const [id, pendingId] = [record.id, record.pendingId].map((one) => this.modelIdOf(one, record));
+    return { ...record, id: id!, pendingId: pendingId! };
+  }
+
+  /** Returns the row of a hold in the unit of one of its later rows. */
+  holdRowOf(id: bigint, { unit }: Row): Row | undefined {
+    return this.rowsById
+      .get(id)
+      ?.find((row) => row.unit === unit && isTransfer(row.words) && isHold(row));
+  }
+
+  #judgeDeadline(end: TransferFields, row: Row): void {
+    const holdRow = this.holdRowOf(end.pendingId, row);
+    if (holdRow === undefined || has(end, Flag.imported)) return;
+    const hold = unpackTransfer(holdRow.words, 0);
+    if (hold.timeout > 0 && end.timestamp >= deadlineOf(hold))
+      this.wrong.push(`${idText(end.id)} ends ${idText(hold.id)} after its deadline`);
+  }
+
+  #judgeRow(row: Row): void {
+    const rows = this.rowsById.get(row.id)!;
+    const say = (text: string) => this.wrong.push(`${idText(row.id)} in unit ${row.unit} ${text}`);
+    if (isTransfer(row.words) && !this.senders.has(row))
+      say('is not one side of a whole transfer or chain that was asked for and booked once');
+    if (!isExpiry(row.words)) return;
+    const isOther = (other: Row) =>
+      isExpiry(other.words) && other.leg !== row.leg && isSame(other, row);
+    const other = row.leg === Leg.expiry ? row : rows.find(isOther);
+    const holdRow = this.holdRowOf(row.id, row);
+    const sent = holdRow && this.senders.get(holdRow);
+    if (other === undefined || sent === undefined)
+      say('has expired on one side only, or was never held');
+    else if (row.leg !== Leg.farExpiry) {
+      const hold = unpackTransfer(holdRow!.words, 0);
+      if (rowTimestampOf(row.words) < deadlineOf(hold)) say('has expired before its deadline');
+      const waitMs = this.#timing.doClocksAgree ? hold.timeout * 1_000 - CLOCK_ERROR_MS : 0;
+      const fromMs = this.sharedIds.has(hold.id) ? 0 : sent.fromMs + waitMs;
+      const hint = this.#hintOf([{ debit: row, credit: other }], true);
+      this.expiries.push({ hold: this.#forModel(hold), fromMs, ...hint });
     }
   }
-  return first;
 }
 
-/** A request was answered when any of its repetitions was answered first. */
-function answersOf({ requests }: RunningLoad): { completedMs: Float64Array; told: Uint8Array } {
-  const completedMs = new Float64Array(requests.count).fill(Infinity);
-  const told = new Uint8Array(requests.count);
-  for (let row = 0; row < requests.count; row += 1) {
-    const outcome = requests.outcome[row]!;
-    if (outcome !== Outcome.ok && outcome !== Outcome.refused) continue;
-    const origin = requests.origin(row);
-    completedMs[origin] = Math.min(completedMs[origin]!, requests.answeredMs[row]!);
-    // A transfer that was booked must not be refused later, and the other way round. Other checks
-    // look for that.
-    told[origin] = outcome === Outcome.ok ? Told.booked : told[origin] || Told.refused;
-  }
-  return { completedMs, told };
+function isHold({ words }: Row): boolean {
+  return ((words[TransferWord.codeAndFlags]! >>> 16) & Flag.pending) !== 0;
 }
 
-function addSteps(
-  history: History,
-  { watch, load }: CheckedRun,
-  { unit, reference }: Judgement,
-  writes: FirstWrites,
-): void {
-  const { rows, accounts, transfers, times } = reference.state;
-  const log = watch.logs.get(unit);
-  for (let number = 0; number < rows.count; number += 1) {
-    const words = rows.words[number]!;
-    const at = rows.at[number]!;
-    const leg = rows.leg[number]!;
-    const kind = leg > Leg.expiry ? StepKind.expiry : (leg as StepKind);
-    const deadline = transfers.find(words, at);
-    const isEarly =
-      // The far unit follows its home unit, by whatever its own clock says.
-      (leg === Leg.expiry || leg === Leg.homeExpiry) &&
-      deadline !== null &&
-      deadline !== 'burnt' &&
-      times.of(rows.timestampLo[number]!, rows.timestampHi[number]!) <
-        deadline.time + words[at + TransferWord.timeout]! * NS_PER_S;
-    const step = {
-      write: writeOf(load, words, at, writes),
-      kind,
-      amount: rows.amount[number]!,
-      pending: rows.pending[number]!,
-      posted: rows.posted[number]!,
-      committedMs: (log!.at(rows.index[number]!)!.appliedUs - load.startUs) / 1_000,
-      isEarly,
-    };
-    for (const [side, account] of [
-      ['debit', accounts.all[rows.debit[number]!]!],
-      ['credit', accounts.all[rows.credit[number]!]!],
-    ] as const) {
-      const own = load.accounts.numberOf(account.id, unit);
-      if (own >= 0) history.accounts[own]!.add({ ...step, side });
-    }
+function deadlineOf({ timestamp, timeout }: TransferFields): bigint {
+  return timestamp + BigInt(timeout) * SECOND_NS;
+}
+
+function isSame(a: Row, b: Row): boolean {
+  return a.words.subarray(0, TransferWord.timestamp).every((word, i) => word === b.words[i]);
+}
+
+/** Independent events of a request are booked in any order, and the model gets them in theirs. */
+function keepRequestOrder(transactions: readonly Sent[]): void {
+  const ordered = transactions.filter(
+    (sent, i) => sent.follows !== null || transactions[i + 1]?.follows === sent,
+  );
+  for (const request of Map.groupBy(ordered, ({ row }) => row).values()) {
+    const booked = request.filter(({ booking }) => booking !== null);
+    const ranks = booked.map(({ booking }) => booking!.rank).sort((a, b) => a - b);
+    for (const [i, sent] of booked.entries()) sent.booking = { ...sent.booking!, rank: ranks[i]! };
   }
 }
 
-function writeOf(load: RunningLoad, words: Uint32Array, at: number, writes: FirstWrites): number {
-  const row = load.wire.rowOf(words, at);
-  if (row === NO_ROW) return NONE;
-  return writes[row]! + (words[at + 2]! & 0xf);
-}
-
-function addRead(history: History, load: RunningLoad, reading: Reading, writes: FirstWrites): void {
-  const { requests } = load;
-  const { row, found } = reading;
-  history.reads.push({
-    client: requests.client[row]!,
-    account: requests.debit[row]!,
-    invokedMs: requests.dueMs[row]!,
-    completedMs: requests.answeredMs[row]!,
-    balances: found ? reading : null,
-    rows: requests.kind[row] === RequestKind.statement ? rowsOf(load, reading, writes) : null,
-  });
-}
-
-function rowsOf(load: RunningLoad, { rows }: Reading, writes: FirstWrites): ReadRow[] {
-  return Array.from({ length: rows.length / READING_WORDS }, (_, i) => {
-    const at = i * READING_WORDS;
-    return {
-      write: writeOf(load, rows, at + ReadingWord.id, writes),
-      kind: rows[at + ReadingWord.leg]! as StepKind,
-      amount: rows[at + ReadingWord.amount]!,
-    };
-  });
+function accountsOf({ accounts }: CheckedHistory['load']): AccountFields[] {
+  const records = accounts.records(0, accounts.count);
+  const plain = Array.from({ length: accounts.count }, (_, i) =>
+    unpackAccount(records, i * RECORD_WORDS),
+  );
+  return [...plain, unpackAccount(accounts.spreadRecord(), 0)];
 }

@@ -1,14 +1,16 @@
 import { agrees } from './agrees.ts';
 import { audit } from './audit.ts';
-import type { CheckedBooks, Checker } from './checker.ts';
+import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
 import { copies } from './copies.ts';
 import { found } from './found.ts';
 import { kept } from './kept.ts';
-import { linearizable } from './linearizable.ts';
+import { consistentReads, linearizable } from './linearizable.ts';
 import { members } from './members.ts';
 import { money } from './money.ts';
 import { once } from './once.ts';
 import { nowhereElse } from './places.ts';
+import { reads } from './reads.ts';
+import { sweepsEnd } from './sweeps.ts';
 import { trialBalances } from './trial-balances.ts';
 import {
   commitsRest,
@@ -22,12 +24,21 @@ import {
   sameLog,
 } from './watched.ts';
 
-export type { CheckedBooks, CheckedRun, Checker, CheckResult } from './checker.ts';
+export type { CheckedBooks, CheckedHistory, CheckedRun, Checker, CheckResult } from './checker.ts';
 export { acknowledgedProof } from './kept.ts';
 export { moneyProofs } from './money.ts';
 export { LIVENESS, settle } from './settle.ts';
 export { Watch } from './watch.ts';
 export { noGoingBack, oneLeader } from './watched.ts';
+
+/** These checks compare what clients saw with one sequential ledger, and with the final books. */
+export const CHECKERS_OF_HISTORY: readonly Checker<CheckedHistory>[] = [
+  linearizable,
+  agrees,
+  consistentReads,
+  reads,
+  found,
+];
 
 /** Checks are made in this order, after the run has settled. */
 export const CHECKERS: readonly Checker[] = [
@@ -46,11 +57,10 @@ export const CHECKERS: readonly Checker[] = [
   money,
   trialBalances,
   audit,
-  agrees,
   kept,
-  found,
   once,
-  linearizable,
+  ...CHECKERS_OF_HISTORY,
+  sweepsEnd,
 ];
 
 /** These checks need no more than the books of every copy. */

@@ -1,43 +1,22 @@
-import type { CheckedRun } from './checker.ts';
-import { BeyondReference } from './reference/fields.ts';
-import { Reference } from './reference/reference.ts';
-import { unitNumbers } from './unit-copies.ts';
+import type { CheckedHistory } from './checker.ts';
+import { RunHistory } from './history-of-run.ts';
+import { type Found, findOrder } from './serial/search.ts';
 
-/** A judgement tells what a unit's committed log must have made of it. */
 export interface Judgement {
-  readonly unit: number;
-  readonly reference: Reference;
-  /** The log was followed up to this index. */
-  readonly index: number;
-  /**
-   * The text tells where the replicas' results differ from the reference's, or why it could not go
-   * on.
-   */
-  readonly different: string | null;
+  readonly history: RunHistory;
+  /** Null if the rows are wrong in themselves, so that no order was looked for. */
+  readonly found: Found | null;
 }
 
-/** Each unit's whole committed log is fed to a reference once a run. */
-export function judgementsOf({
-  watch,
-  world,
-}: Pick<CheckedRun, 'watch' | 'world'>): readonly Judgement[] {
-  watch.judgements ??= unitNumbers(world).map((unit) => {
-    const reference = new Reference(unit);
-    const log = watch.logs.get(unit);
-    let index = 0;
-    let different: string | null = null;
-    try {
-      for (const entry of log?.commands() ?? []) {
-        different = reference.apply(entry);
-        index = entry.index;
-        if (different !== null) break;
-      }
-    } catch (error) {
-      if (!(error instanceof BeyondReference)) throw error;
-      different = `after entry ${index}: not judged, for ${error.message}`;
-    }
-    if (different === null) index = log?.lastIndex ?? 0;
-    return { unit, reference, index, different };
-  });
-  return watch.judgements;
+const JUDGED = new WeakMap<CheckedHistory, Judgement>();
+
+/** Several checks share the history of a run and its order, so they are worked out once. */
+export function judgementOf(run: CheckedHistory): Judgement {
+  let judgement = JUDGED.get(run);
+  if (judgement === undefined) {
+    const history = new RunHistory(run);
+    judgement = { history, found: history.wrong.length > 0 ? null : findOrder(history) };
+    JUDGED.set(run, judgement);
+  }
+  return judgement;
 }

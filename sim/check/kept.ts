@@ -1,11 +1,10 @@
-import { RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import type { LookUp } from '../../server/core/books/books.ts';
-import { Outcome } from '../load/request-log.ts';
-import { NONE, type Requests } from '../load/requests.ts';
-import { CHAIN_MAX, isBalancing } from '../load/wire.ts';
+import { Flag, has } from '../../ledger/model/fields.ts';
+import { unpackTransfer } from '../../ledger/model/unpack.ts';
 import type { AcknowledgedProof } from './checker.ts';
 import { type CheckedBooks, type Checker, resultOf } from './checker.ts';
 import { wrongNewAccounts } from './new-accounts.ts';
+import { saysBooked } from './serial/history.ts';
+import { isBookedAs, namesAny, type Sent, sharedIdsOf, transactionsOf } from './transactions.ts';
 import { type Copy, copiesOf, unitNumbers } from './unit-copies.ts';
 
 const NAME = 'acknowledged transfers kept';
@@ -53,7 +52,7 @@ interface LookedUp {
   /** Look-ups are counted over all copies. */
   made: number;
   lost: string[];
-  lostTransfers: Set<number>;
+  lostTransfers: Set<bigint>;
   refusedButBooked: string[];
   mistimed: string[];
 }
@@ -67,103 +66,64 @@ function lookUpAll({ world, load }: CheckedBooks): LookedUp {
     refusedButBooked: [],
     mistimed: [],
   };
-  for (const unit of unitNumbers(world)) {
-    const transfers = told(load, unit);
-    for (const { row, member } of transfers) {
-      const isHome = load.accounts.unitOf[load.wire.debitOf(row, member)] === unit;
-      if (isOk(load, row) && isHome) found.acknowledged += 1;
+  const shared = sharedIdsOf(load);
+  const byUnit = new Map(unitNumbers(world).map((unit) => [unit, [] as Transfer[]]));
+  for (const sent of transactionsOf(load)) {
+    const isBooked = sent.answers.some(saysBooked);
+    // Nobody can tell by a shared id which transfer is in the books, nor which hold was ended.
+    if ((sent.isUnknown && !isBooked) || namesAny(sent, shared)) continue;
+    for (const [member, event] of sent.events.entries()) {
+      const home = load.accounts.unitOf[load.wire.debitOf(sent.row, sent.first + member)]!;
+      const far = load.accounts.unitOf[load.wire.creditOf(sent.row, sent.first + member)]!;
+      const transfer = { sent, member, isBooked };
+      byUnit.get(home)!.push(transfer);
+      // Nobody finds the far side of a post or void by its id.
+      if (far !== home && !has(event, Flag.post | Flag.void)) byUnit.get(far)!.push(transfer);
+      if (isBooked) found.acknowledged += 1;
     }
-    for (const copy of copiesOf(world, unit)) lookUpIn(copy, load, transfers, found);
   }
+  for (const [unit, transfers] of byUnit)
+    for (const copy of copiesOf(world, unit)) lookUpIn(copy, load, transfers, found);
   return found;
 }
 
+/** A transfer of which a client knows whether it is booked. */
 interface Transfer {
-  readonly row: number;
-  /** Members of a chain count from 0. */
+  readonly sent: Sent;
   readonly member: number;
-}
-
-/**
- * The client knows what became of these transfers from or to accounts of the unit. The far side of
- * a post or void is left out, for nobody finds it by its id.
- */
-function told({ requests, accounts, wire }: CheckedBooks['load'], unit: number): Transfer[] {
-  const transfers: Transfer[] = [];
-  for (let row = 0; row < requests.count; row += 1) {
-    const outcome = requests.outcome[row]!;
-    if (outcome === Outcome.open || outcome === Outcome.failed) continue;
-    // A repetition that was not done repeats what was done.
-    if (outcome === Outcome.undone && requests.again[row] !== NONE) continue;
-    // Nobody can tell which of those that share an id is in the books, nor which pending transfer
-    // was ended.
-    const { clashing, of } = requests;
-    if (clashing.has(requests.origin(row)) || clashing.has(of[row]!)) continue;
-    for (let member = 0; member < requests.transfers[row]!; member += 1) {
-      const isHome = accounts.unitOf[wire.debitOf(row, member)] === unit;
-      const isFar = accounts.unitOf[wire.creditOf(row, member)] === unit;
-      const isEnd =
-        (member === wire.paymentOf(row) && requests.of[row] !== NONE) || wire.postsOwn(row, member);
-      if (isHome || (isFar && !isEnd)) transfers.push({ row, member });
-    }
-  }
-  return transfers;
-}
-
-function isOk({ requests }: CheckedBooks['load'], row: number): boolean {
-  return requests.outcome[row] === Outcome.ok;
+  readonly isBooked: boolean;
 }
 
 function lookUpIn(
   copy: Copy,
-  load: CheckedBooks['load'],
+  { wire }: CheckedBooks['load'],
   transfers: readonly Transfer[],
   found: LookedUp,
 ): void {
-  const record = new Uint32Array(RECORD_WORDS);
   const where = `in unit ${copy.unit.unit} of server ${copy.server}`;
   for (let from = 0; from < transfers.length; from += ROWS_A_LOOK_UP) {
     const some = transfers.slice(from, from + ROWS_A_LOOK_UP);
     const ids = new Uint32Array(some.length * 4);
-    some.forEach(({ row, member }, i) => {
-      load.wire.putId(row, ids, i * 4, member);
-    });
-    copy.unit.books.lookUp(ids).forEach((booked, i) => {
-      const { row, member } = some[i]!;
+    for (const [i, { sent, member }] of some.entries())
+      wire.putId(sent.row, ids, i * 4, sent.first + member);
+    for (const [i, row] of copy.unit.books.lookUp(ids).entries()) {
+      const { sent, member, isBooked } = some[i]!;
+      const event = sent.events[member]!;
+      const stored = row instanceof Uint32Array ? unpackTransfer(row, 0) : null;
+      const isThere = stored !== null && isBookedAs(event, stored);
+      const text = () => `0x${event.id.toString(16).padStart(32, '0')} ${where}`;
       found.made += 1;
-      record.fill(0);
-      load.wire.put(row, record, 0, member);
-      const amountMayDiffer = isBalancing(load.requests.kind[row]!);
-      if (isOk(load, row) && !isBookedAs(record, booked, amountMayDiffer)) {
-        found.lost.push(`${idText(record)} ${where}`);
-        found.lostTransfers.add(row * CHAIN_MAX + member);
-      } else if (!isOk(load, row) && booked instanceof Uint32Array) {
-        found.refusedButBooked.push(`${idText(record)} ${where}`);
-      } else if (member === 0 && isOk(load, row) && !hasTimeOf(load.requests, row, booked)) {
-        found.mistimed.push(`${idText(record)} ${where}`);
-      }
-    });
+      if (isBooked && !isThere) {
+        found.lost.push(text());
+        found.lostTransfers.add(event.id);
+      } else if (!isBooked && isThere) found.refusedButBooked.push(text());
+      else if (member === 0 && isThere && !wasTold(sent, stored.timestamp))
+        found.mistimed.push(text());
+    }
   }
-}
-
-/** The client has said all words before the timestamp. Amounts of loads fit a word. */
-export function isBookedAs(record: Uint32Array, booked: LookUp, amountMayDiffer: boolean): boolean {
-  if (!(booked instanceof Uint32Array)) return false;
-  for (let word = 0; word < TransferWord.timestamp; word += 1) {
-    const isLess = amountMayDiffer && word === TransferWord.amount && booked[word]! < record[word]!;
-    if (booked[word] !== record[word] && !isLess) return false;
-  }
-  return true;
 }
 
 /** A repetition is told the time of the first request. */
-function hasTimeOf({ timestampLo, timestampHi }: Requests, row: number, booked: LookUp): boolean {
-  if (!(booked instanceof Uint32Array)) return false;
-  const at = TransferWord.timestamp;
-  return booked[at] === timestampLo[row] && booked[at + 1] === timestampHi[row];
-}
-
-export function idText(words: Uint32Array): string {
-  const hex = [3, 2, 1, 0].map((word) => words[word]!.toString(16).padStart(8, '0'));
-  return `0x${hex.join('')}`;
+function wasTold({ answers }: Sent, stored: bigint): boolean {
+  return answers.filter(saysBooked).every(({ timestamp }) => (timestamp ?? stored) === stored);
 }

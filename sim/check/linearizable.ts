@@ -1,31 +1,46 @@
-import { type Checker, resultOf } from './checker.ts';
-import type { History } from './history/history.ts';
-import { wrongReads } from './history/reads.ts';
-import { wrongOrder, wrongWrites } from './history/writes.ts';
-import { historyOf } from './history-of-run.ts';
-import { judgementsOf } from './judge.ts';
-
-const NAME = 'histories linearizable';
+import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
+import { judgementOf } from './judge.ts';
+import { type Snapshot, wrongSnapshots } from './serial/snapshots.ts';
+import { storyOf } from './serial/story.ts';
+import { idsIn } from './transactions.ts';
 
 /**
- * What clients did and were told could have happened at one moment each, account by account. The
- * rules are in history/.
+ * One sequential ledger gives every answer that clients got, and books what the books have, in an
+ * order in which all that was answered before a request began comes before it.
  */
-export const linearizable: Checker = {
-  name: NAME,
-  /** Where two requests share an id nobody can tell whose transfer it is. */
-  appliesTo({ load }) {
-    return load.requests.clashing.size === 0;
-  },
+export const linearizable: Checker<CheckedHistory> = {
+  name: 'histories linearizable',
   check(run) {
-    // A log that was not followed to its end says nothing of what comes after.
-    if (judgementsOf(run).some(({ different }) => different !== null)) return resultOf(NAME, 0, []);
-    const history = historyOf(run);
-    const made = history.writes.length + history.reads.length;
-    return resultOf(NAME, made, wrongIn(history));
+    const { history, found } = judgementOf(run);
+    const made = history.transactions.length + history.given.length;
+    if (found === null) return resultOf(this.name, made, history.wrong);
+    return resultOf(
+      this.name,
+      made,
+      found.verdict === 'explained' ? [] : [storyOf(history, found)],
+    );
   },
 };
 
-export function wrongIn(history: History): string[] {
-  return [...wrongWrites(history), ...wrongOrder(history), ...wrongReads(history)];
-}
+export const consistentReads: Checker<CheckedHistory> = {
+  name: 'consistent reads whole',
+  appliesTo(run) {
+    const { requests, readings } = run.load;
+    const hasAny = readings.some(({ row }) => requests.isConsistent(row));
+    return hasAny && judgementOf(run).found?.verdict === 'explained';
+  },
+  check(run) {
+    const { history, found } = judgementOf(run);
+    if (found?.verdict !== 'explained') return resultOf(this.name, 0, []);
+    const { requests, readings, wire } = run.load;
+    const snapshots = readings
+      .filter(({ row }) => requests.isConsistent(row))
+      .map(({ row, accounts, transfers }): Snapshot => {
+        const asked = accounts.length > 0 ? [] : idsIn(wire.ids(requests.of[row]!));
+        const ids = asked.filter((id) => !history.sharedIds.has(id));
+        const span = { fromMs: requests.dueMs[row]!, toMs: requests.answeredMs[row]! };
+        return { client: requests.client[row]!, ...span, accounts, transfers, ids };
+      });
+    return resultOf(this.name, snapshots.length, wrongSnapshots(history, found.order, snapshots));
+  },
+};

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { CommittedLog } from './committed-log.ts';
 import { once } from './once.ts';
-import type { CommittedLog } from './reference/committed-log.ts';
 import { settle } from './settle.ts';
 import { loadedRun, testPlan } from './testing/settled-run.ts';
 import type { Watch } from './watch.ts';

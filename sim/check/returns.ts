@@ -3,7 +3,7 @@ import type { LogPosition, Message, ServerId } from '../../consensus/types.ts';
 import type { Host } from '../world/host.ts';
 import type { Acks } from './acks.ts';
 import { note } from './checker.ts';
-import type { CommittedLog } from './reference/committed-log.ts';
+import type { CommittedLog } from './committed-log.ts';
 
 interface Deleted {
   readonly host: Host;

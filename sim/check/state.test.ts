@@ -74,10 +74,10 @@ describe('money kept', () => {
   it('is not so when what one unit sent is not what the other received', () => {
     const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
     const home = { ...none, creditsPosted: 70n, creditsPending: 5n };
-    const far = { ...none, debitsPosted: 75n };
-    expect(uncleared('x', home, far, { pending: 5n, posted: -5n })).toBeNull();
-    expect(uncleared('x', home, far, { pending: 5n, posted: 0n })).toContain('-5 more was sent');
-    expect(uncleared('x', home, far, { pending: 0n, posted: -5n })).toContain('5 more is pending');
+    const far = { ...none, debitsPosted: 70n, debitsPending: 5n };
+    expect(uncleared(home, far)).toBeNull();
+    expect(uncleared(home, { ...far, debitsPosted: 75n })).toContain('-5 more was sent');
+    expect(uncleared(home, { ...far, debitsPending: 0n })).toContain('5 more is pending');
   });
 });
 
@@ -140,10 +140,9 @@ describe('acknowledged transfers kept', () => {
   it('is not so when a refused one is booked', () => {
     const { requests } = run.load;
     const row = requests.outcome.indexOf(Outcome.ok);
-    requests.outcome[row] = Outcome.refused;
+    requests.status[row] = TransferStatus.exceeds_credits;
     expect(texts(kept.check(run))).toContain('refused, but in the books');
-    requests.outcome[row] = Outcome.ok;
-    expect(requests.status[row]).toBe(TransferStatus.created);
+    requests.status[row] = TransferStatus.created;
   });
 });
 

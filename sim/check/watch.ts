@@ -5,12 +5,12 @@ import type { Host } from '../world/host.ts';
 import type { Watcher, World } from '../world/world.ts';
 import { Acks } from './acks.ts';
 import { note } from './checker.ts';
+import { CommittedLog } from './committed-log.ts';
 import { Footing } from './footing.ts';
-import type { Judgement } from './judge.ts';
 import { Moves } from './moves.ts';
 import { Promises } from './promises.ts';
-import { CommittedLog } from './reference/committed-log.ts';
 import { Returns } from './returns.ts';
+import { Times } from './times.ts';
 
 /**
  * Sees from outside who leads and what each replica applies, from the start of a world on. What
@@ -27,8 +27,7 @@ export class Watch implements Watcher {
   readonly footing = new Footing(this.#acks);
   readonly returns = new Returns(this.#acks);
   readonly moves = new Moves();
-  /** The logs are judged once, when that is asked for first. */
-  judgements: readonly Judgement[] | null = null;
+  readonly times = new Times();
   leadersSeen = 0;
   termsSeen = 0;
   entriesSeen = 0;
@@ -90,6 +89,7 @@ export class Watch implements Watcher {
       this.promises(server, unit, { process: raft, term: raft.term, commit: raft.commit });
     }
     this.#world = world;
+    this.times.applied(world, server, unit);
     if (this.logs.get(unit)?.at(entry.index) === undefined) {
       const hasLed = (id: ServerId) => this.#hasLed(id, unit, entry.term);
       this.footing.committed(world, server, unit, entry, hasLed);

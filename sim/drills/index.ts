@@ -3,6 +3,7 @@ import { bothCityZonesLost } from './both-city-zones-lost.ts';
 import { cityLoss, citySilent } from './city-loss.ts';
 import { cityPartition } from './city-partition.ts';
 import { clockJump } from './clock-jump.ts';
+import { contention } from './contention.ts';
 import { dayOnTwoZones } from './day-on-two-zones.ts';
 import { doubleFault } from './double-fault.ts';
 import type { Drill } from './drill.ts';
@@ -53,6 +54,7 @@ export const DRILLS: readonly Drill[] = [
   moveUnit,
   moveEveryUnit,
   hotAccount,
+  contention,
   overload,
   starved,
   flap,

@@ -1,10 +1,11 @@
 import { AccountFlag, AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
 import { slotOf } from '../../ledger/slot.ts';
-import { isSpreadId } from '../../ledger/spread.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { putPast } from './past.ts';
 
 export const LEDGER = 978;
+/** A contended load has one account in this ledger. */
+export const OTHER_LEDGER = 840;
 export const CODE = 1;
 /**
  * One account in so many has a limit, on its credits or on its debits in turn, so that some
@@ -16,6 +17,12 @@ const LIMITED_EVERY = 16;
  * comes from other units.
  */
 const LIMITED_FIRST = 3;
+
+const { debitsMustNotExceedCredits: NO_OVERDRAFT, creditsMustNotExceedDebits: NO_CREDIT } =
+  AccountFlag;
+/** The accounts of a contended load have these limits in turn, the private ones from the start. */
+const CONTENDED_LIMITS = [0, NO_OVERDRAFT, NO_OVERDRAFT, NO_CREDIT, NO_OVERDRAFT];
+const PRIVATE_ACCOUNTS = 4;
 
 const SPREAD_ID = [0, 0, 0xffff_fffe, 0xffff_ffff];
 
@@ -33,8 +40,20 @@ export class Accounts {
   readonly ofUnit: readonly Uint32Array[];
   /** The accounts of all other units stand at a unit's number. */
   readonly notOfUnit: readonly Uint32Array[];
+  /**
+   * A contended load has the accounts that all clients share, then those that one request at a time
+   * uses, then one of another ledger. Other loads have none of these.
+   */
+  readonly shared: readonly number[];
+  readonly private: readonly number[];
+  readonly foreign: number;
 
-  constructor(count: number, units: number) {
+  constructor(planned: number, units: number, isContended = false) {
+    const count = isContended ? planned + PRIVATE_ACCOUNTS + 1 : planned;
+    const contended = Array.from({ length: isContended ? count - 1 : 0 }, (_, account) => account);
+    this.shared = contended.slice(0, planned);
+    this.private = contended.slice(planned);
+    this.foreign = isContended ? count - 1 : -1;
     this.count = count;
     this.units = units;
     this.unitOf = new Uint16Array(count + units + 1);
@@ -69,13 +88,6 @@ export class Accounts {
     else words.set(SPREAD_ID, at);
   }
 
-  /** An account that is none of the load's has the number -1. */
-  numberOf(id: Uint32Array, unit: number): number {
-    if (isSpreadId(id, 0)) return id[0] === SPREAD_ID[0] ? this.partIn(unit) : -1;
-    const isPlain = id[1] === 0 && id[2] === 0 && id[3] === 0;
-    return isPlain && id[0]! <= this.count ? id[0]! - 1 : -1;
-  }
-
   spreadRecord(): Uint32Array {
     const record = new Uint32Array(RECORD_WORDS);
     record.set(SPREAD_ID, AccountWord.id);
@@ -89,19 +101,22 @@ export class Accounts {
     const records = new Uint32Array((to - from) * RECORD_WORDS);
     for (let account = from; account < to; account += 1) {
       const at = (account - from) * RECORD_WORDS;
-      const flags = limitOf(account) | (isPast ? AccountFlag.imported : 0);
+      const flags = this.#limitOf(account) | (isPast ? AccountFlag.imported : 0);
       if (isPast) putPast(account, records, at + AccountWord.timestamp);
       records[at + AccountWord.id] = account + 1;
-      records[at + AccountWord.ledger] = LEDGER;
+      records[at + AccountWord.ledger] = account === this.foreign ? OTHER_LEDGER : LEDGER;
       records[at + AccountWord.codeAndFlags] = (flags << 16) | CODE;
     }
     return records;
   }
-}
 
-function limitOf(account: number): number {
-  if (account % LIMITED_EVERY !== LIMITED_FIRST) return 0;
-  const isOfDebits = Math.floor(account / LIMITED_EVERY) % 2 === 1;
-  const { debitsMustNotExceedCredits, creditsMustNotExceedDebits } = AccountFlag;
-  return isOfDebits ? debitsMustNotExceedCredits : creditsMustNotExceedDebits;
+  #limitOf(account: number): number {
+    const { length: shared } = this.shared;
+    if (shared > 0) {
+      const place = account < shared ? account : account - shared;
+      return CONTENDED_LIMITS[place % CONTENDED_LIMITS.length]!;
+    }
+    if (account % LIMITED_EVERY !== LIMITED_FIRST) return 0;
+    return Math.floor(account / LIMITED_EVERY) % 2 === 1 ? NO_OVERDRAFT : NO_CREDIT;
+  }
 }

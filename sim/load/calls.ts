@@ -3,8 +3,9 @@ import { RESULT_WORDS, ResultWord } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
+import type { Gateway, GatewayDone, RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';
+import { concat } from '../../server/core/words.ts';
 import { newAccountRecords } from './new-accounts.ts';
 import {
   connectTimeoutUs,
@@ -13,14 +14,19 @@ import {
   retryDelayUs,
   stallTimeoutUs,
 } from './policy.ts';
-import type { Readings } from './readings.ts';
+import { type Reading, seenAccounts, seenStatement, seenTransfers } from './readings.ts';
 import { Outcome } from './request-log.ts';
 import { RequestKind, type Requests } from './requests.ts';
 import { type ClientOptions, isBooked, isDead } from './stream.ts';
 
-const LAST_TIMESTAMP = (1n << 63n) - 1n;
 /** A statement shows its newest rows first. */
 export const STATEMENT_ROWS = 10;
+const NEWEST_ROWS = {
+  reversed: true,
+  limit: STATEMENT_ROWS,
+  fromTimestamp: 0n,
+  toTimestamp: (1n << 63n) - 1n,
+};
 
 interface Call {
   readonly row: number;
@@ -46,14 +52,14 @@ interface Attempt {
 /** Reads and chains are calls of their own, as in client/: one request, one response. */
 export class Calls {
   readonly #options: ClientOptions;
-  readonly #readings: Readings;
+  readonly #readings: Reading[];
   readonly #preferred: () => number;
   #open: Call[] = [];
   /** Calls take turns, so that no more are in flight than are answered soon. */
   readonly #pace = new Pace(CALLS_PACE);
   #inFlight = 0;
 
-  constructor(options: ClientOptions, readings: Readings, preferred: () => number) {
+  constructor(options: ClientOptions, readings: Reading[], preferred: () => number) {
     this.#options = options;
     this.#readings = readings;
     this.#preferred = preferred;
@@ -164,22 +170,35 @@ export class Calls {
     const { requests, wire } = this.#options;
     const { row } = call;
     const done = (error: EvenkeelError | null, words: Uint32Array) =>
-      this.#answered(call, attempt, error, words);
-    const accountId = Uint32Array.of(requests.debit[row]! + 1, 0, 0, 0);
-    const of = requests.of[row]!;
+      this.#answered(call, attempt, error, () => this.#written(row, words));
+    const read = (error: EvenkeelError | null, seen: () => Partial<Reading>) =>
+      this.#answered(call, attempt, error, () => {
+        this.#readings.push({ row, accounts: [], transfers: [], ...seen() });
+        return Outcome.ok;
+      });
+    const accountIds = requests.accountsRead(row).map((one) => Uint32Array.of(one + 1, 0, 0, 0));
+    const isConsistent = requests.isConsistent(row);
     switch (requests.kind[row]) {
-      case RequestKind.look:
-        return gateway.lookupAccounts(accountId, 1, done);
+      case RequestKind.look: {
+        const shown: GatewayDone = (error, words) =>
+          read(error, () => ({ accounts: seenAccounts(words) }));
+        return gateway.lookupAccounts(concat(accountIds), accountIds.length, shown, isConsistent);
+      }
       case RequestKind.statement: {
-        const query = { accountId, reversed: true, limit: STATEMENT_ROWS };
-        const times = { fromTimestamp: 0n, toTimestamp: LAST_TIMESTAMP };
-        return gateway.accountTransfers({ ...query, ...times }, done);
+        const queries = accountIds.map((accountId) => ({ accountId, ...NEWEST_ROWS }));
+        if (!isConsistent)
+          return gateway.accountTransfers(queries[0]!, (error, words) =>
+            read(error, () => ({ accounts: seenStatement(words) })),
+          );
+        return gateway.consistentStatements(queries, (error, pages) =>
+          read(error, () => ({ accounts: pages.flatMap(({ words }) => seenStatement(words)) })),
+        );
       }
       case RequestKind.find: {
-        const count = requests.transfers[of]!;
-        const ids = new Uint32Array(count * 4);
-        for (let member = 0; member < count; member += 1) wire.putId(of, ids, member * 4, member);
-        return gateway.lookupTransfers(ids, count, done);
+        const ids = wire.ids(requests.of[row]!);
+        const shown: GatewayDone = (error, rows) =>
+          read(error, () => ({ transfers: seenTransfers(rows) }));
+        return gateway.lookupTransfers(ids, ids.length / 4, shown, isConsistent);
       }
       case RequestKind.accounts: {
         const records = newAccountRecords(requests, row);
@@ -190,7 +209,8 @@ export class Calls {
     }
   }
 
-  #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, words: Uint32Array): void {
+  /** `take` notes an answer that is no error, and returns the outcome. */
+  #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, take: () => number): void {
     if (call.attempt !== attempt) return;
     attempt.handle = null;
     const { row } = call;
@@ -202,23 +222,17 @@ export class Calls {
       return;
     }
     this.#end(call, true);
-    const { requests, world } = this.#options;
-    const { nowUs } = world.scheduler;
+    const { nowUs } = this.#options.world.scheduler;
     const tookMs = (nowUs + attempt.delayUs - attempt.sentUs) / 1_000;
     this.#pace.answered(1, this.#inFlight + 1, tookMs, nowUs / 1_000);
-    if (isRead(requests, row)) {
-      this.#readings.add(row, requests.kind[row]!, words);
-      this.#options.settle(row, Outcome.ok, attempt.delayUs);
-    } else {
-      this.#chained(row, words, attempt.delayUs);
-    }
+    this.#options.settle(row, take(), attempt.delayUs);
   }
 
   /**
    * A chain that was booked before shows its first member as `exists`, and all others as failed by
    * that.
    */
-  #chained(row: number, words: Uint32Array, delayUs: number): void {
+  #written(row: number, words: Uint32Array): number {
     const { requests } = this.#options;
     let at = 0;
     while (words[at + ResultWord.status] === TransferStatus.linked_event_failed) at += RESULT_WORDS;
@@ -229,8 +243,9 @@ export class Calls {
     requests.status[row] = words[told + ResultWord.status]!;
     requests.timestampLo[row] = words[told + ResultWord.timestamp]!;
     requests.timestampHi[row] = words[told + ResultWord.timestamp + 1]!;
-    const outcome = isThere ? Outcome.ok : Outcome.refused;
-    this.#options.settle(row, outcome, delayUs);
+    const statusOf = (_: unknown, i: number) => words[i * RESULT_WORDS + ResultWord.status]!;
+    requests.statuses.set(row, Array.from({ length: requests.transfers[row]! }, statusOf));
+    return isThere ? Outcome.ok : Outcome.refused;
   }
 }
 

@@ -9,10 +9,10 @@ import { type Arrivals, SteadyArrivals } from './arrivals.ts';
 import { BankDayArrivals } from './bank-day.ts';
 import { Calls } from './calls.ts';
 import { CLIENTS, SURGING_CLIENTS, zoneOfClient } from './clients.ts';
-import { Mix } from './mix.ts';
+import { mixOf, type RequestSource } from './mix.ts';
 import { Opening } from './opening.ts';
 import { RETRY_WINDOW_MS } from './policy.ts';
-import { Readings } from './readings.ts';
+import type { Reading } from './readings.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
 import { Requests } from './requests.ts';
 import { type ClientOptions, Stream } from './stream.ts';
@@ -29,7 +29,8 @@ export interface RunningLoad {
   readonly requests: Requests;
   readonly accounts: Accounts;
   readonly wire: Wire;
-  readonly readings: Readings;
+  /** In the order of their answers. */
+  readonly readings: readonly Reading[];
   /**
    * The next request falls due at this time, ms from the start; Infinity means that none does.
    * Before it nothing happens if the load is idle.
@@ -52,7 +53,7 @@ export interface RunningLoad {
  */
 export function startLoad(world: World, plan: Plan): RunningLoad {
   const { scheduler } = world;
-  const accounts = new Accounts(plan.load.accounts, world.topology.units);
+  const accounts = new Accounts(plan.load.accounts, world.topology.units, plan.load.contended);
   const opening = new Opening(world, accounts, (plan.load.imports ?? 0) > 0);
   const isReady = () => opening.isDone && areAllLed(world);
   scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);
@@ -72,13 +73,13 @@ class Load implements RunningLoad {
   readonly requests = new Requests();
   readonly accounts: Accounts;
   readonly wire: Wire;
-  readonly readings = new Readings();
+  readonly readings: Reading[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
   /** The surge has arrivals of its own beside the usual ones. */
   readonly #surge: Arrivals | null;
   #nextOfSurgeMs: number;
-  readonly #mix: Mix;
+  readonly #mix: RequestSource;
   /** This stream of random numbers draws the client of each request. */
   readonly #random: Random;
   readonly #clients: readonly { readonly zone: number; stream: Stream; calls: Calls }[];
@@ -101,7 +102,7 @@ class Load implements RunningLoad {
     this.#nextUsualMs = this.#arrivals.next();
     this.#surge = surgeOf(plan);
     this.#nextOfSurgeMs = this.#surge?.next() ?? Infinity;
-    this.#mix = new Mix(plan, accounts, this.requests);
+    this.#mix = mixOf(plan, accounts, this.requests);
     this.#random = new Random(seed, 'clients');
     const random = new Random(seed, 'retries');
     this.#clients = Array.from({ length: CLIENTS }, (_, client) => {

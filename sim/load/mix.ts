@@ -2,6 +2,7 @@ import type { LoadPlan, Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { Accounts } from './accounts.ts';
 import { CLIENTS } from './clients.ts';
+import { ContendedMix } from './contended.ts';
 import { NEW_ACCOUNTS_MAX } from './new-accounts.ts';
 import { Pendings } from './pendings.ts';
 import { type DrawAccount, popularity } from './popularity.ts';
@@ -49,6 +50,13 @@ interface PendingTransfer {
   readonly debit: number;
   readonly credit: number;
   readonly amount: number;
+}
+
+/** Draws the requests of a load, and is told of each that a client knows to be booked. */
+export type RequestSource = Pick<Mix, 'next' | 'booked'>;
+
+export function mixOf(plan: Plan, accounts: Accounts, requests: Requests): RequestSource {
+  return new (plan.load.contended === true ? ContendedMix : Mix)(plan, accounts, requests);
 }
 
 export class Mix {

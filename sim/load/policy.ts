@@ -24,7 +24,11 @@ const OVERLOADED_US_MAX = 10_000_000;
 export const STREAM_PACE = { ...CLIENT_STREAM_PACE, max: 4_096 } as const;
 
 /** These errors say that the request itself is wrong, so no other try would change them. */
-export const FINAL_ERRORS: ReadonlySet<string> = new Set(['invalid_request', 'unknown_ledger']);
+export const FINAL_ERRORS: ReadonlySet<string> = new Set([
+  'invalid_request',
+  'unknown_ledger',
+  'release_too_old',
+]);
 /** These errors say that the server is away or busy. */
 export const PASSING_ERRORS: ReadonlySet<string> = new Set([
   'unavailable',

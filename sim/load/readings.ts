@@ -1,73 +1,58 @@
-import {
-  AccountWord,
-  RECORD_WORDS,
-  TRANSFER_ROW_WORDS,
-  TransferRowWord,
-  TransferWord,
-} from '../../ledger/layout.ts';
-import { RequestKind } from './requests.ts';
+import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferRowWord } from '../../ledger/layout.ts';
+import type { AccountFields, TransferFields } from '../../ledger/model/fields.ts';
+import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
 
-/** Each row of a reading has these words, eight in all. */
-export const ReadingWord = { id: 0, amount: 4, leg: 5, rowTimestamp: 6 } as const;
-export const READING_WORDS = 8;
+export type SeenTransfer = Pick<
+  TransferFields,
+  'id' | 'debit' | 'credit' | 'amount' | 'timestamp'
+> & {
+  /** A PendingState. */
+  readonly state: number;
+};
 
-/** Amounts of a load fit 32 bits, and sums of them a double. */
+export type Balances = Pick<
+  AccountFields,
+  'debitsPending' | 'debitsPosted' | 'creditsPending' | 'creditsPosted'
+>;
+
+export interface SeenAccount extends Balances, Pick<AccountFields, 'id' | 'flags'> {
+  /** A statement has the newest transfers, newest first. A look-up has null. */
+  readonly transfers: readonly SeenTransfer[] | null;
+}
+
+/** What one read has found. */
 export interface Reading {
-  /** The row is that of the request in the load. */
+  /** The row of the request in the load. */
   readonly row: number;
-  readonly found: boolean;
-  readonly debitsPending: number;
-  readonly debitsPosted: number;
-  readonly creditsPending: number;
-  readonly creditsPosted: number;
-  /** Only statements have rows, the newest first. */
-  readonly rows: Uint32Array;
+  readonly accounts: readonly SeenAccount[];
+  readonly transfers: readonly SeenTransfer[];
 }
 
-/** Transfers that a client has looked up by their ids were shown like this. */
-export interface Found {
-  /** The row is that of the request in the load. */
-  readonly row: number;
-  /** Only transfers that were found have a row here. */
-  readonly words: Uint32Array;
+/** Unpacks the answer to a look-up of accounts. */
+export function seenAccounts(words: Uint32Array): SeenAccount[] {
+  return Array.from({ length: words.length / RECORD_WORDS }, (_, i) => ({
+    ...unpackAccount(words, i * RECORD_WORDS),
+    transfers: null,
+  }));
 }
 
-/** Readings stand in the order of the answers. */
-export class Readings {
-  /** These readings are of accounts. */
-  readonly all: Reading[] = [];
-  readonly found: Found[] = [];
-
-  add(row: number, kind: number, words: Uint32Array): void {
-    if (kind === RequestKind.find) {
-      this.found.push({ row, words });
-      return;
-    }
-    const found = words.length >= RECORD_WORDS;
-    const sum = (word: number) => (found ? words[word]! + words[word + 1]! * 0x1_0000_0000 : 0);
-    this.all.push({
-      row,
-      found,
-      debitsPending: sum(AccountWord.debitsPending),
-      debitsPosted: sum(AccountWord.debitsPosted),
-      creditsPending: sum(AccountWord.creditsPending),
-      creditsPosted: sum(AccountWord.creditsPosted),
-      rows: kind === RequestKind.statement && found ? rowsOf(words) : new Uint32Array(0),
-    });
-  }
+/** Unpacks a page of a statement, which is empty if there is no such account. */
+export function seenStatement(words: Uint32Array): SeenAccount[] {
+  if (words.length === 0) return [];
+  return [{ ...unpackAccount(words, 0), transfers: seenTransfers(words.subarray(RECORD_WORDS)) }];
 }
 
-function rowsOf(words: Uint32Array): Uint32Array {
-  const count = (words.length - RECORD_WORDS) / TRANSFER_ROW_WORDS;
-  const rows = new Uint32Array(count * READING_WORDS);
-  for (let i = 0; i < count; i += 1) {
-    const from = RECORD_WORDS + i * TRANSFER_ROW_WORDS;
-    const to = i * READING_WORDS;
-    for (let word = 0; word < 4; word += 1) rows[to + word] = words[from + TransferWord.id + word]!;
-    rows[to + ReadingWord.amount] = words[from + TransferWord.amount]!;
-    rows[to + ReadingWord.leg] = words[from + TransferRowWord.leg]! & 0xff;
-    rows[to + ReadingWord.rowTimestamp] = words[from + TransferRowWord.rowTimestamp]!;
-    rows[to + ReadingWord.rowTimestamp + 1] = words[from + TransferRowWord.rowTimestamp + 1]!;
-  }
-  return rows;
+export function seenTransfers(rows: Uint32Array): SeenTransfer[] {
+  return Array.from({ length: rows.length / TRANSFER_ROW_WORDS }, (_, i) => {
+    const at = i * TRANSFER_ROW_WORDS;
+    const { id, debit, credit, amount, timestamp } = unpackTransfer(rows, at);
+    return {
+      id,
+      debit,
+      credit,
+      amount,
+      timestamp,
+      state: rows[at + TransferRowWord.pendingState]!,
+    };
+  });
 }

@@ -28,8 +28,32 @@ export const RequestKind = {
   find: 14,
   /** A chain reserves its payment, and its last member posts a part of that. */
   bothPhases: 15,
+  /** The request lists its own `events`. */
+  events: 16,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
+
+/** An event is named by the row of its request and its place in that. */
+export interface EventPlace {
+  readonly row: number;
+  readonly member: number;
+}
+
+/** This amount is sent as 2^128 - 1. */
+export const ALL = -1;
+
+export interface NewEvent {
+  readonly debit: number;
+  readonly credit: number;
+  readonly amount: number;
+  readonly flags: number;
+  readonly timeout: number;
+  /** The hold of a post or void. */
+  readonly ends?: EventPlace;
+  readonly isUnnamed?: boolean;
+  /** The event takes the id of this one, which has the same debit account. */
+  readonly idOf?: EventPlace;
+}
 
 export interface NewRequest {
   readonly kind: RequestKind;
@@ -53,6 +77,12 @@ export interface NewRequest {
   readonly again?: number;
   /** Any client may send a request that names none. */
   readonly client?: number;
+  readonly events?: readonly NewEvent[];
+  /** Nothing else touches the request's accounts until it is answered. */
+  readonly isAlone?: boolean;
+  readonly isConsistent?: boolean;
+  /** A consistent read is of these accounts, not of `debit` alone. */
+  readonly accounts?: readonly number[];
 }
 
 /** No client was told a status yet. */
@@ -101,6 +131,10 @@ export class Requests {
   status = new Uint32Array(ROWS_AT_FIRST);
   timestampLo = new Uint32Array(ROWS_AT_FIRST);
   timestampHi = new Uint32Array(ROWS_AT_FIRST);
+  /** Requests of several transfers were told these statuses. */
+  readonly statuses = new Map<number, readonly number[]>();
+  /** Requests with their own events, and consistent reads, have more than the columns hold. */
+  readonly asked = new Map<number, NewRequest>();
 
   add(request: NewRequest, dueMs: number, unit: number, client: number, zone: number): number {
     const row = this.count;
@@ -124,6 +158,7 @@ export class Requests {
     this.isUnnamed[row] = Number(request.isUnnamed ?? false);
     this.idOf[row] = request.idOf ?? row;
     if (request.idOf !== undefined) this.clashing.add(row).add(request.idOf);
+    if (request.events !== undefined || request.isConsistent === true) this.asked.set(row, request);
     return row;
   }
 
@@ -136,6 +171,15 @@ export class Requests {
   origin(row: number): number {
     const again = this.again[row]!;
     return again === NONE ? row : again;
+  }
+
+  isConsistent(row: number): boolean {
+    return this.asked.get(row)?.isConsistent === true;
+  }
+
+  /** Lists the accounts that a look-up or a statement asks for. */
+  accountsRead(row: number): readonly number[] {
+    return this.asked.get(row)?.accounts ?? [this.debit[row]!];
   }
 
   log(): RequestLog {

@@ -1,7 +1,7 @@
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
 import { type Accounts, CODE, LEDGER } from './accounts.ts';
 import { putPast } from './past.ts';
-import { NONE, RequestKind, type Requests } from './requests.ts';
+import { ALL, type NewEvent, NONE, RequestKind, type Requests } from './requests.ts';
 
 /** Simulated wall clocks start at 2026-01-01T00:00:00Z, ms. */
 const WALL_START_MS = 1_767_225_600_000;
@@ -22,16 +22,6 @@ const FLAGS: Readonly<Record<number, number>> = {
   [RequestKind.closingDebit]: TransferFlag.pending | TransferFlag.closingDebit,
   [RequestKind.closingCredit]: TransferFlag.pending | TransferFlag.closingCredit,
 };
-
-/** Less may be booked of a balancing transfer than was asked for. */
-export function isBalancing(kind: number): boolean {
-  return ((FLAGS[kind] ?? 0) & (TransferFlag.balancingDebit | TransferFlag.balancingCredit)) !== 0;
-}
-
-/** The rule is that of startsAtCredit in ledger/leg.ts, for kinds of requests. */
-export function startsAtCredit(kind: number): boolean {
-  return ((FLAGS[kind] ?? 0) & TransferFlag.balancingCredit) !== 0;
-}
 
 /**
  * Every try of a request sends the same records. Ids are as client/id.ts makes them, but their
@@ -56,6 +46,11 @@ export class Wire {
 
   /** An id has four words. Members of a chain count from 0. */
   putId(row: number, words: Uint32Array, at: number, member = 0): void {
+    const other = this.#requests.asked.get(row)?.events?.[member]?.idOf;
+    if (other !== undefined) {
+      this.putId(other.row, words, at, other.member);
+      return;
+    }
     const origin = this.#requests.idOf[this.#requests.origin(row)]!;
     const ms = WALL_START_MS + this.#startMs + Math.floor(this.#requests.dueMs[origin]!);
     const mixed = Math.imul(origin ^ this.#seed, 0x9e37_79b1);
@@ -63,6 +58,13 @@ export class Wire {
     words[at + 1] = mixed;
     words[at + 2] = ((ms % 0x1_0000) << 16) | ((mixed >>> 7) & 0xfff0) | member;
     words[at + 3] = Math.floor(ms / 0x1_0000);
+  }
+
+  /** Gives the ids of all transfers of a request. */
+  ids(row: number): Uint32Array {
+    const ids = new Uint32Array(this.#requests.transfers[row]! * 4);
+    for (let at = 0; at < ids.length; at += 4) this.putId(row, ids, at, at / 4);
+    return ids;
   }
 
   /** An id belongs to the row that first sent it, or to NONE. */
@@ -84,13 +86,34 @@ export class Wire {
     }
     const at = this.#used * RECORD_WORDS;
     this.#used += count;
+    const events = this.#requests.asked.get(row)?.events;
     for (let member = 0; member < count; member += 1) {
-      this.put(row, this.#slab, at + member * RECORD_WORDS, member);
+      if (events === undefined) this.put(row, this.#slab, at + member * RECORD_WORDS, member);
+      else this.#putEvent(row, member, events[member]!, at + member * RECORD_WORDS);
     }
     if (this.#requests.isUnnamed[this.#requests.origin(row)] === 1) {
       this.#leaveOut(row, at + this.paymentOf(row) * RECORD_WORDS);
     }
     return this.#slab.subarray(at, at + count * RECORD_WORDS);
+  }
+
+  /** The user data tells two transfers with one id apart. */
+  #putEvent(row: number, member: number, event: NewEvent, at: number): void {
+    const words = this.#slab;
+    const { amount, ends } = event;
+    this.putId(row, words, at + TransferWord.id, member);
+    if (event.isUnnamed !== true) {
+      this.#accounts.putId(event.debit, words, at + TransferWord.debitAccountId);
+      this.#accounts.putId(event.credit, words, at + TransferWord.creditAccountId);
+    }
+    if (amount === ALL)
+      words.fill(0xffff_ffff, at + TransferWord.amount, at + TransferWord.pendingId);
+    else words[at + TransferWord.amount] = amount;
+    if (ends !== undefined) this.putId(ends.row, words, at + TransferWord.pendingId, ends.member);
+    words[at + TransferWord.userData32] = this.#requests.origin(row) + 1;
+    words[at + TransferWord.timeout] = event.timeout;
+    words[at + TransferWord.ledger] = LEDGER;
+    words[at + TransferWord.codeAndFlags] = (event.flags << 16) | CODE;
   }
 
   /**
@@ -151,6 +174,8 @@ export class Wire {
   }
 
   debitOf(row: number, member: number): number {
+    const event = this.#requests.asked.get(row)?.events?.[member];
+    if (event !== undefined) return event.debit;
     const isSecondFee = Math.abs(member - this.paymentOf(row)) === 2 && !this.postsOwn(row, member);
     return isSecondFee ? this.#requests.credit[row]! : this.#requests.debit[row]!;
   }
@@ -160,6 +185,8 @@ export class Wire {
    * the unit after that.
    */
   creditOf(row: number, member: number): number {
+    const event = this.#requests.asked.get(row)?.events?.[member];
+    if (event !== undefined) return event.credit;
     const [debit, credit] = [this.#requests.debit[row]!, this.#requests.credit[row]!];
     if (member === this.paymentOf(row) || this.postsOwn(row, member)) return credit;
     const payer = this.debitOf(row, member);

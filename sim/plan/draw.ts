@@ -11,6 +11,8 @@ export const SWARM = 'swarm';
 const BUSY_SHARE = 0.08;
 /** In this share of plans units live on some of the servers, or an operator changes the layout. */
 const ROOMS_SHARE = 0.5;
+/** This share of plans has a contended load. */
+const CONTENDED_SHARE = 0.3;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -20,6 +22,7 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
+  if (new Random(seed, 'contended').chance(CONTENDED_SHARE)) return drawContendedPlan(seed);
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
   const units = oneOf(random, [1, 2, 3, 4, 4, 8]);
@@ -42,6 +45,47 @@ export function drawPlan(seed: number): Plan {
   const problem = unsurvivable(drawn);
   if (problem !== null) throw new Error(`the plan of seed ${seed} asks too much: ${problem}`);
   return drawn;
+}
+
+/**
+ * A few accounts in several units, under any faults. These runs are small, so that there can be
+ * thousands of them.
+ */
+export function drawContendedPlan(seed: number): Plan {
+  const random = new Random(seed, 'contended plan');
+  // Each concern is missing from some loads, so that it can't hide another.
+  const share = (most: number) => (random.chance(0.2) ? 0 : (most * (20 + random.below(81))) / 100);
+  const frame = {
+    topology: '1-1-1',
+    units: oneOf(random, [2, 3, 3, 4]),
+    durationMs: 1_500,
+  } as const;
+  return {
+    drill: SWARM,
+    seed,
+    ...frame,
+    weights: random.chance(0.5) ? '1:1:1' : '1:1:0',
+    load: {
+      contended: true,
+      perSecond: oneOf(random, [50, 100, 150]),
+      accounts: oneOf(random, [3, 4, 5, 5, 8]),
+      popularity: 'uniform',
+      shape: 'steady',
+      crossings: 0,
+      twoPhase: share(0.4),
+      chains: share(0.5),
+      reads: share(0.5),
+      repeats: share(0.15),
+      special: share(0.4),
+      unnamed: share(0.3),
+      idClashes: share(0.1),
+      balances: share(0.3),
+      nobodys: share(0.2),
+      batches: share(0.3),
+      consistent: share(0.8),
+    },
+    faults: drawFaults(new Random(seed, 'faults'), frame),
+  };
 }
 
 /** Orders come on top of any other faults, as far as the cluster must survive both. */

@@ -3,7 +3,7 @@ import { parseJson } from '../../server/core/json-text.ts';
 import { isSpread, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isOrder, SHARE } from './faults.ts';
-import type { Plan, TimedFault } from './plan.ts';
+import type { LoadPlan, Plan, TimedFault } from './plan.ts';
 import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
 import { topologyProblem } from './topology-name.ts';
 
@@ -19,9 +19,24 @@ const CORES_MAX = 1_024;
 /** A run waits no longer than this for answers, once its load has ended. */
 const PATIENCE_MS_MAX = 60_000;
 
+/** One consistent read asks for the statements of all of them. */
+const CONTENDED_ACCOUNTS_MAX = 256;
+const CONTENDED_ONLY = ['batches', 'consistent'] as const;
+const NOT_CONTENDED = [
+  'wideChains',
+  'newAccounts',
+  'earlyEnds',
+  'spread',
+  'readBacks',
+  'imports',
+] as const;
+
 const loadPlan = z.strictObject({
   perSecond: z.number().min(1).max(PER_SECOND_MAX),
   accounts: z.int().min(2).max(ACCOUNTS_MAX),
+  contended: z.literal(true).optional(),
+  batches: SHARE.optional(),
+  consistent: SHARE.optional(),
   popularity: z.enum(['uniform', 'zipf', 'one hot']),
   crossings: SHARE,
   twoPhase: SHARE,
@@ -101,7 +116,8 @@ export function planProblems(checked: Plan): string[] {
   const problems: string[] = [];
   const { twoPhase, chains, reads, special = 0, newAccounts = 0 } = load;
   const shares = twoPhase + chains + reads + special + newAccounts;
-  if (shares > 1)
+  problems.push(...contentionProblems(load));
+  if (shares > 1 && load.contended !== true)
     problems.push(
       `load: twoPhase, chains, reads, special and newAccounts are ${shares} together, more than all`,
     );
@@ -113,6 +129,20 @@ export function planProblems(checked: Plan): string[] {
     const problem = timeProblem(timed, checked.durationMs) ?? placeProblem(timed, checked);
     if (problem !== null) problems.push(`faults[${i}] (${timed.what.kind}): ${problem}`);
   });
+  return problems;
+}
+
+function contentionProblems(load: LoadPlan): string[] {
+  const isContended = load.contended === true;
+  const foreign = isContended ? NOT_CONTENDED : CONTENDED_ONLY;
+  const problems = foreign
+    .filter((part) => (load[part] ?? 0) > 0)
+    .map(
+      (part) =>
+        `load.${part}: ${isContended ? 'a contended load has none' : 'it needs "contended": true'}`,
+    );
+  if (isContended && load.accounts > CONTENDED_ACCOUNTS_MAX)
+    problems.push(`load.accounts: a contended load has at most ${CONTENDED_ACCOUNTS_MAX}`);
   return problems;
 }
 

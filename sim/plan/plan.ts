@@ -35,6 +35,15 @@ export interface LoadPlan {
    */
   readonly perSecond: number;
   readonly accounts: number;
+  /**
+   * The accounts are near their limits, and the requests depend on each other (load/contended.ts).
+   * The shares then are independent chances.
+   */
+  readonly contended?: true;
+  /** In a contended load this share of writes has several transfers or chains. */
+  readonly batches?: number;
+  /** In a contended load this share of reads is consistent. */
+  readonly consistent?: number;
   /** Half of all transfers debit one account if that is hot. */
   readonly popularity: 'uniform' | 'zipf' | 'one hot';
   /** This share of transfers has accounts in different units. */

@@ -78,6 +78,8 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'nobodys',
       'readBacks',
       'imports',
+      'batches',
+      'consistent',
       'repeats',
       'crossings',
     ] as const

@@ -26,7 +26,7 @@ import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
 import { Recorder } from './recorder.ts';
-import { serverSettings } from './settings.ts';
+import { ledgersOf, serverSettings } from './settings.ts';
 
 export interface RunProgress {
   readonly phase: 'starting' | 'under load' | 'settling' | 'checking';
@@ -96,6 +96,7 @@ class Run {
       seed: plan.seed,
       units: plan.units,
       ...foundingOf(plan.topology, plan.weights, plan.copies),
+      ...ledgersOf(plan),
       server: serverSettings(plan),
       booksForget: plan.drill === SWARM,
       costs: COSTS,
@@ -156,10 +157,11 @@ class Run {
   }
 
   *check(): Generator<RunProgress, void> {
+    const run = this.#checked;
     for (const checker of CHECKERS) {
-      if (checker.appliesTo?.(this.#checked) === false) continue;
+      if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
-      const { findings, made, acknowledged } = withoutEntropy(() => checker.check(this.#checked));
+      const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));
       this.#findings.push(...findings);
       this.#checksMade[checker.name] = made;
       if (acknowledged !== undefined) this.#acknowledged = acknowledged;
@@ -215,6 +217,7 @@ class Run {
       world: this.#world,
       load: this.#load,
       watch: this.#watch,
+      timing: this.#watch.times.timing(this.#plan, this.#load.startUs),
       balances: this.#balances,
       isCalm: this.#plan.faults.length === 0,
       hasOnlyOrders: this.#plan.faults.every(({ what }) => isOrder(what)),

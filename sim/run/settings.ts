@@ -1,14 +1,22 @@
 import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
+import { OTHER_LEDGER } from '../load/accounts.ts';
 import type { Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
+import type { WorldOptions } from '../world/world.ts';
 
 /** Drills have servers of usual sizes. A swarm draws small ones, so that rare paths are walked. */
 export function serverSettings(plan: Plan): Partial<ServerOptions> {
   // Servers that are to be upgraded have an older release before.
   const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
   return { ...sizesOf(plan), release: isUpgraded ? OLDER_RELEASE : RELEASE };
+}
+
+export function ledgersOf({ load }: Plan): Pick<WorldOptions, 'moreLedgers'> {
+  return load.contended
+    ? { moreLedgers: [{ ledger: OTHER_LEDGER, currency: 'USD', scale: 2 }] }
+    : {};
 }
 
 function sizesOf({ drill, seed }: Plan): Partial<ServerOptions> {

@@ -75,7 +75,7 @@ export function sameRun(seed: number) {
     runHash: scheduler.runHash,
     events: scheduler.eventsRun,
     answered: load.answered,
-    reads: load.readings.all.length,
+    reads: load.readings.length,
     copies,
     crossings,
     idle: planned.seen.filter(({ bit }) => !bit).map(({ text }) => text),

@@ -5,7 +5,7 @@ import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { type ClusterChange, changedTopology } from '../../server/core/registry/cluster-change.ts';
 import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
-import type { ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
+import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
 import { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
 import type { Choose } from './disk-file.ts';
@@ -29,6 +29,8 @@ export interface WorldOptions {
   readonly zones?: readonly Zone[];
   /** With fewer copies than servers the units are spread. Without this they are on all servers. */
   readonly copies?: number;
+  /** The cluster is founded with these ledgers besides EUR. */
+  readonly moreLedgers?: readonly LedgerDefinition[];
   /** The weights are those of hz1, hz2 and sh1. */
   readonly leaderWeights?: LeaderWeights;
   /**
@@ -131,7 +133,7 @@ export class World {
       zones:
         options.zones ?? ZONES.map((zone, i) => ({ ...zone, leaderWeight: leaderWeights[i]! })),
       servers: options.servers ?? TOPOLOGIES['1-1-1'],
-      ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }],
+      ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }, ...(options.moreLedgers ?? [])],
       units: options.units,
       ...(options.copies !== undefined && { copies: options.copies }),
     };

@@ -39,6 +39,8 @@ export interface SwarmBug extends Bug {
   readonly quick?: true;
   /** Few plans have what this bug needs, so its hunt begins at a seed whose plan has. */
   readonly firstSeed?: number;
+  /** The hunt has the plans of `drill swarm --contended`. */
+  readonly contended?: true;
 }
 
 type ByTopic<T> = Readonly<Record<string, readonly T[]>>;

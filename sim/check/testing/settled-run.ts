@@ -2,6 +2,7 @@ import type { LedgerUnit } from '../../../server/core/unit/unit.ts';
 import { startLoad } from '../../load/load.ts';
 import { TrialBalances } from '../../load/trial-balances.ts';
 import type { LoadPlan, Plan } from '../../plan/plan.ts';
+import { ledgersOf } from '../../run/settings.ts';
 import { World } from '../../world/world.ts';
 import type { CheckedRun } from '../checker.ts';
 import { Watch } from '../watch.ts';
@@ -34,7 +35,7 @@ export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
 /** The load is over, and nothing is settled yet. */
 export function loadedRun(plan: Plan, during: (world: World) => void = () => {}): CheckedRun {
   const watch = new Watch();
-  const world = new World({ seed: plan.seed, units: plan.units, watch });
+  const world = new World({ seed: plan.seed, units: plan.units, watch, ...ledgersOf(plan) });
   world.start();
   const load = startLoad(world, plan);
   const balances = new TrialBalances(world, 100);
@@ -42,7 +43,8 @@ export function loadedRun(plan: Plan, during: (world: World) => void = () => {})
   world.scheduler.run(load.startUs + plan.durationMs * 1_000);
   load.stop();
   balances.stop();
-  return { world, load, watch, balances, isCalm: plan.faults.length === 0, moved: [] };
+  const timing = watch.times.timing(plan, load.startUs);
+  return { world, load, watch, timing, balances, isCalm: plan.faults.length === 0, moved: [] };
 }
 
 /** The run stays as it was, but one copy of a unit is seen as `change` says. */

@@ -1,7 +1,7 @@
-import { type Entry, EntryKind } from '../../../consensus/types.ts';
-import type { Results } from '../../../ledger/machine/machine.ts';
-import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
-import { Slab } from '../../../server/core/gateway/slab.ts';
+import { type Entry, EntryKind } from '../../consensus/types.ts';
+import type { Results } from '../../ledger/machine/machine.ts';
+import { EntryUnpacker } from '../../ledger/packed-entry.ts';
+import { Slab } from '../../server/core/gateway/slab.ts';
 
 export interface CommittedEntry {
   readonly index: number;

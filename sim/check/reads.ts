@@ -1,0 +1,151 @@
+import { TransferWord } from '../../ledger/layout.ts';
+import { isTransfer } from '../../ledger/leg.ts';
+import { AccountBit, type AccountFields, has } from '../../ledger/model/fields.ts';
+import { getWords } from '../../ledger/model/unpack.ts';
+import { STATEMENT_ROWS } from '../load/calls.ts';
+import type { SeenAccount } from '../load/readings.ts';
+import { RequestKind } from '../load/requests.ts';
+import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
+import type { RunHistory } from './history-of-run.ts';
+import { judgementOf } from './judge.ts';
+import type { Span } from './serial/history.ts';
+import { accountText, idText, spanText } from './serial/story.ts';
+import { acknowledgedMs, namesAny } from './transactions.ts';
+import { type Version, versionsOf } from './versions.ts';
+
+interface Read extends Span {
+  readonly client: number;
+  readonly seen: SeenAccount;
+}
+
+/**
+ * No account is ever beyond its limit, and each plain read shows its account as it was after one of
+ * its rows: with all that was acknowledged or read before the read began, and with nothing that was
+ * asked for after it ended.
+ */
+export const reads: Checker<CheckedHistory> = {
+  name: 'accounts read as booked',
+  appliesTo: (run) => judgementOf(run).found !== null,
+  check(run) {
+    const { history } = judgementOf(run);
+    const { requests, readings } = run.load;
+    const wrong: string[] = [];
+    const plain: Read[] = [];
+    for (const { row, accounts } of readings) {
+      if (requests.kind[row] === RequestKind.find) continue;
+      const read = {
+        client: requests.client[row]!,
+        fromMs: requests.dueMs[row]!,
+        toMs: requests.answeredMs[row]!,
+      };
+      if (accounts.length !== requests.accountsRead(row).length)
+        wrong.push(`${nameOf(read)} lacks an account`);
+      if (!requests.isConsistent(row)) plain.push(...accounts.map((seen) => ({ ...read, seen })));
+    }
+    const byAccount = Map.groupBy(plain, ({ seen }) => seen.id);
+    const accounts = history.accounts.filter(
+      (account) =>
+        byAccount.has(account.id) ||
+        has(account, AccountBit.debitsLimited | AccountBit.creditsLimited),
+    );
+    const versions = versionsOf(
+      history,
+      accounts.map(({ id }) => id),
+      run.timing.serializableFromMs,
+    );
+    for (const account of accounts) {
+      const own = versions.get(account.id)!;
+      const beyond = own.find((version) => isBeyondLimit(account, version));
+      if (beyond !== undefined)
+        wrong.push(`after ${idText(beyond.row!.id)} ${accountText({ ...account, ...beyond })}`);
+      wrong.push(...wrongReads(history, own, byAccount.get(account.id) ?? []));
+    }
+    return resultOf(this.name, accounts.length + plain.length, wrong);
+  },
+};
+
+function isBeyondLimit(account: AccountFields, version: Version): boolean {
+  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = version;
+  if (has(account, AccountBit.debitsLimited)) return debitsPending + debitsPosted > creditsPosted;
+  return has(account, AccountBit.creditsLimited) && creditsPending + creditsPosted > debitsPosted;
+}
+
+/** The oldest version that fits a read leaves the most room for all others, so one pass decides. */
+function wrongReads(
+  history: RunHistory,
+  versions: readonly Version[],
+  all: readonly Read[],
+): string[] {
+  if (all.length === 0) return [];
+  const senders = versions.map(({ row }) => {
+    const sent = row === null ? undefined : history.senders.get(row);
+    return sent === undefined || namesAny(sent, history.sharedIds) ? undefined : sent;
+  });
+  // Whatever ends in the moment in which a read begins is concurrent with it.
+  const events = [
+    ...all.map((read) => ({ atMs: read.fromMs, begins: read })),
+    ...all.map((read) => ({ atMs: read.toMs, ends: read })),
+    ...senders.flatMap((sent, version) =>
+      sent === undefined ? [] : { atMs: acknowledgedMs(sent), version },
+    ),
+  ]
+    .filter(({ atMs }) => atMs < Infinity)
+    .sort((a, b) => a.atMs - b.atMs);
+  const floors = new Map<Read, number>();
+  const wrong: string[] = [];
+  let floor = 0;
+  for (const event of events) {
+    if ('version' in event) floor = Math.max(floor, event.version);
+    else if ('begins' in event) floors.set(event.begins, floor);
+    else {
+      const read = event.ends;
+      const isInTime = (at: number) =>
+        at < versions.length && (senders[at]?.fromMs ?? 0) <= read.toMs;
+      let at = floors.get(read)!;
+      while (isInTime(at) && !shows(read.seen, versions, at)) at += 1;
+      if (isInTime(at)) floor = Math.max(floor, at);
+      else
+        wrong.push(
+          `${nameOf(read)}: ${accountText(read.seen)}, ${reasonOf(read, versions, floors.get(read)!)}`,
+        );
+    }
+  }
+  return wrong;
+}
+
+function shows(seen: SeenAccount, versions: readonly Version[], at: number): boolean {
+  if (!hasBalances(seen, versions[at]!)) return false;
+  if (seen.transfers === null) return true;
+  let listed = 0;
+  for (let version = at; version > 0 && listed < STATEMENT_ROWS; version -= 1) {
+    const { id, words } = versions[version]!.row!;
+    if (!isTransfer(words)) continue;
+    const transfer = seen.transfers[listed];
+    if (transfer?.id !== id || transfer.amount !== getWords(words, TransferWord.amount, 4))
+      return false;
+    listed += 1;
+  }
+  return listed === seen.transfers.length;
+}
+
+function hasBalances(seen: SeenAccount, version: Version): boolean {
+  return (
+    seen.debitsPending === version.debitsPending &&
+    seen.debitsPosted === version.debitsPosted &&
+    seen.creditsPending === version.creditsPending &&
+    seen.creditsPosted === version.creditsPosted
+  );
+}
+
+function reasonOf({ seen }: Read, versions: readonly Version[], floor: number): string {
+  const at = versions.findIndex((_, version) => shows(seen, versions, version));
+  if (at >= floor) return 'which has a transfer that was asked for later';
+  if (at >= 0)
+    return `which lacks ${idText(versions[floor]!.row!.id)}, though that was acknowledged or read before`;
+  const hadBalances = versions.some((version) => hasBalances(seen, version));
+  return hadBalances ? 'with other transfers than these balances have' : 'which it never had';
+}
+
+function nameOf(read: Omit<Read, 'seen'>): string {
+  return `the read of client ${read.client} at ${spanText(read)}`;
+}

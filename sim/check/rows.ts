@@ -1,0 +1,52 @@
+import { TransferRowWord, TransferWord } from '../../ledger/layout.ts';
+import { legOf } from '../../ledger/leg.ts';
+import { getWords } from '../../ledger/model/unpack.ts';
+import type { CheckedHistory } from './checker.ts';
+import { copiesOf, unitNumbers } from './unit-copies.ts';
+
+const PAGE_ROWS = 20_000;
+const LAST_TIMESTAMP = (1n << 63n) - 1n;
+
+/** A row of the final books. */
+export interface Row {
+  readonly words: Uint32Array;
+  readonly unit: number;
+  readonly leg: number;
+  readonly id: bigint;
+  readonly hintMs: number;
+  /** The place among the rows of all units, by `hintMs`. */
+  rank: number;
+}
+
+/** Reads the rows of one copy of each unit. Those of each unit stay in their order. */
+export function rowsOf({ world, timing }: CheckedHistory): Row[] {
+  const rows: Row[] = [];
+  for (const unit of unitNumbers(world)) {
+    const books = copiesOf(world, unit)[0]?.unit.books;
+    const query = {
+      source: { kind: 'all' },
+      toTimestamp: LAST_TIMESTAMP,
+      reversed: false,
+    } as const;
+    let fromTimestamp = 0n;
+    for (let count = PAGE_ROWS; count === PAGE_ROWS; ) {
+      const page = books?.scan({ ...query, fromTimestamp, limit: PAGE_ROWS }) ?? [];
+      for (const words of page) {
+        const timestamp = rowTimestampOf(words);
+        fromTimestamp = timestamp + 1n;
+        const hintMs = timing.bookedMs(unit, timestamp);
+        if (hintMs === null) continue;
+        const id = getWords(words, TransferWord.id, 4);
+        rows.push({ words, unit, leg: legOf(words), id, hintMs, rank: 0 });
+      }
+      count = page.length;
+    }
+  }
+  rows.sort((a, b) => a.hintMs - b.hintMs);
+  for (const [rank, row] of rows.entries()) row.rank = rank;
+  return rows;
+}
+
+export function rowTimestampOf(words: Uint32Array): bigint {
+  return getWords(words, TransferRowWord.rowTimestamp, 2);
+}

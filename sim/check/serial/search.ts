@@ -1,0 +1,229 @@
+import type { ModelLedger } from '../../../ledger/model/ledger.ts';
+import type { History } from './history.ts';
+import { Keys, openLedger, type Step, stepsOf, take } from './steps.ts';
+
+/** The search gives up after this much work beyond the hinted order, counted in steps looked at. */
+export const WORK_MAX = 2_000_000;
+/** It can go back at least this many bookings. Memory for older ones is freed. */
+export const BACK_MAX = 1_000;
+
+export type Found =
+  | { readonly verdict: 'explained'; readonly order: readonly Step[]; readonly ledger: ModelLedger }
+  | Stuck;
+
+export interface Stuck {
+  readonly verdict: 'impossible' | 'gave up';
+  /** No order got past this step. */
+  readonly step: Step;
+  /** The first order that got as far. */
+  readonly order: readonly Step[];
+  readonly steps: readonly Step[];
+}
+
+/** A point of the search. The numbers are places in the sorted lists of steps. */
+interface Node {
+  readonly mark: number;
+  readonly taken: number;
+  /** The open step that must be taken soonest. */
+  readonly due: number;
+  /** The steps before this one began before `due` ends, so they may come next. */
+  readonly begun: number;
+  readonly hinted: number;
+  /** Begun steps that move no money, and that the ledger has not agreed to yet. */
+  readonly waiting: readonly Step[];
+  /** The steps that are left to try here, once the hinted one has failed. */
+  others: Step[] | null;
+  hasTriedHint: boolean;
+}
+
+/**
+ * Looks for an order of all steps that keeps real time, and in which the model does what each says.
+ * This is the depth-first search of Wing and Gong, with Lowe's memo of failed states.
+ *
+ * Each step has one known effect, so the state depends only on the set of steps taken, and the memo
+ * holds a hash of that set. A step that moves no money is taken as soon as the model agrees to it,
+ * since that can't hinder another. Only steps that are connected to the one due next are reordered.
+ */
+export function findOrder(history: History, workMax = WORK_MAX): Found {
+  return new Search(history, workMax).run();
+}
+
+class Search {
+  readonly #ledger: ModelLedger;
+  readonly #keys: Keys;
+  readonly #byStart: readonly Step[];
+  readonly #byEnd: readonly Step[];
+  readonly #byHint: readonly Step[];
+  readonly #order: Step[] = [];
+  readonly #failed = new Set<number>();
+  readonly #hashes = new Map<Step, number>();
+  /** The hash covers the steps from this one on: the search never goes back further. */
+  #base = 0;
+  #nodes: Node[] = [];
+  #workLeft: number;
+  #furthest: { readonly due: number; readonly order: readonly Step[] } | null = null;
+
+  constructor(history: History, workMax: number) {
+    const steps = stepsOf(history);
+    this.#ledger = openLedger(history);
+    this.#keys = new Keys(history);
+    this.#workLeft = workMax;
+    this.#byStart = steps.toSorted((a, b) => compare(a.fromMs, b.fromMs));
+    this.#byEnd = steps.toSorted((a, b) => compare(a.toMs, b.toMs));
+    this.#byHint = steps.filter(({ hint }) => hint !== null).sort(byRank);
+  }
+
+  run(): Found {
+    this.#enter({ due: 0, begun: 0, hinted: 0, waiting: [] }, null);
+    for (;;) {
+      const node = this.#nodes.at(-1);
+      if (node === undefined) return this.#stuck(this.#base === 0 ? 'impossible' : 'gave up');
+      if (node.due === this.#byEnd.length)
+        return { verdict: 'explained', order: this.#order, ledger: this.#ledger };
+      if (this.#workLeft < 0 && this.#furthest !== null) return this.#stuck('gave up');
+      const step = this.#next(node);
+      if (step === undefined) this.#leave(node);
+      else if (this.#take(step)) this.#enter(node, step);
+    }
+  }
+
+  #next(node: Node): Step | undefined {
+    const hinted = this.#byHint[node.hinted];
+    if (!node.hasTriedHint) {
+      node.hasTriedHint = true;
+      if (hinted !== undefined && hinted.fromMs <= this.#byEnd[node.due]!.toMs) return hinted;
+    }
+    node.others ??= this.#connected(node).filter((step) => step !== hinted);
+    return node.others.shift();
+  }
+
+  /** Lists the open bookings that may come before the due step and can affect it, if indirectly. */
+  #connected({ due, begun }: Node): Step[] {
+    let rest = this.#byStart.slice(0, begun).filter(({ isDone }) => !isDone);
+    const found = [this.#byEnd[due]!];
+    this.#workLeft -= begun / 16;
+    for (const step of found) {
+      this.#workLeft -= rest.length;
+      rest = rest.filter((other) => {
+        const isConnected = step.after.includes(other) || this.#keys.meet(step, other);
+        if (isConnected && other !== found[0]) found.push(other);
+        return !isConnected;
+      });
+    }
+    return found.filter(({ hint }) => hint !== null).sort(byRank);
+  }
+
+  #take(step: Step): boolean {
+    if (this.#furthest !== null) this.#workLeft -= 1;
+    if (!step.after.every(({ isDone }) => isDone) || !take(this.#ledger, step)) return false;
+    step.isDone = true;
+    this.#order.push(step);
+    return true;
+  }
+
+  /** Takes all steps that move no money and have become possible, and goes on from there. */
+  #enter(from: Pick<Node, 'due' | 'begun' | 'hinted' | 'waiting'>, cause: Step | null): void {
+    let { due, begun, hinted, waiting } = from;
+    let toTry = waiting.filter((step) => step.after.length > 0 || this.#keys.meet(step, cause!));
+    for (let hasChanged = true; hasChanged; ) {
+      while (this.#byEnd[due]?.isDone === true) due += 1;
+      const endMs = this.#byEnd[due]?.toMs ?? Infinity;
+      const fresh: Step[] = [];
+      for (; begun < this.#byStart.length && this.#byStart[begun]!.fromMs <= endMs; begun += 1)
+        if (this.#byStart[begun]!.hint === null) fresh.push(this.#byStart[begun]!);
+      if (fresh.length + toTry.length === 0) break;
+      const taken = [...toTry, ...fresh].filter((step) => this.#take(step));
+      hasChanged = taken.length > 0;
+      waiting = [...waiting, ...fresh].filter(({ isDone }) => !isDone);
+      toTry = waiting.filter(
+        (step) =>
+          hasChanged && (step.after.length > 0 || taken.some((one) => this.#keys.meet(step, one))),
+      );
+    }
+    while (this.#byHint[hinted]?.isDone === true) hinted += 1;
+    if (this.#failed.size > 0 && this.#failed.has(this.#hash())) {
+      this.#goBack();
+      return;
+    }
+    if (this.#nodes.length > 10 * BACK_MAX) this.#forget();
+    const [mark, taken] = [this.#ledger.mark(), this.#order.length];
+    this.#nodes.push({
+      mark,
+      taken,
+      due,
+      begun,
+      hinted,
+      waiting,
+      others: null,
+      hasTriedHint: false,
+    });
+  }
+
+  #leave(node: Node): void {
+    if (node.due > (this.#furthest?.due ?? -1))
+      this.#furthest = { due: node.due, order: [...this.#order] };
+    this.#failed.add(this.#hash());
+    this.#nodes.pop();
+    this.#goBack();
+  }
+
+  #goBack(): void {
+    const node = this.#nodes.at(-1);
+    if (node === undefined) return;
+    this.#ledger.undo(node.mark);
+    for (const step of this.#order.splice(node.taken)) step.isDone = false;
+  }
+
+  /** Frees the ledger's journal, and takes the newest steps again so that they can be undone. */
+  #forget(): void {
+    const kept = this.#nodes.slice(-BACK_MAX);
+    this.#base = kept[0]!.taken;
+    this.#failed.clear();
+    this.#ledger.undo(kept[0]!.mark);
+    this.#ledger.forgetPast();
+    let taken = this.#base;
+    const takeUntil = (end: number) => {
+      for (; taken < end; taken += 1) take(this.#ledger, this.#order[taken]!);
+    };
+    this.#nodes = kept.map((node) => {
+      takeUntil(node.taken);
+      return { ...node, mark: this.#ledger.mark() };
+    });
+    takeUntil(this.#order.length);
+  }
+
+  /** Two sets with one hash could only make the search miss an order, never accept a wrong one. */
+  #hash(): number {
+    let sum = 0;
+    for (let at = this.#base; at < this.#order.length; at += 1) {
+      const step = this.#order[at]!;
+      if (!this.#hashes.has(step)) this.#hashes.set(step, scatter(this.#hashes.size + 1));
+      sum = (sum + this.#hashes.get(step)!) % 2 ** 52;
+    }
+    this.#workLeft -= (this.#order.length - this.#base) / 16;
+    return sum;
+  }
+
+  #stuck(verdict: Stuck['verdict']): Stuck {
+    const { due, order } = this.#furthest!;
+    return { verdict, step: this.#byEnd[due]!, order, steps: this.#byStart };
+  }
+}
+
+function compare(a: number, b: number): number {
+  return a === b ? 0 : a - b;
+}
+
+function byRank(a: Step, b: Step): number {
+  return a.hint!.rank - b.hint!.rank;
+}
+
+/** Spreads a number over 52 bits. */
+function scatter(number: number): number {
+  const mix = (value: number) => {
+    const once = Math.imul(value ^ (value >>> 16), 0x85eb_ca6b);
+    const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
+    return (twice ^ (twice >>> 16)) >>> 0;
+  };
+  return (mix(number) >>> 12) * 2 ** 32 + mix(~number);
+}

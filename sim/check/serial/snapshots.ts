@@ -1,0 +1,221 @@
+import { PendingState } from '../../../ledger/layout.ts';
+import { AccountBit, Flag, has } from '../../../ledger/model/fields.ts';
+import type { ModelLedger } from '../../../ledger/model/ledger.ts';
+import type { Reading, SeenAccount } from '../../load/readings.ts';
+import type { History, Span } from './history.ts';
+import { Keys, openLedger, type Step, take } from './steps.ts';
+import { accountText, idText, spanText, stepText } from './story.ts';
+
+/** The search for the bookings that one read shows gives up after so many sets. */
+export const SETS_MAX = 200_000;
+const STEPS_MAX = 12;
+
+/** A consistent read: of the accounts that it shows, or of the transfers with these `ids`. */
+export interface Snapshot extends Span, Pick<Reading, 'accounts' | 'transfers'> {
+  readonly client: number;
+  readonly ids: readonly bigint[];
+}
+
+/** What a booking adds to the numbers that a read shows. */
+interface Change {
+  readonly step: Step;
+  readonly adds: readonly number[];
+}
+
+/**
+ * Each consistent read must show a set of whole bookings: all that were answered or read so before
+ * it began, and none that began after it ended. If the read has all accounts that these touch, the
+ * model must also be able to take that set first, and the rest after it. Two bookings that both
+ * overlap the read need not keep their order in it (docs/reads.md), so each read is judged alone.
+ *
+ * `order` explains the writes.
+ */
+export function wrongSnapshots(
+  history: History,
+  order: readonly Step[],
+  snapshots: readonly Snapshot[],
+): string[] {
+  if (snapshots.length === 0) return [];
+  const bookings = order.filter(({ hint }) => hint !== null);
+  const ledger = openLedger(history);
+  const keys = new Keys(history);
+  const wrong: string[] = [];
+  let taken = 0;
+  const sorted = snapshots.toSorted((a, b) => a.fromMs - b.fromMs);
+  for (const snapshot of sorted) {
+    const from = bookings.findLastIndex(({ toMs }) => toMs < snapshot.fromMs) + 1;
+    for (; taken < from; taken += 1) take(ledger, bookings[taken]!);
+    let to = from;
+    while (to < bookings.length && bookings[to]!.fromMs <= snapshot.toMs) to += 1;
+    const text =
+      new Moment(ledger, keys, snapshot).wrong(bookings.slice(from, to)) ??
+      wentBack(snapshot, sorted);
+    if (text !== null) wrong.push(text);
+  }
+  return wrong;
+}
+
+function wentBack(snapshot: Snapshot, all: readonly Snapshot[]): string | null {
+  const hasMore = ({ accounts, transfers }: Snapshot) =>
+    transfers.some(
+      ({ id }) => snapshot.ids.includes(id) && !snapshot.transfers.some((one) => one.id === id),
+    ) ||
+    accounts.some(({ id, debitsPosted, creditsPosted }) =>
+      snapshot.accounts.some(
+        (now) =>
+          now.id === id && (now.debitsPosted < debitsPosted || now.creditsPosted < creditsPosted),
+      ),
+    );
+  const earlier = all.find((other) => other.toMs < snapshot.fromMs && hasMore(other));
+  return earlier === undefined ? null : `${nameOf(snapshot)} shows less than ${nameOf(earlier)}`;
+}
+
+class Moment {
+  readonly #ledger: ModelLedger;
+  readonly #keys: Keys;
+  readonly #snapshot: Snapshot;
+  #setsLeft = SETS_MAX;
+
+  constructor(ledger: ModelLedger, keys: Keys, snapshot: Snapshot) {
+    this.#ledger = ledger;
+    this.#keys = keys;
+    this.#snapshot = snapshot;
+  }
+
+  /** The ledger has all that the read must show, and `open` is what it may show besides. */
+  wrong(open: readonly Step[]): string | null {
+    const { accounts, transfers, ids } = this.#snapshot;
+    const read = [...accounts.map(({ id }) => id), ...ids];
+    const lacks = minus(
+      [
+        ...accounts.flatMap(numbersOf),
+        ...ids.map((id) => codeOf(transfers.find((one) => one.id === id)?.state)),
+      ],
+      this.#view(),
+    );
+    const changes = this.#changes(open, read);
+    const steps = changes.map(({ step }) => step);
+    const isWhole = steps.every((step) =>
+      this.#keys.of(step).every((key) => read.includes(key) || !this.#ledger.accounts.has(key)),
+    );
+    const isPossible = (set: ReadonlySet<Step>) => !isWhole || this.#canComeFirst(set, steps);
+    const hinted = [...Map.groupBy(changes, ({ step }) => step.hint!.group).values()];
+    const single = changes.map((change) => [change]);
+    if ([hinted, single].some((groups) => this.#choose(groups, lacks, isPossible))) return null;
+    return [
+      this.#setsLeft < 0
+        ? `the search gave up without whole transactions that explain ${nameOf(this.#snapshot)}`
+        : `no set of whole transactions explains ${nameOf(this.#snapshot)}`,
+      ...accounts.map((account) => `shown: ${accountText(account)}`),
+      ...ids.map(
+        (id) => `shown: ${idText(id)} ${stateText(transfers.find((one) => one.id === id)?.state)}`,
+      ),
+      ...accounts.map(({ id }) => `before: ${accountText(this.#ledger.accounts.get(id)!)}`),
+      ...steps.slice(0, STEPS_MAX).map((step) => `meanwhile: ${stepText(step)}`),
+    ].join('\n    ');
+  }
+
+  #view(): number[] {
+    const { accounts, pendings, transfers } = this.#ledger;
+    const stateOf = (id: bigint) => {
+      const transfer = transfers.get(id);
+      if (transfer === undefined) return undefined;
+      return has(transfer, Flag.pending)
+        ? PendingState[pendings.get(id)!.state]
+        : PendingState.none;
+    };
+    return [
+      ...this.#snapshot.accounts.flatMap(({ id }) => numbersOf(accounts.get(id)!)),
+      ...this.#snapshot.ids.map((id) => codeOf(stateOf(id))),
+    ];
+  }
+
+  #changes(open: readonly Step[], read: readonly bigint[]): Change[] {
+    const mark = this.#ledger.mark();
+    let before = this.#view();
+    const changes = open.flatMap((step) => {
+      take(this.#ledger, step);
+      if (!this.#keys.of(step).some((key) => read.includes(key))) return [];
+      const now = this.#view();
+      const adds = minus(now, before);
+      before = now;
+      return [{ step, adds }];
+    });
+    this.#ledger.undo(mark);
+    return changes;
+  }
+
+  /** Looks for the first few of each group that add up to what the ledger lacks. */
+  #choose(
+    groups: readonly (readonly Change[])[],
+    lacks: readonly number[],
+    isPossible: (set: ReadonlySet<Step>) => boolean,
+  ): boolean {
+    // The groups from each one on can add this much at least and at most.
+    const reach = [{ least: lacks.map(() => 0), most: lacks.map(() => 0) }];
+    for (const group of groups.toReversed()) {
+      const total = (from: readonly number[], bound: (a: number, b: number) => number) =>
+        from.map((sum, i) => group.reduce((all, { adds }) => all + bound(adds[i]!, 0), sum));
+      reach.unshift({
+        least: total(reach[0]!.least, Math.min),
+        most: total(reach[0]!.most, Math.max),
+      });
+    }
+    const chosen: Step[] = [];
+    const choose = (at: number, wanted: readonly number[]): boolean => {
+      this.#setsLeft -= 1;
+      const { least, most } = reach[at]!;
+      if (this.#setsLeft < 0 || wanted.some((sum, i) => sum < least[i]! || sum > most[i]!))
+        return false;
+      if (at === groups.length) return isPossible(new Set(chosen));
+      if (choose(at + 1, wanted)) return true;
+      const { length } = chosen;
+      let rest = wanted;
+      for (const { step, adds } of groups[at]!) {
+        chosen.push(step);
+        rest = minus(rest, adds);
+        if (choose(at + 1, rest)) return true;
+      }
+      chosen.length = length;
+      return false;
+    };
+    return choose(0, lacks);
+  }
+
+  #canComeFirst(set: ReadonlySet<Step>, steps: readonly Step[]): boolean {
+    const mark = this.#ledger.mark();
+    const order = [
+      ...steps.filter((step) => set.has(step)),
+      ...steps.filter((step) => !set.has(step)),
+    ];
+    const isPossible = order.every((step) => take(this.#ledger, step));
+    this.#ledger.undo(mark);
+    this.#setsLeft -= steps.length;
+    return isPossible;
+  }
+}
+
+/** The sums of a load fit a double. */
+function numbersOf(account: Omit<SeenAccount, 'transfers'>): number[] {
+  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = account;
+  const sums = [debitsPending, debitsPosted, creditsPending, creditsPosted].map(Number);
+  return [...sums, Number(has(account, AccountBit.closed))];
+}
+
+/** A transfer that is not there has no PendingState. */
+function codeOf(state: number | undefined): number {
+  return state === undefined ? 0 : state + 1;
+}
+
+function stateText(state: number | undefined): string {
+  if (state === undefined) return 'is not found';
+  return state === PendingState.none ? 'is found' : `is ${Object.keys(PendingState)[state]}`;
+}
+
+function minus(a: readonly number[], b: readonly number[]): number[] {
+  return a.map((value, i) => value - b[i]!);
+}
+
+function nameOf(snapshot: Snapshot): string {
+  return `the consistent read of client ${snapshot.client} at ${spanText(snapshot)}`;
+}

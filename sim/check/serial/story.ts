@@ -1,0 +1,123 @@
+import {
+  AccountBit,
+  type AccountFields,
+  Flag,
+  has,
+  type TransferFields,
+  U128_MAX,
+} from '../../../ledger/model/fields.ts';
+import type { ModelLedger } from '../../../ledger/model/ledger.ts';
+import { TransferStatus } from '../../../ledger/status.ts';
+import { decidingMember, type History, type Span } from './history.ts';
+import type { Stuck } from './search.ts';
+import { Keys, openLedger, resultsOf, type Step, take } from './steps.ts';
+
+const STEPS_MAX = 12;
+const STATUS_NAMES = new Map<number, string>(
+  Object.entries(TransferStatus).map(([name, status]) => [status, name]),
+);
+
+/** Tells a person of the step that no order explains, and of what happened beside it. */
+export function storyOf(history: History, { verdict, step, order, steps }: Stuck): string {
+  const keys = new Keys(history);
+  const isNear = (other: Step) => other !== step && keys.meet(step, other);
+  const first = order.findIndex(
+    (other) => other.toMs >= step.fromMs && other.toMs < Infinity && isNear(other),
+  );
+  const past = new Set(first < 0 ? order : order.slice(0, first));
+  const beside = steps.filter(
+    (other) => !past.has(other) && other.fromMs <= step.toMs && isNear(other),
+  );
+  const ledger = openLedger(history);
+  for (const earlier of past) take(ledger, earlier);
+  const before = keys.of(step).flatMap((key) => ledger.accounts.get(key) ?? []);
+  const instead = new Set([answerNow(ledger, step)]);
+  for (const later of order.slice(past.size)) {
+    take(ledger, later);
+    if (isNear(later)) instead.add(answerNow(ledger, step));
+  }
+  const telling = beside.length > STEPS_MAX ? beside.filter(({ hint }) => hint !== null) : beside;
+  const shown = telling.slice(0, STEPS_MAX);
+  return [
+    `${verdict === 'impossible' ? 'no serial order explains' : 'the search gave up without an order that explains'} ${stepText(step)}`,
+    `one ledger gives: ${[...instead].slice(0, STEPS_MAX).join(', or ')}`,
+    ...before.map((account) => `before: ${accountText(account)}`),
+    ...step.after.map((other) => `after: ${stepText(other)}`),
+    ...shown.map((other) => `meanwhile: ${stepText(other)}`),
+    ...(beside.length > shown.length ? [`and ${beside.length - shown.length} more`] : []),
+  ].join('\n    ');
+}
+
+function answerNow(ledger: ModelLedger, step: Step): string {
+  if (step.kind === 'expiry' || step.kind === 'given') return 'no such open hold, or a taken id';
+  const mark = ledger.mark();
+  const results = resultsOf(ledger, step);
+  ledger.undo(mark);
+  const amounts = results.map(({ booked }) => booked?.record.amount ?? 0n);
+  return resultText(
+    results.map(({ status }) => status),
+    amounts,
+  );
+}
+
+export function stepText(step: Step): string {
+  const asked = `${spanText(step)} [${step.events.map(eventText).join(', ')}]`;
+  switch (step.kind) {
+    case 'answer':
+      return `${asked} client ${step.answer.client}: ${resultText(step.answer.statuses, step.amounts)}`;
+    case 'booking':
+      return `${asked} answer lost: created ${step.amounts.join(', ')}`;
+    case 'burning':
+      return `${asked} answer lost: burns ${idText(step.id)}`;
+    case 'expiry':
+      return `${asked} expires`;
+    case 'given':
+      return `${asked} is in the books`;
+  }
+}
+
+export function spanText({ fromMs, toMs }: Span): string {
+  return `${fromMs.toFixed(1)}..${toMs === Infinity ? '' : toMs.toFixed(1)} ms`;
+}
+
+function resultText(statuses: readonly number[], amounts: readonly bigint[] | null): string {
+  if (statuses[0] === TransferStatus.created)
+    return `created ${amounts?.join(', ') ?? 'but not in the books'}`;
+  const member = decidingMember(statuses);
+  const name = STATUS_NAMES.get(statuses[member]!) ?? `status ${statuses[member]}`;
+  return statuses.length > 1 ? `${name} at member ${member + 1}` : name;
+}
+
+function eventText(event: TransferFields): string {
+  const { id, debit, credit, amount, pendingId } = event;
+  const flags = Object.entries(Flag).filter(
+    ([name, flag]) => name !== 'linked' && has(event, flag),
+  );
+  return [
+    idText(id),
+    `${debit}→${credit}`,
+    amount === U128_MAX ? 'all' : amount,
+    ...flags.map(([name]) => name),
+    ...(pendingId === 0n ? [] : [idText(pendingId)]),
+  ].join(' ');
+}
+
+/** The ids of a load hold the number of their request, and that of the event in it. */
+export function idText(id: bigint): string {
+  const member = (id >> 64n) & 0xfn;
+  return `#${id & 0xffff_ffffn}${member === 0n ? '' : `.${member}`}`;
+}
+
+export function accountText(
+  account: Omit<AccountFields, `userData${string}` | 'reserved' | 'ledger' | 'code' | 'timestamp'>,
+): string {
+  const { id, debitsPosted, debitsPending, creditsPosted, creditsPending } = account;
+  const notes = (['debitsLimited', 'creditsLimited', 'closed'] as const).filter((name) =>
+    has(account, AccountBit[name]),
+  );
+  const sums = [
+    `debits ${debitsPosted}+${debitsPending}`,
+    `credits ${creditsPosted}+${creditsPending}`,
+  ];
+  return `account ${id} has ${[...sums, ...notes].join(', ')}`;
+}

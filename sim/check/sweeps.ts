@@ -1,0 +1,33 @@
+import { TransferFlag } from '../../ledger/layout.ts';
+import { Outcome } from '../load/request-log.ts';
+import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+
+/** A sweep waits for a few open crossings, each of which takes some milliseconds. */
+const SWEEP_MS_MAX = 500;
+const { balancingDebit, balancingCredit, closingDebit, closingCredit } = TransferFlag;
+const SWEEPS = balancingDebit | balancingCredit | closingDebit | closingCredit;
+
+/** While nothing fails, sweeps and closings end soon, however busy their accounts stay. */
+export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
+  name: 'sweeps end',
+  appliesTo: ({ isCalm, load }) => isCalm && sweepsOf(load).length > 0,
+  check({ load }) {
+    const { dueMs, answeredMs, outcome } = load.requests;
+    const rows = sweepsOf(load);
+    const wrong = rows.flatMap((row) => {
+      const tookMs = answeredMs[row]! - dueMs[row]!;
+      const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
+      if (isAnswered && tookMs <= SWEEP_MS_MAX) return [];
+      return [
+        `request #${row + 1} ${isAnswered ? `took ${tookMs.toFixed(0)} ms` : 'has no answer'}`,
+      ];
+    });
+    return resultOf(this.name, rows.length, wrong);
+  },
+};
+
+function sweepsOf({ requests }: CheckedRun['load']): number[] {
+  return [...requests.asked].flatMap(([row, { events = [] }]) =>
+    events.some(({ flags }) => (flags & SWEEPS) !== 0) ? [row] : [],
+  );
+}

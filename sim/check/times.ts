@@ -1,0 +1,58 @@
+import type { ServerId } from '../../consensus/types.ts';
+import { RuleVersion } from '../../ledger/layout.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { World } from '../world/world.ts';
+import type { Timing } from './checker.ts';
+
+/** Both lists ascend: a unit first had the rows up to `timestamps[i]` at `times[i]`. */
+interface Marks {
+  readonly timestamps: bigint[];
+  readonly timesUs: number[];
+}
+
+/** Notes by the world's own clock when rows were booked, and when the rules became serializable. */
+export class Times {
+  readonly #marks = new Map<number, Marks>();
+  readonly #serializable = new Set<number>();
+  #serializableUs = Infinity;
+
+  applied(world: World, server: ServerId, unit: number): void {
+    const machine = world.host(server).server?.unit(unit)?.machine;
+    if (machine === undefined) return;
+    const { nowUs } = world.scheduler;
+    if (machine.ruleVersion >= RuleVersion.serializable) this.#serializable.add(unit);
+    if (this.#serializable.size === world.topology.units)
+      this.#serializableUs = Math.min(this.#serializableUs, nowUs);
+    if (!this.#marks.has(unit)) this.#marks.set(unit, { timestamps: [], timesUs: [] });
+    const { timestamps, timesUs } = this.#marks.get(unit)!;
+    const { lastRowTimestamp } = machine;
+    if (lastRowTimestamp <= (timestamps.at(-1) ?? 0n)) return;
+    timestamps.push(lastRowTimestamp);
+    timesUs.push(nowUs);
+  }
+
+  timing({ faults }: Pick<Plan, 'faults'>, startUs: number): Timing {
+    const sinceStart = (us: number) => (us - startUs) / 1_000;
+    const serializableUs = () => this.#serializableUs;
+    return {
+      get serializableFromMs() {
+        return sinceStart(serializableUs());
+      },
+      doClocksAgree: faults.every(
+        ({ what }) => what.kind !== 'clock jump' && what.kind !== 'clock drift',
+      ),
+      bookedMs: (unit, rowTimestamp) => sinceStart(this.#bookedUs(unit, rowTimestamp)),
+    };
+  }
+
+  #bookedUs(unit: number, rowTimestamp: bigint): number {
+    const { timestamps = [], timesUs = [] } = this.#marks.get(unit) ?? {};
+    let [low, high] = [0, timestamps.length - 1];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (timestamps[middle]! < rowTimestamp) low = middle + 1;
+      else high = middle;
+    }
+    return timesUs[low] ?? 0;
+  }
+}

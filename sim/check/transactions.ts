@@ -1,0 +1,125 @@
+import { RECORD_WORDS } from '../../ledger/layout.ts';
+import { Flag, has, type TransferFields, U128_MAX } from '../../ledger/model/fields.ts';
+import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { Outcome } from '../load/request-log.ts';
+import { NONE } from '../load/requests.ts';
+import type { CheckedBooks } from './checker.ts';
+import { type Answer, type Booking, saysBooked, type Transaction } from './serial/history.ts';
+
+type Load = CheckedBooks['load'];
+
+/** A transaction as the load has sent it. */
+export interface Sent extends Transaction {
+  /** Its first request, and the place of its first event in that. */
+  readonly row: number;
+  readonly first: number;
+  answers: readonly Told[];
+  /** A request that sent it has no answer, and may have been done. */
+  isUnknown: boolean;
+  /** The books fill this in. */
+  booking: Booking | null;
+}
+
+export interface Told extends Answer {
+  /** Only that of a request's first event is kept. */
+  readonly timestamp: bigint | null;
+}
+
+/** Splits all requests of a load into transfers and chains, in the order of their first requests. */
+export function transactionsOf({ requests, wire }: Load): Sent[] {
+  const all: Sent[] = [];
+  const firstOf = new Int32Array(requests.count);
+  for (let row = 0; row < requests.count; row += 1) {
+    if (requests.transfers[row] === 0) continue;
+    firstOf[row] = all.length;
+    if (requests.again[row] === NONE) all.push(...split({ requests, wire }, row));
+    const origin = requests.origin(row);
+    for (let at = firstOf[origin]!; all[at]?.row === origin; at += 1) note(requests, row, all[at]!);
+  }
+  return all;
+}
+
+function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] {
+  const records = wire.records(row);
+  const events = Array.from({ length: requests.transfers[row]! }, (_, i) =>
+    unpackTransfer(records, i * RECORD_WORDS),
+  );
+  const isAlone = requests.asked.get(row)?.isAlone === true;
+  const all: Sent[] = [];
+  let first = 0;
+  for (const [i, event] of events.entries()) {
+    if (has(event, Flag.linked)) continue;
+    all.push({
+      row,
+      first,
+      events: events.slice(first, i + 1),
+      fromMs: requests.dueMs[row]!,
+      answers: [],
+      isUnknown: false,
+      booking: null,
+      follows: isAlone ? (all.at(-1) ?? null) : null,
+    });
+    first = i + 1;
+  }
+  return all;
+}
+
+function note(requests: Load['requests'], row: number, sent: Sent): void {
+  const outcome = requests.outcome[row];
+  sent.isUnknown ||= outcome === Outcome.open || outcome === Outcome.failed;
+  if (outcome !== Outcome.ok && outcome !== Outcome.refused) return;
+  const { first, events } = sent;
+  const time = (BigInt(requests.timestampHi[row]!) << 32n) | BigInt(requests.timestampLo[row]!);
+  sent.answers = sent.answers.concat({
+    client: requests.client[row]!,
+    fromMs: requests.dueMs[row]!,
+    toMs: requests.answeredMs[row]!,
+    statuses: requests.statuses.get(row)?.slice(first, first + events.length) ?? [
+      requests.status[row]!,
+    ],
+    timestamp: first === 0 ? time : null,
+  });
+}
+
+/** Returns when a client first knew that the transaction is booked, or Infinity. */
+export function acknowledgedMs({ answers }: Transaction): number {
+  return Math.min(...answers.filter(saysBooked).map(({ toMs }) => toMs));
+}
+
+export function idsIn(words: Uint32Array): bigint[] {
+  return Array.from({ length: words.length / 4 }, (_, i) => getWords(words, i * 4, 4));
+}
+
+/** These ids were sent with unrelated accounts, so that each may be booked more than once. */
+export function sharedIdsOf({ requests, wire }: Load): ReadonlySet<bigint> {
+  return new Set([...requests.clashing].flatMap((row) => idsIn(wire.ids(row))));
+}
+
+export function namesAny({ events }: Transaction, ids: ReadonlySet<bigint>): boolean {
+  return ids.size > 0 && events.some(({ id, pendingId }) => ids.has(id) || ids.has(pendingId));
+}
+
+/** A post or void may leave fields to its hold, and a balancing transfer may book less. */
+export function isBookedAs(event: TransferFields, stored: TransferFields): boolean {
+  const isEnd = has(event, Flag.post | Flag.void);
+  const isMost = has(event, Flag.balancingDebit | Flag.balancingCredit);
+  const isAll = isEnd && event.amount === (has(event, Flag.post) ? U128_MAX : 0n);
+  return (
+    SAME_FIELDS.every((field) => event[field] === stored[field] || (isEnd && !event[field])) &&
+    (event.amount === stored.amount || isAll || (isMost && stored.amount < event.amount))
+  );
+}
+
+const SAME_FIELDS = [
+  'id',
+  'debit',
+  'credit',
+  'pendingId',
+  'userData128',
+  'userData64',
+  'userData32',
+  'timeout',
+  'ledger',
+  'code',
+  'flags',
+] as const;

@@ -1,0 +1,33 @@
+import type { Drill } from './drill.ts';
+import { between, MINUTE_MS } from './parts.ts';
+
+export const contention: Drill = {
+  name: 'contention',
+  hypothesis:
+    'While all clients pay into, sweep and close the same few accounts, and a server crashes, every answer is one that a single ledger would give.',
+  topology: '1-1-1',
+  weights: '1:1:0',
+  units: 4,
+  durationMs: MINUTE_MS,
+  load: {
+    contended: true,
+    perSecond: 100,
+    accounts: 8,
+    popularity: 'uniform',
+    shape: 'steady',
+    crossings: 0,
+    twoPhase: 0.2,
+    chains: 0.2,
+    reads: 0.3,
+    repeats: 0.05,
+    special: 0.15,
+    unnamed: 0.1,
+    idClashes: 0.03,
+    nobodys: 0.05,
+    batches: 0.15,
+    consistent: 0.4,
+  },
+  faults: (durationMs) => [between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { rank: 0 } })],
+  bounds: { failed: 0 },
+  notLive: null,
+};

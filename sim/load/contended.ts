@@ -1,0 +1,285 @@
+import { TransferFlag as Flag } from '../../ledger/layout.ts';
+import type { LoadPlan, Plan } from '../plan/plan.ts';
+import { Random } from '../world/random.ts';
+import type { Accounts } from './accounts.ts';
+import { Outcome } from './request-log.ts';
+import {
+  ALL,
+  type EventPlace,
+  type NewEvent,
+  type NewRequest,
+  RequestKind,
+  type Requests,
+} from './requests.ts';
+
+/** Amounts are 1 to 10 times this, so that balances often meet their limits exactly. */
+const AMOUNT_STEP = 10;
+const TIMEOUT_S = 1;
+/** Some holds are ended at most this long before they expire. */
+const LAST_MOMENT_MS = 12;
+/** Repeats, look-ups and reused ids pick from this many of the newest writes. */
+const RECENT = 6;
+const HOLDS_MAX = 8;
+/** A member's number has four bits of the id, and a transaction may add three events, and voids as many. */
+const EVENTS_BEFORE_LAST_MAX = 5;
+
+interface Hold extends NewEvent {
+  readonly place: EventPlace;
+}
+
+/**
+ * Draws requests whose results depend on each other: a few accounts near their limits, and all that
+ * can pay into them, sweep them or close them. The shares of the plan mean what they do in Mix.
+ */
+export class ContendedMix {
+  readonly #plan: LoadPlan;
+  readonly #accounts: Accounts;
+  readonly #requests: Requests;
+  readonly #random: Random;
+  /** The newest writes on shared accounts, by row. */
+  readonly #recent: number[] = [];
+  readonly #holds: Hold[] = [];
+  readonly #closings: Hold[] = [];
+  readonly #lastMoments: { readonly atMs: number; readonly hold: Hold }[] = [];
+  /** The newest request on the private accounts. */
+  #lastAlone: number | null = null;
+  /** The request that is being drawn: its events so far, and the accounts that it may use. */
+  #events: NewEvent[] = [];
+  #among: readonly number[] = [];
+
+  constructor({ load, seed }: Pick<Plan, 'load' | 'seed'>, accounts: Accounts, requests: Requests) {
+    this.#plan = load;
+    this.#accounts = accounts;
+    this.#requests = requests;
+    this.#random = new Random(seed, 'requests');
+  }
+
+  next(dueMs: number): NewRequest {
+    const { reads, repeats, batches = 0, idClashes = 0 } = this.#plan;
+    this.#events = [];
+    this.#among = this.#accounts.shared;
+    const hasWritten = this.#recent.length > 0;
+    if (hasWritten && this.#chance(reads)) return this.#read();
+    if (hasWritten && this.#chance(repeats)) return this.#repeat();
+    if (hasWritten && this.#chance(idClashes)) return this.#reuseId();
+    const isBatch = this.#chance(batches);
+    if (isBatch && this.#mayRunAlone() && this.#chance(0.6)) return this.#alone();
+    if (isBatch) this.#batch();
+    else this.#endOrTransaction(dueMs);
+    this.#remember(dueMs);
+    return this.#write();
+  }
+
+  /** Holds are ended whether or not their answer has come. */
+  booked(): void {}
+
+  #write(): NewRequest {
+    const events = this.#events;
+    const { debit, credit } = events[0]!;
+    return { kind: RequestKind.events, debit, credit, amount: 0, transfers: events.length, events };
+  }
+
+  #remember(dueMs: number): void {
+    this.#recent.push(this.#requests.count);
+    if (this.#recent.length > RECENT) this.#recent.shift();
+    for (const hold of this.#openHolds()) {
+      if (closes(hold)) this.#closings.push(hold);
+      else if (hold.timeout > 0 && this.#chance(0.4)) {
+        const atMs = dueMs + TIMEOUT_S * 1_000 - this.#random.below(LAST_MOMENT_MS);
+        this.#lastMoments.push({ atMs, hold });
+      } else if (this.#holds.push(hold) > HOLDS_MAX) this.#holds.shift();
+    }
+  }
+
+  /** Lists the holds of this request that it does not end itself. */
+  #openHolds(): Hold[] {
+    const row = this.#requests.count;
+    const isEnded = (member: number) =>
+      this.#events.some(({ ends }) => ends?.row === row && ends.member === member);
+    return this.#events.flatMap((event, member) =>
+      (event.flags & Flag.pending) === 0 || isEnded(member)
+        ? []
+        : [{ ...event, place: { row, member } }],
+    );
+  }
+
+  /** Closed accounts are reopened soon, since they refuse everything meanwhile. */
+  #endOrTransaction(dueMs: number): void {
+    const isLastMoment = (this.#lastMoments[0]?.atMs ?? Infinity) <= dueMs;
+    if (isLastMoment) this.#endInChain(this.#lastMoments.shift()!.hold);
+    else if (this.#closings.length > 0 && this.#chance(0.4))
+      this.#endInChain(this.#closings.shift()!);
+    else if (this.#holds.length > 0 && this.#chance(this.#plan.twoPhase)) {
+      // A hold that stays in the list may get a second post or void.
+      const at = this.#random.below(this.#holds.length);
+      this.#endInChain(this.#chance(0.25) ? this.#holds[at]! : this.#holds.splice(at, 1)[0]!);
+    } else this.#transaction();
+  }
+
+  #endInChain(hold: Hold): void {
+    const first = this.#events.length;
+    const isChain = this.#chance(this.#plan.chains);
+    const isFirst = this.#chance(0.5);
+    if (isChain && !isFirst) this.#events.push(this.#transfer());
+    this.#events.push(this.#end(hold));
+    if (isChain && isFirst) this.#events.push(this.#transfer());
+    this.#link(first);
+  }
+
+  /** Several transfers and chains, of which each tends to spend what the one before has brought. */
+  #batch(): void {
+    for (let left = 2 + this.#random.below(4); left > 0; left -= 1) {
+      if (this.#events.length > EVENTS_BEFORE_LAST_MAX) return;
+      const [hold] = this.#openHolds();
+      if (hold !== undefined && this.#chance(0.6)) this.#events.push(this.#end(hold));
+      else this.#transaction();
+    }
+  }
+
+  #mayRunAlone(): boolean {
+    if (this.#lastAlone === null) return true;
+    const outcome = this.#requests.outcome[this.#lastAlone];
+    return outcome === Outcome.ok || outcome === Outcome.refused;
+  }
+
+  /** Nothing else touches the private accounts meanwhile, so their holds have no timeout. */
+  #alone(): NewRequest {
+    this.#lastAlone = this.#requests.count;
+    this.#among = this.#accounts.private;
+    this.#batch();
+    for (const hold of this.#openHolds().filter(closes)) this.#events.push(this.#end(hold));
+    this.#events = this.#events.map((event) => ({ ...event, timeout: 0 }));
+    return { ...this.#write(), isAlone: true };
+  }
+
+  #transaction(): void {
+    const { chains, special = 0 } = this.#plan;
+    const events = this.#events;
+    const first = events.length;
+    const transfer = this.#transfer();
+    events.push(transfer);
+    if (!this.#chance(chains)) return;
+    const { debit, credit } = transfer;
+    if (this.#chance(special / 2)) {
+      const sweep = { debit, credit, amount: ALL, flags: Flag.balancingDebit, timeout: 0 };
+      const flags = Flag.pending | Flag.closingDebit;
+      events.splice(first, 1, sweep, { ...sweep, amount: 0, flags, timeout: TIMEOUT_S });
+    } else {
+      const place = { row: this.#requests.count, member: first };
+      const isHold = (transfer.flags & Flag.pending) !== 0;
+      events.push(this.#transfer());
+      if (isHold && this.#chance(0.4)) events.push(this.#end({ ...transfer, place }));
+      else if (this.#chance(0.4)) events.push(this.#transfer());
+    }
+    this.#link(first);
+  }
+
+  #link(first: number): void {
+    const events = this.#events;
+    for (let at = first; at < events.length - 1; at += 1)
+      events[at] = { ...events[at]!, flags: events[at]!.flags | Flag.linked };
+  }
+
+  #transfer(): NewEvent {
+    const { special = 0, twoPhase } = this.#plan;
+    const plain = { ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 };
+    const timeout = this.#chance(0.7) ? TIMEOUT_S : 0;
+    const transfer = this.#chance(twoPhase) ? { ...plain, flags: Flag.pending, timeout } : plain;
+    if (!this.#chance(special)) return transfer;
+    if (this.#chance(0.15)) {
+      const flags = Flag.pending | this.#oneOf([Flag.closingDebit, Flag.closingCredit]);
+      return { ...plain, amount: this.#chance(0.7) ? 0 : plain.amount, flags, timeout: TIMEOUT_S };
+    }
+    const { balancingDebit: debit, balancingCredit: credit } = Flag;
+    const flags = transfer.flags | this.#oneOf([debit, debit, debit, credit, debit | credit]);
+    return { ...transfer, amount: this.#chance(0.6) ? ALL : plain.amount, flags };
+  }
+
+  #sides(): { debit: number; credit: number } {
+    const before = this.#events.at(-1);
+    const next = before === undefined ? -1 : this.#oneOf([before.credit, before.debit, -1]);
+    const debit = this.#among.includes(next) ? next : this.#oneOf(this.#among);
+    const credit = this.#oneOf(this.#among.filter((account) => account !== debit));
+    if (!this.#chance(this.#plan.nobodys ?? 0)) return { debit, credit };
+    const wrong = this.#oneOf([this.#accounts.nobodys, this.#accounts.foreign]);
+    return this.#chance(0.7) ? { debit, credit: wrong } : { debit: wrong, credit };
+  }
+
+  /** A closing transfer is only voided: its post would close the account for good. */
+  #end(hold: Hold): NewEvent {
+    const { debit, credit, place: ends } = hold;
+    const end = {
+      debit,
+      credit,
+      ends,
+      timeout: 0,
+      isUnnamed: this.#chance(this.#plan.unnamed ?? 0),
+    };
+    if (closes(hold) || this.#chance(0.4))
+      return { ...end, amount: 0, flags: Flag.voidPendingTransfer };
+    const amount = this.#chance(0.6) ? ALL : this.#amount() / 2;
+    return { ...end, amount, flags: Flag.postPendingTransfer };
+  }
+
+  /** The same request once more, also while the first one has no answer yet. */
+  #repeat(): NewRequest {
+    const again = this.#oneOf(this.#recent);
+    return { ...this.#requests.asked.get(again)!, again };
+  }
+
+  /** Another transfer takes a recent id: with the same debit account, or with any accounts. */
+  #reuseId(): NewRequest {
+    const row = this.#oneOf(this.#recent);
+    const events = this.#requests.asked.get(row)!.events!;
+    const member = this.#random.below(events.length);
+    const { debit, ends } = events[member]!;
+    const transfer = this.#transfer();
+    if (closes(transfer) || ends !== undefined) return this.#repeat();
+    if (events.length === 1 && this.#chance(0.3)) {
+      this.#events.push(transfer);
+      return { ...this.#write(), idOf: row };
+    }
+    const credit = this.#oneOf(this.#among.filter((account) => account !== debit));
+    this.#events.push({ ...transfer, debit, credit, idOf: { row, member } });
+    return this.#write();
+  }
+
+  #read(): NewRequest {
+    const { debit, credit } = this.#sidesOfNewest();
+    const isConsistent = this.#chance(this.#plan.consistent ?? 0);
+    const { look, statement, find } = RequestKind;
+    const kind = this.#oneOf([look, statement, find]);
+    const read = { kind, debit, credit, amount: 0, transfers: 0, isConsistent };
+    if (kind === find) {
+      const rows = [...this.#recent, ...this.#requests.clashing].slice(0, 3 * RECENT);
+      return { ...read, of: this.#oneOf(this.#chance(0.7) ? this.#recent.slice(-2) : rows) };
+    }
+    if (!isConsistent) return read;
+    return { ...read, accounts: this.#chance(0.7) ? this.#among : [debit, credit] };
+  }
+
+  /** Reads go where something is under way. */
+  #sidesOfNewest(): { debit: number; credit: number } {
+    const newest = this.#oneOf(this.#requests.asked.get(this.#recent.at(-1)!)!.events!);
+    const sides = [newest.debit, newest.credit].filter((one) => this.#among.includes(one));
+    const debit = this.#oneOf(sides.length > 0 ? sides : this.#among);
+    const others = (sides.length > 1 ? sides : this.#among).filter((one) => one !== debit);
+    return { debit, credit: this.#oneOf(others) };
+  }
+
+  #amount(): number {
+    return AMOUNT_STEP * (1 + this.#random.below(10));
+  }
+
+  #chance(share: number): boolean {
+    return this.#random.chance(share);
+  }
+
+  #oneOf<Value>(values: readonly Value[]): Value {
+    return values[this.#random.below(values.length)]!;
+  }
+}
+
+function closes({ flags }: NewEvent): boolean {
+  return (flags & (Flag.closingDebit | Flag.closingCredit)) !== 0;
+}
