@@ -8,8 +8,10 @@ import {
   type NewTransfer,
   TransferFlag,
 } from '../client/index.ts';
+import { RESULT_WORDS } from '../ledger/layout.ts';
 import { slotOf } from '../ledger/slot.ts';
 import { Ledger } from '../proto/evenkeel/v1/ledger_pb.ts';
+import { UnitGateway } from '../server/core/gateway/gateway.ts';
 import { slotOwners } from '../server/core/topology.ts';
 import { GuardedCluster, u128 } from '../server/node/access/testing/cluster.ts';
 
@@ -70,6 +72,34 @@ it('answers the transfers of a bundle together only where they need the same uni
   await stream.ended;
   const answered = stream.answers.map(({ message, messages }) => messages.join() || `${message}`);
   expect(answered.toSorted()).toEqual(['0,3', '1,4', '2', '5']);
+});
+
+it('answers a bundle without a transfer that has to wait, and that one later', async () => {
+  const gateway = vi.spyOn(UnitGateway.prototype, 'createTransfers');
+  onTestFinished(() => gateway.mockRestore());
+  gateway.mockImplementationOnce(function (
+    this: UnitGateway,
+    records,
+    count,
+    balances,
+    done,
+    isBundle,
+  ) {
+    expect(isBundle).toBe(true);
+    return this.createTransfers(records, count, balances, (error, words) =>
+      done(error, words.fill(0, RESULT_WORDS, 2 * RESULT_WORDS)),
+    );
+  });
+  const stream = (await cluster.as('local')).open(Ledger.method.submitTransfers);
+  const sides = { debitAccountId: u128(a), creditAccountId: u128(b), ledger: 978, code: 1 };
+  stream.send({
+    transfers: [11, 12, 13].map((one) => ({ id: u128(one), ...sides })),
+    bundle: true,
+  });
+  stream.call.end();
+  await stream.ended;
+  const answered = stream.answers.map(({ message, messages }) => messages.join() || `${message}`);
+  expect(answered).toEqual(['0,2', '1']);
 });
 
 it.each([

@@ -13,12 +13,17 @@ export interface Gateway {
    * result has RESULT_WORDS for each.
    */
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
-  /** The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. */
+  /**
+   * The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The
+   * transfers of a bundle have different callers, so none waits for another's result: those that
+   * still wait when others are finished have the status 0, and must be sent again.
+   */
   createTransfers(
     records: Uint32Array,
     count: number,
     balances: boolean,
     done: GatewayDone,
+    isBundle?: boolean,
   ): RequestHandle;
   /**
    * `ids` has four words for each account. The result has the records of those found, in the order

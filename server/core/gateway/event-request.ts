@@ -83,6 +83,7 @@ export class EventRequest implements RequestHandle {
   /** An event got its result at this time last, and so many rounds have ended since. */
   #progressMs: number;
   #idleRounds = 0;
+  #isBundle = false;
   #ended = false;
 
   constructor(
@@ -112,7 +113,9 @@ export class EventRequest implements RequestHandle {
     this.#unsettled = count;
   }
 
-  start(): void {
+  /** A bundle may end before all its transfers have results (api.ts). */
+  start(isBundle = false): void {
+    this.#isBundle = isBundle;
     for (let event = 0; event < this.#count; event = chainEnd(this.#records, this.#count, event)) {
       this.#open.push(event);
       this.#hasChains ||= isLinked(this.#records, event);
@@ -321,6 +324,7 @@ export class EventRequest implements RequestHandle {
     if (settled > 0) this.#progressMs = nowMs;
     const { hasLearnt, metUndecided } = this.#attempts;
     if (settled > 0 || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
+    else if (this.#isBundle && this.#unsettled < this.#count) this.#finish();
     else if (metUndecided && nowMs - this.#progressMs >= UNDECIDED_MS_MAX) this.#fail(undecided());
     else this.#context.later(nowMs + this.#pauseMs(nowMs), () => this.#beginRound());
   }

@@ -172,8 +172,9 @@ export class UnitGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
+    isBundle = false,
   ): RequestHandle {
-    return this.#create('transfers', records, count, balances, done);
+    return this.#create('transfers', records, count, balances, done, isBundle);
   }
 
   lookupAccounts(
@@ -402,6 +403,7 @@ export class UnitGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
+    isBundle = false,
   ): RequestHandle {
     // The codec has checked what the client sent.
     invariant(count > 0, 'a request has no events');
@@ -409,7 +411,7 @@ export class UnitGateway implements Gateway {
     return this.#start(records.byteLength, done, (finish) => {
       const begin = () => {
         const request = new EventRequest(this.#context, kind, records, count, balances, finish);
-        request.start();
+        request.start(isBundle);
         return request;
       };
       const unknown = (knows: KnowsLedger) => unknownLedger(kind, records, count, knows);

@@ -131,6 +131,13 @@ describe('no result rests on undecided money', () => {
     expect(book(waiting)).toEqual(['created']);
   });
 
+  it('a transfer that waits holds up no other of its bundle', () => {
+    const { cluster, stall } = setUp();
+    stall(pay(a, nobody, 100n));
+    const bundle = cluster.send([pay(a, bank, 100n), pay(c, bank, 1n)], false, true);
+    expect(cluster.finish(bundle).map(({ status }) => status)).toEqual([0, TransferStatus.created]);
+  });
+
   it('a transfer waits for an account that a chain is creating', () => {
     const { cluster } = setUp();
     const [here, there] = [accountIn(1, 3), accountIn(2, 3)];
@@ -266,32 +273,32 @@ describe('the events of a request', () => {
 });
 
 describe('a busy account', () => {
-  /** Eight callers pay in turn, so that the account always has an open crossing, until `isDone`. */
+  /** Thirty callers pay in turn, so that the account always has an open crossing, until `isDone`. */
   function keepBusy(
     cluster: BareCluster,
     payment: () => TransferFields,
     isDone: () => boolean,
-  ): number {
+  ): void {
     const calls: Call[] = [];
-    let paid = 0;
     cluster.runUntil(() => {
-      for (let i = 0; i < 8; i += 1) {
+      for (let i = 0; i < 30; i += 1) {
         if (calls[i]?.results === null) continue;
-        if (calls[i] !== undefined) paid += 1;
         calls[i] = cluster.send([payment()]);
       }
       return isDone();
-    }, 3_000);
-    return paid;
+    }, 1_000);
   }
 
   it.each([
-    ['a sweep', () => [sweep(a, b)]],
-    ['a chain that sweeps it in its second unit', () => chain(pay(b, d, 1n), sweep(a, e))],
-  ])('does not starve %s', (_, events) => {
+    ['a sweep', () => [sweep(a, b)], () => (lastId % 2n === 0n ? pay(a, b, 1n) : pay(e, a, 3n))],
+    [
+      'a chain that sweeps it in its second unit',
+      () => chain(pay(b, d, 1n), sweep(a, d)),
+      () => pay(e, a, 3n),
+    ],
+  ])('does not starve %s', (_, events, payment) => {
     const { cluster, book } = setUp();
     book(pay(bank, a, 1_000_000n), pay(bank, e, 1_000_000n));
-    const payment = () => (lastId % 2n === 0n ? pay(a, b, 1n) : pay(e, a, 3n));
     let call: Call | null = null;
     const startMs = cluster.nowMs;
     keepBusy(cluster, payment, () => {

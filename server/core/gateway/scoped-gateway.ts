@@ -66,17 +66,19 @@ export class ScopedGateway implements LedgerGateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
+    isBundle = false,
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
       return refused(done, this.#denied('balances', 'is no reader'));
     }
     if (this.#firstOutside(records, count, balances, this.#isInside) < 0) {
-      return this.#gateway.createTransfers(records, count, balances, done);
+      return this.#gateway.createTransfers(records, count, balances, done, isBundle);
     }
     const search = this.#search(done);
     search.find(records, sidesOf(count, RECORD_WORDS), () => {
       const at = this.#firstOutside(records, count, balances, search.isInside);
-      if (at < 0) search.add(this.#gateway.createTransfers(records, count, balances, done));
+      if (at < 0)
+        search.add(this.#gateway.createTransfers(records, count, balances, done, isBundle));
       else done(this.#sideDenied(records, at, search.isInside), NO_WORDS);
     });
     return search;

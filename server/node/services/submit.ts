@@ -1,5 +1,5 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
-import { RECORD_WORDS } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, ResultWord } from '../../../ledger/layout.ts';
 import { BUNDLES_HEADER, Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
@@ -9,6 +9,7 @@ import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import { type BundlePart, splitBundle } from '../../core/gateway/bundle.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { renewed } from '../../core/renewed.ts';
+import { concat } from '../../core/words.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
@@ -161,7 +162,9 @@ export class SubmitStream {
     const count = records.length / RECORD_WORDS;
     const answered: GatewayDone = (error, words) => this.#answered(pending, error, words);
     try {
-      pending.handle = this.#caller.gateway().createTransfers(records, count, balances, answered);
+      const isBundle = pending.numbers.length > 1;
+      const gateway = this.#caller.gateway();
+      pending.handle = gateway.createTransfers(records, count, balances, answered, isBundle);
     } catch (error) {
       if (!isRefusal(error)) throw error;
       this.#refuse(error);
@@ -178,6 +181,7 @@ export class SubmitStream {
       this.#tryOneByOne(pending);
       return;
     }
+    if (numbers.length > 1 && error === null && this.#answerSome(pending, words)) return;
     pending.error = error;
     if (isRefusal(error)) {
       this.#refuse(error);
@@ -191,6 +195,34 @@ export class SubmitStream {
     }
     if (anyOrder) this.#ahead.push(pending);
     pending.place?.leave(true);
+  }
+
+  /**
+   * Returns false if all transfers of a bundle's part have results. Otherwise those that have are
+   * answered, and the others begin again as a part of their own.
+   */
+  #answerSome(pending: Pending, words: Uint32Array): boolean {
+    const { records, numbers, balances, cost } = pending;
+    const stride = words.length / numbers.length;
+    const isOpen = (i: number) => words[i * stride + ResultWord.status] === 0;
+    if (!numbers.some((_, i) => isOpen(i))) return false;
+    this.#waiting.delete(pending);
+    this.#recordBytes -= records.byteLength;
+    const all = [...numbers.keys()];
+    const [open, finished] = [all.filter(isOpen), all.filter((i) => !isOpen(i))];
+    const pick = (from: Uint32Array, size: number, some: readonly number[]) =>
+      concat(some.map((i) => from.subarray(i * size, (i + 1) * size)));
+    const partOf = (some: readonly number[]) => {
+      const part = {
+        records: pick(records, RECORD_WORDS, some),
+        numbers: some.map((i) => numbers[i]!),
+      };
+      return this.#add(part, balances, true, Math.ceil((cost * some.length) / all.length));
+    };
+    this.#answered(partOf(finished), null, pick(words, stride, finished));
+    pending.place?.leave(true);
+    this.#enter([partOf(open)]);
+    return true;
   }
 
   /** Nothing was begun of a part of a bundle for the sake of one transfer, which must fail alone. */

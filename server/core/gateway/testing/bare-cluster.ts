@@ -64,7 +64,7 @@ export class BareCluster {
   readonly down = new Set<number>();
   /** The servers know these rules. Raise it to upgrade them. */
   ruleVersion: number;
-  /** One proposal in so many is delivered twice; 0: none. */
+  /** One proposal in so many is delivered twice, and cancelled ones come late too; 0: none. */
   doubledEvery = 0;
   /** Counts the sub-batches that the gateway has sent. */
   proposals = 0;
@@ -134,8 +134,8 @@ export class BareCluster {
   }
 
   /** Begins a request, which goes on while the cluster runs. */
-  send(events: readonly TransferFields[], balances = false): Call {
-    return this.#begin('transfers', packTransfers(events), balances);
+  send(events: readonly TransferFields[], balances = false, isBundle = false): Call {
+    return this.#begin('transfers', packTransfers(events), balances, isBundle);
   }
 
   /** Runs until the request has ended, and throws its error. */
@@ -196,7 +196,7 @@ export class BareCluster {
     leader.start();
   }
 
-  #begin(kind: EventKind, records: Uint32Array, balances: boolean): Call {
+  #begin(kind: EventKind, records: Uint32Array, balances: boolean, isBundle = false): Call {
     const call: Call = { results: null, error: null };
     const count = records.length / RECORD_WORDS;
     const stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
@@ -204,7 +204,7 @@ export class BareCluster {
     new EventRequest(this.context, kind, records, count, balances, (error, words) => {
       call.error = error;
       if (error === null) call.results = unpackResults({ words, subBatches }, 0);
-    }).start();
+    }).start(isBundle);
     return call;
   }
 
@@ -237,6 +237,7 @@ export class BareCluster {
       });
     const deliver = () =>
       this.#soon(unit, () => {
+        if (request.isCancelled && this.doubledEvery === 0) return;
         const { forgetful: machine, books } = this.of(unit);
         if (kind === RequestKind.propose) this.#leaders[unit - 1]!.take(words, answer, request);
         else
