@@ -1380,7 +1380,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
   step: CrossingStep;
 
   /**
-   * The time since the amount was reserved, or the pending transfer ended, by the clock of the home unit's leader.
+   * The time since the crossing began, by the clock of the home unit's leader.
    *
    * @generated from field: fixed64 age_ns = 9;
    */
@@ -1906,7 +1906,7 @@ export const CrossingStep = {
   UNSPECIFIED: 0,
 
   /**
-   * The amount is held in the home unit, which has no decision of the far unit yet. Or a pending transfer
+   * The amount is earmarked in the home unit, which has no decision of the far unit yet. Or a pending transfer
    * has ended in the home unit, and the far unit has not followed yet.
    *
    * @generated from enum value: CROSSING_STEP_RESERVED = 1;
@@ -2165,7 +2165,7 @@ export const Cluster: GenService<{
     output: typeof SurviveResponseSchema;
   },
   /**
-   * Transfers on their way out of a unit: reserved there, and not yet posted or released. As of now (linearizable), the
+   * Transfers on their way out of a unit: begun there, and not yet booked or given up. As of now (linearizable), the
    * oldest first. Mostly none is older than a few round trips; one that grows old waits for its far unit.
    *
    * @generated from rpc evenkeel.v1.Cluster.ListOpenCrossings

@@ -2257,7 +2257,7 @@ export const TransferStatus = {
   ID_ALREADY_FAILED: 68,
 
   /**
-   * In a chain whose accounts live in several units: transfers that balance, close or are imported. While servers of a release
+   * In a chain whose accounts live in several units: transfers that are imported. While servers of a release
    * are in use that knows less of transfers between units, also what that one can't do. The id may be used again.
    *
    * @generated from enum value: TRANSFER_STATUS_CROSSING_CHAIN_UNSUPPORTED = 128;
@@ -2390,9 +2390,11 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  *
  * Units. The books are split into units (GetTopology shows which slots each has). Accounts of one
  * party share a unit. A transfer of any kind may go from any account to any other of its ledger. The
- * accounts of a chain of transfers may live in any units; then none of its members balances, closes
- * or is imported, these get `crossing_chain_unsupported`, and if several would fail it need not be the
- * first that is named. So may those of a chain of new accounts, of which none is imported then.
+ * accounts of a chain may live in any units, unless it is imported: that gets `crossing_chain_unsupported`.
+ * Transfers and chains get the results that one sequential ledger gives in some order, in which all that was
+ * acknowledged before a request began comes before it (docs/guarantees.md). An event whose result depends on
+ * a transfer between units that is not decided waits for it. After 10 s the call ends as UNAVAILABLE, and the
+ * same ids may be sent again.
  * Where there is more than one unit, a post or void should name the debit account, and the credit
  * account if the other is spread, and both in a chain over units: else all units are asked for its
  * pending transfer, and all must answer.
@@ -2413,8 +2415,8 @@ export const Ledger: GenService<{
   /**
    * Books transfers. 1 to 8,190 a request. Results are in the order of the events. The answer comes
    * when every event's outcome is durable in two zones. A request is not a transaction: each event
-   * stands by itself, or with its chain. Within a unit events are applied in the order of the
-   * request.
+   * stands by itself, or with its chain. Events that share an account get the results of the
+   * request's order, but other requests may come between them.
    *
    * @generated from rpc evenkeel.v1.Ledger.CreateTransfers
    */
