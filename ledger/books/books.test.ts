@@ -8,7 +8,6 @@ import {
   HISTORY_EVERY,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../layout.ts';
@@ -89,9 +88,7 @@ function linkOf(row: Uint32Array, account: bigint): number {
 
 function sidesOf(row: Uint32Array): [debit: bigint, credit: bigint] {
   const { debit, credit } = unpackTransfer(row, 0);
-  const leg = row[TransferRowWord.leg]! & 0xffff;
-  const isClearing = ([Leg.home, Leg.hold] as number[]).includes(leg) && credit === far;
-  return [debit, isClearing ? unitClearing : credit];
+  return [debit, credit === far ? unitClearing : credit];
 }
 
 /** Returns the times of each account's rows, newest first. */

@@ -56,8 +56,8 @@ describe('a chain over units', () => {
     expect(units.ask(first!)).toBeNull();
     expect(units.of(2).account(customer)).toMatchObject({ creditsPending: 0n, creditsPosted: 0n });
     const spend = transferOf({ id: 9n, debit: customer, credit: accountIn(2, 0), amount: 1n });
-    const [refused] = units.of(2).apply({ kind: 'transfers', events: [spend], balances: false });
-    expect(refused!.status).toBe(TransferStatus.exceeds_credits);
+    const [waits] = units.of(2).apply({ kind: 'transfers', events: [spend], balances: false });
+    expect(waits!.status).toBe(InternalStatus.undecided);
     const [second] = units.asks(2);
     expect(statuses(units.ask(second!))).toEqual([created, created]);
     const done = units.ask(first!);
@@ -98,9 +98,9 @@ describe('a chain over units', () => {
     const others = { debit: accountIn(2, 0), credit: fees, amount: 3n };
     const opened = units.begin(2, chainOf(others, { ...others, id: 91n }));
     expect(statuses(opened)).toEqual(Array(2).fill(InternalStatus.crossing_opened));
-    expect(units.wrong()).toEqual([]);
+    units.checkCut();
     units.settle();
-    expect(units.wrong()).toEqual([]);
+    units.checkCut();
   });
 
   it('repeated and late messages change nothing, over restarts too', () => {
@@ -165,8 +165,8 @@ describe('a chain over units', () => {
     );
     units.begin(1, chain);
     const other = transferOf({ id: 93n, debit: vault, credit: accountIn(1, 1), amount: 1n });
-    const [refused] = units.of(1).apply({ kind: 'transfers', events: [other], balances: false });
-    expect(refused!.status).toBe(TransferStatus.overflows_debits);
+    const [waits] = units.of(1).apply({ kind: 'transfers', events: [other], balances: false });
+    expect(waits!.status).toBe(InternalStatus.undecided);
     units.settle();
     expect(units.of(1).account(vault)).toMatchObject({ debitsPending: 0n, debitsPosted: most });
     expect(units.of(3).account(till)).toMatchObject({ creditsPending: 0n, creditsPosted: most });
@@ -181,7 +181,7 @@ describe('a chain over units', () => {
       linked_event_failed,
       InternalStatus.gives_way,
     ]);
-    // The other way round the single transfer waits.
+    // The other way round the single transfer gives way.
     units.settle();
     units.begin(
       1,
@@ -193,7 +193,7 @@ describe('a chain over units', () => {
     units.ask(units.asks(1)[0]!);
     const single = transferOf({ id: 6n, debit: accountIn(3, 0), credit: customer });
     units.of(3).apply({ kind: 'transfers', events: [single], balances: false });
-    expect(units.ask(units.asks(3)[0]!)).toBeNull();
+    expect(statuses(units.ask(units.asks(3)[0]!))).toEqual([InternalStatus.gives_way]);
     units.settle();
   });
 });

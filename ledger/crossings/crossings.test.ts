@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from '../invariant.ts';
-import { AccountFlag } from '../layout.ts';
+import { AccountFlag, OPEN_ROW_WORDS } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import type { Command } from '../testing/commands.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
@@ -116,15 +116,13 @@ describe('a crossing', () => {
     ]);
   });
 
-  it('of one id from two units at once: both are refused, and neither waits for the other', () => {
+  it('of one id from two units at once: both give way, and neither waits for the other', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
     far.apply(transfers({ ...VALID, debit: credit, credit: debit }));
     const [refused] = far.apply(decides(home));
-    expect(refused!.status).toBe(TransferStatus.exists_with_different_debit_account_id);
-    const items = far
-      .openCrossings()
-      .map(({ sequence, kind, record }) => ({ sequence, kind, record }));
+    expect(refused!.status).toBe(InternalStatus.gives_way);
+    const items = far.openCrossings();
     const back: Command = { kind: 'decide', homeUnit: 2, finished: 0n, items, balances: false };
     expect(home.apply(back)[0]!.status).toBe(refused!.status);
     home.apply(completes(1n, refused!.status));
@@ -181,7 +179,9 @@ describe('a crossing', () => {
   it('is found by channel and sequence while it is open', () => {
     const { home } = pair();
     home.apply(transfers(VALID));
-    expect(home.plain.openCrossing(2, 1, 0)).toEqual(home.plain.openCrossings());
+    expect(home.plain.openCrossing(2, 1, 0)!.slice(0, OPEN_ROW_WORDS)).toEqual(
+      home.plain.openCrossings(),
+    );
     expect(home.plain.openCrossing(2, 2, 0)).toBeNull();
     expect(home.plain.openCrossing(3, 1, 0)).toBeNull();
   });

@@ -21,6 +21,7 @@ import { accountIn, dealtSlots } from '../testing/slots.ts';
 const OPEN_MAX = 1 << 18;
 const UNFINISHED_MAX = 1 << 24;
 const debit = accountIn(1, 0);
+const elsewhere = Number(accountIn(2, 0));
 
 /**
  * Makes unit 1 with crossings to unit 2 that nobody answers: so many resolutions, the last of that
@@ -40,6 +41,9 @@ function waiting(
     opened[at + OpenRowWord.kindAndFlags] = CrossingKind.resolution;
     opened[at + OpenRowWord.sequence] = i + 1;
     opened[at + OpenRowWord.record + TransferWord.pendingId] = 1_000 + i;
+    // Neither account is of this unit, so it need not exist.
+    opened[at + OpenRowWord.record + TransferWord.debitAccountId] = elsewhere;
+    opened[at + OpenRowWord.record + TransferWord.creditAccountId] = elsewhere;
   }
   const image = { ...emptyImage(1), slots: dealtSlots(3), channels, opened };
   const idFilter = { bytesMax: 256, windowIds: 20 };

@@ -107,7 +107,7 @@ describe('a pending transfer between units', () => {
     expect(pair.book(late)).toEqual([TransferStatus.pending_transfer_expired]);
   });
 
-  it('follows once, however often it is told, and late words of it do nothing', () => {
+  it('is posted once, however often the far unit is asked, and late words of it do nothing', () => {
     const pair = new Pair();
     pair.book(HOLD);
     pair.settle();
@@ -115,7 +115,7 @@ describe('a pending transfer between units', () => {
     const told = pair.decides();
     const [first] = pair.far.apply(told);
     const [second] = pair.far.apply(told);
-    expect(second).toEqual(first);
+    expect(second).toMatchObject({ status: created, timestamp: first!.timestamp });
     pair.complete(2n, first!.status);
     expect(pair.complete(2n, first!.status)).toBe(InternalStatus.already_complete);
     pair.book({ ...HOLD, id: 60n });
@@ -124,16 +124,16 @@ describe('a pending transfer between units', () => {
     expect(pair.balances).toEqual([10n, 3n, 10n, 3n]);
   });
 
-  it('is followed also where a client has used the id of the post for another transfer', () => {
+  it('is not posted by an id that the far unit knows as another transfer', () => {
     const pair = new Pair();
     pair.book(HOLD);
     pair.settle();
     const other = transferOf({ id: 51n, debit: credit, credit: accountIn(2, 1), amount: 1n });
     pair.far.apply(transfers(other));
     pair.book(resolving(51n, F.postPendingTransfer, { amount: MAX }));
-    expect(pair.settle()).toEqual([created]);
+    expect(pair.settle()).toEqual([TransferStatus.exists_with_different_flags]);
     pair.restart();
-    expect(pair.balances).toEqual([0n, 10n, 0n, 10n]);
+    expect(pair.balances).toEqual([10n, 0n, 10n, 0n]);
     expect(pair.far.apply(transfers(other))[0]!.status).toBe(TransferStatus.exists);
   });
 

@@ -88,7 +88,9 @@ describe('a post or void', () => {
       transferOf({ ...accounts, id: BigInt(i + 1), pendingId: 99n, flags }),
     );
     const [unit] = units() as [UnitUnderTest];
-    const results = unit.apply({ kind: 'transfers', events, balances: false });
+    const results = events.flatMap((event) =>
+      unit.apply({ kind: 'transfers', events: [event], balances: false }),
+    );
     const missing = TransferStatus.pending_transfer_not_found;
     const { wrong_unit } = InternalStatus;
     expect(results.map(({ status }) => status)).toEqual([

@@ -84,8 +84,8 @@ it('every account is told as it was created: also clearing accounts, and parts o
   watched.unit.apply({ kind: 'accounts', events: [spread], balances: false, parts: true });
   watched.transfers({ id: 1n, credit: far, amount: 3n });
   const told = watched.take();
-  expect(kindsOf(told)).toEqual([K.account, K.account, K.account, K.transfer]);
-  const accounts = told.slice(0, 3).map(({ body }) => unpackAccount(body, 0));
+  expect(kindsOf(told)).toEqual([K.account, K.account, K.account]);
+  const accounts = told.map(({ body }) => unpackAccount(body, 0));
   expect(accounts.map(({ id }) => id)).toEqual([accountIn(1, 2), spreadId(0), CLEARING]);
   expect(accounts[2]).toMatchObject({ creditsPending: 0n, ledger: 1 });
 });

@@ -10,7 +10,11 @@ import { again, older, spoil } from './spoil-transfers.ts';
 /**
  * Makes a request to create transfers. `sent` are those asked for lately; the request's are added.
  */
-export function transfersCommand(pool: Pool, sent: TransferFields[], size: number): Command {
+export function transfersCommand(
+  pool: Pool,
+  sent: TransferFields[],
+  size: number,
+): Command & { kind: 'transfers' } {
   const { random } = pool;
   const isSimple = random.oneIn(size > 100 ? 2 : 6);
   const events = isSimple ? simpleEvents(pool, size) : mixedEvents(pool, sent, size);
@@ -24,7 +28,11 @@ export function transfersCommand(pool: Pool, sent: TransferFields[], size: numbe
 }
 
 /** Makes a request with short chains, whose members may post or void earlier ones. */
-export function chainsCommand(pool: Pool, sent: TransferFields[], size: number): Command {
+export function chainsCommand(
+  pool: Pool,
+  sent: TransferFields[],
+  size: number,
+): Command & { kind: 'transfers' } {
   const { random } = pool;
   const events: TransferFields[] = [];
   for (let i = 0; i < size; i += 1) {
@@ -82,7 +90,7 @@ function sentBefore(pool: Pool, sent: readonly TransferFields[]): TransferFields
 }
 
 /** Makes a request to create accounts. */
-export function accountsCommand(pool: Pool, size: number): Command {
+export function accountsCommand(pool: Pool, size: number): Command & { kind: 'accounts' } {
   const { random } = pool;
   const imported = random.oneIn(3);
   let time = pool.lastAccountTime;

@@ -22,7 +22,7 @@ export const FIRST_ACCOUNTS = [
     accountOf({ id: BigInt(n + 1), flags, ledger: n < FIRST_FLAGS.length - 1 ? 1 : 2 }),
   ),
 ];
-const ACCOUNTS = [1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n, ...SPREAD, 9n, 10n, 11n, 12n];
+export const ACCOUNTS = [1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n, ...SPREAD, 9n, 10n, 11n, 12n];
 /**
  * The time is in between, so that timeouts of seconds end and those of years pass the end of time.
  */

@@ -1,7 +1,23 @@
+import { checkClearing, parseContent } from '../audit/bundle/verify.mjs';
+import { bytesOf } from '../audit/sum-node.ts';
+import { trialBalance } from '../books/trial-balance.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import type { AccountFields } from '../model/fields.ts';
 import { getWords } from './records.ts';
 import { same } from './same.ts';
+import { dealtSlots, UNITS, unitOfAccount } from './slots.ts';
+
+const SLOTS = new Uint8Array(dealtSlots(UNITS.length).buffer);
+
+/** The seals of all units for one epoch must add up, also by the auditors' own program. */
+export function checkCut(epoch: number, seals: readonly Uint32Array[]): void {
+  const unitOf = (words: Uint32Array, at: number) => unitOfAccount(getWords(words, at, 4));
+  same(trialBalance(epoch, seals, unitOf).wrong, [], `what is wrong at epoch ${epoch}`);
+  checkClearing(
+    seals.map((seal) => parseContent(bytesOf(seal))),
+    SLOTS,
+  );
+}
 
 /** The TOTAL rows of a seal must say what the accounts add up to. */
 export function checkTotals(accounts: readonly AccountFields[], totals: Uint32Array): void {

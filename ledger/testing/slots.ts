@@ -1,5 +1,5 @@
 import { SLOT_COUNT } from '../layout.ts';
-import { RESERVED_IDS_FROM } from '../model/fields.ts';
+import { isSpread, RESERVED_IDS_FROM, type TransferFields } from '../model/fields.ts';
 import { slotOf } from '../slot.ts';
 import { idWords } from './records.ts';
 
@@ -12,6 +12,11 @@ export function dealtSlots(units: number): Uint16Array {
 
 export function unitOfAccount(id: bigint, units: number = UNITS.length): number {
   return 1 + (slotOf(idWords(id), 0) % units);
+}
+
+/** Returns the unit of the debit side. A spread account is wherever the other account is. */
+export function homeOf({ debit, credit }: TransferFields): number {
+  return unitOfAccount(isSpread(debit) && !isSpread(credit) ? credit : debit);
 }
 
 /** Returns the n-th small account id, from 0, that the unit owns. */

@@ -1,16 +1,11 @@
-import { checkClearing, parseContent } from '../audit/bundle/verify.mjs';
-import { bytesOf } from '../audit/sum-node.ts';
-import { trialBalance } from '../books/trial-balance.ts';
 import { isMember } from '../crossing-kind.ts';
 import { RuleVersion } from '../layout.ts';
 import { type AccountFields, Flag, has, type TransferFields } from '../model/fields.ts';
-import { slotOf } from '../slot.ts';
 import { InternalStatus } from '../status.ts';
 import type { Command, Result } from './commands.ts';
-import { dealtSlots, UNITS } from './slots.ts';
+import { checkCut } from './seal-check.ts';
+import { UNITS } from './slots.ts';
 import { type OpenCrossing, UnitUnderTest } from './unit-under-test.ts';
-
-const SLOTS = new Uint8Array(dealtSlots(UNITS.length).buffer);
 
 /** A decide waits for its answer, as the asking unit's leader has sent it. */
 interface Asked {
@@ -19,7 +14,10 @@ interface Asked {
   readonly command: Command & { readonly kind: 'decide' };
 }
 
-/** These are several units, and what their leaders do for open crossings, step by step. */
+/**
+ * Three units whose crossings a test takes through their steps by hand. Nothing is repeated and no
+ * notes are sent: server/core/gateway/testing/bare-cluster.ts runs the whole protocol.
+ */
 export class Units {
   readonly all: readonly UnitUnderTest[];
 
@@ -82,22 +80,13 @@ export class Units {
     return this.of(from).apply({ kind: 'complete', farUnit: to, items, balances: false });
   }
 
-  /**
-   * Returns what does not add up over all units at this moment: there must be nothing. Auditors'
-   * own check throws.
-   */
-  wrong(): readonly string[] {
+  /** Seals all units, and throws unless the seals add up. */
+  checkCut(): void {
     const seals = this.all.map((unit) => unit.seal());
-    checkClearing(
-      seals.map((seal) => parseContent(bytesOf(seal))),
-      SLOTS,
-    );
-    const { plain } = this.of(1);
-    const unitOf = (words: Uint32Array, at: number) => plain.ownerOf(slotOf(words, at));
-    return trialBalance(plain.epoch, seals, unitOf).wrong;
+    checkCut(this.of(1).plain.epoch, seals);
   }
 
-  /** Drives all units until nothing is open. Returns the last answers of each unit. */
+  /** Drives all units until nothing is open. */
   settle(): void {
     for (let round = 0; round < 20; round += 1) {
       const asked = UNITS.flatMap((unit) => this.asks(unit));

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { doubtStatus } from '../doubt.ts';
 import { RuleVersion, TransferFlag } from '../layout.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
@@ -41,7 +42,7 @@ class Payments {
     const transfer = this.make(from, to, fields);
     this.ask(transfer);
     this.units.settle();
-    expect(this.units.wrong()).toEqual([]);
+    this.units.checkCut();
     return this.ask(transfer);
   }
 
@@ -76,13 +77,15 @@ describe('clearing accounts', () => {
   it('can’t be used up: what is refused in the end are amounts of the size that has filled them', () => {
     const payments = new Payments();
     for (let i = 0; i < 64; i += 1) expect(payments.pay(1, 2, { amount: MAX })).toBe(S.exists);
+    // The unit says so once the other one has confirmed that it has no earlier reason.
+    const full = doubtStatus(1, S.overflows_credits_posted);
     const transfer = payments.make(1, 2, { amount: MAX });
-    expect(payments.ask(transfer)).toBe(S.overflows_credits_posted);
+    expect(payments.ask(transfer)).toBe(full);
     // The second amount is half as large, and leaves half of the rest.
     for (const amount of [2n ** 127n - 1n, 2n ** 126n - 1n]) {
       const size = MAX / amount;
       for (let i = 0n; i < size; i += 1n) expect(payments.pay(1, 2, { amount })).toBe(S.exists);
-      expect(payments.ask(payments.make(1, 2, { amount }))).toBe(S.overflows_credits_posted);
+      expect(payments.ask(payments.make(1, 2, { amount }))).toBe(full);
     }
     payments.expectOpen();
   });
