@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EvenkeelClient, id, TransferFlag } from '../client/index.ts';
+import { accountId, chain, EvenkeelClient, id, TransferFlag } from '../client/index.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
@@ -246,7 +246,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(faults).toEqual([]);
   });
 
-  it('can be restored in turn, with closed accounts and voids that asked for 0', async () => {
+  it('can be restored in turn, with closed accounts, sweeps in chains and voids that asked for 0', async () => {
     const server = await start(await restored(await open(sound)));
     const client = new EvenkeelClient({ addresses: [server.address] });
     const calls = new AuditCalls();
@@ -284,7 +284,20 @@ describe(`a restored cluster (seed ${seed})`, () => {
     try {
       await server.ready();
       await client.createAccounts(ids.map((one) => ({ id: one, ledger: 978, code: 1 })));
-      for (const transfers of [closings, voids]) {
+      // An account is swept into another unit, and closed together with one in a third.
+      const parties = await Promise.all(UNITS.map((unit) => client.partyIn(unit)));
+      const [a, b, c] = parties.map((party) => accountId(party)) as [bigint, bigint, bigint];
+      const move = (debitAccountId: bigint, creditAccountId: bigint, amount: bigint, flags = 0) => {
+        return { id: id(), debitAccountId, creditAccountId, amount, flags, ledger: 978, code: 1 };
+      };
+      const sweep = chain([
+        move(c, a, 30n),
+        move(a, b, 1_000n, TransferFlag.balancingDebit),
+        move(a, c, 0n, pending | closingDebit | closingCredit),
+      ]);
+      ids.push(a, b, c);
+      await client.createAccounts([a, b, c].map((one) => ({ id: one, ledger: 978, code: 1 })));
+      for (const transfers of [closings, voids, sweep]) {
         expect((await client.createTransfers(transfers)).filter(({ ok }) => !ok)).toEqual([]);
       }
       const ask = (request: BackupRequest) =>
@@ -302,7 +315,10 @@ describe(`a restored cluster (seed ${seed})`, () => {
       await server.stop();
     }
     const before = booksNow();
-    expect(before.flatMap(({ requested }) => requested.filter(Boolean))).toHaveLength(voids.length);
+    const asked = before.flatMap(({ requested }) => requested.filter((one) => one !== null));
+    // Both units of a member know what was asked for.
+    const amounts = [...voids.map(() => 0), 1_000, 1_000];
+    expect(asked.map((words) => words[0]!).toSorted((x, y) => x - y)).toEqual(amounts);
     rmSync(into, { recursive: true });
     await restored(await open(copy));
     expect(booksNow()).toEqual(before);

@@ -1,5 +1,5 @@
-import { isEarmarking, kindOf } from '../crossing-kind.ts';
-import { OpenRowWord, TransferWord } from '../layout.ts';
+import { isEarmarking, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { OpenFlag, OpenRowWord, TransferWord } from '../layout.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { Seal } from '../state/seals.ts';
 import { readU64 } from '../words.ts';
@@ -17,6 +17,8 @@ export function* crossingsUnderWay(seals: readonly Seal[], unitOf: UnitOf): Gene
   const seen = new Set<string>();
   const record = OpenRowWord.record;
   for (const { unit, row } of openRows(seals)) {
+    // Such a row only goes round to confirm a refusal, and may name any ledger.
+    if ((openFlagsOf(row) & OpenFlag.doomed) !== 0) continue;
     const fromUnit = unitOf(row, debitHome(row, record));
     const toUnit = unitOf(row, creditHome(row, record));
     // A chain is open with all its members in each unit that waits, but only a unit that has a side
