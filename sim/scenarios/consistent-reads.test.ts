@@ -117,7 +117,10 @@ function sumOf(accounts: readonly AccountFields[], of: (account: AccountFields) 
   return accounts.reduce((sum, account) => sum + of(account), 0n);
 }
 
+/** The accounts add up to nothing, and none is beyond its limit. */
 function isLevel(accounts: readonly AccountFields[]): boolean {
+  const limited = accounts.filter(({ flags }) => flags & AccountFlag.debitsMustNotExceedCredits);
+  if (limited.some((one) => one.debitsPending + one.debitsPosted > one.creditsPosted)) return false;
   const posted = sumOf(accounts, (one) => one.debitsPosted - one.creditsPosted);
   return posted === 0n && sumOf(accounts, (one) => one.debitsPending - one.creditsPending) === 0n;
 }

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import {
+  AccountFlag,
   BALANCES_WORDS,
   PendingState,
   RECORD_WORDS,
@@ -55,7 +56,10 @@ function transferAt(words: Uint32Array, at: number): ShownTransfer {
   return { ...unpackTransfer(words, at), state: words[at + TransferRowWord.pendingState]! };
 }
 
-/** Two accounts in each unit, on which writers book all kinds of transfers without a break. */
+/**
+ * Two accounts in each unit, of which one may not be overdrawn. Writers book all kinds of transfers
+ * on them without a break.
+ */
 export class BusyAccounts {
   readonly ids: readonly bigint[];
   /** The ids of each transfer or chain that was sent, in the order of sending. */
@@ -70,7 +74,8 @@ export class BusyAccounts {
   constructor(units: ThreeUnits, writers: number, servers: readonly number[]) {
     this.#units = units;
     this.ids = UNITS.flatMap((unit) => [units.accountIn(unit), units.accountIn(unit, 100n)]);
-    units.create(this.ids.map((id) => accountOf({ id, ledger: LEDGER })));
+    const flagsOf = (id: bigint) => (id < 100n ? 0 : AccountFlag.debitsMustNotExceedCredits);
+    units.create(this.ids.map((id) => accountOf({ id, ledger: LEDGER, flags: flagsOf(id) })));
     for (let i = 0; i < writers; i += 1) this.#write(servers[i % servers.length]!);
   }
 
@@ -112,12 +117,13 @@ export class BusyAccounts {
     const from = random.below(this.ids.length);
     const to = (from + 1 + random.below(this.ids.length - 1)) % this.ids.length;
     const isPending = random.chance(0.5);
+    const isSweep = !isPending && this.ids[from]! >= 100n && random.chance(0.2);
     return transferOf({
       ...common,
       debit: this.ids[from]!,
       credit: this.ids[to]!,
       amount: BigInt(2 + random.below(1_000)),
-      flags: linked | (isPending ? F.pending : 0),
+      flags: linked | (isPending ? F.pending : 0) | (isSweep ? F.balancingDebit : 0),
       timeout: isPending && random.chance(0.5) ? 1 : 0,
     });
   }
