@@ -432,13 +432,13 @@ export class UnitGateway implements Gateway {
     });
   }
 
-  /** An older leader would never answer. */
+  /** An older leader would never answer. Those that take notes are new enough. */
   #readConsistently(
     accountIds: Uint32Array | null,
     finish: GatewayDone,
     read: PlainRead,
   ): RequestHandle | undefined {
-    if (this.#doAllKnow(RuleVersion.serializable)) {
+    if (this.#context.takesNotes()) {
       return new ConsistentRead(this.#context, accountIds, read, finish);
     }
     const text =
