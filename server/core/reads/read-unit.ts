@@ -20,6 +20,8 @@
  * The server keeps nothing between pages. A token has a timestamp for each unit and a hash of the
  * filter (token.ts), so any server can go on from it. The gateway joins the pages of several units
  * with merge.ts, and ends the result where the first unit with more rows has stopped reading.
+ *
+ * A consistent read is answered as of a place a little in the past (consistent-reads.ts).
  */
 import { RequestKind } from '../peers/messages.ts';
 import { accountBalance } from './account-balance.ts';
