@@ -142,18 +142,11 @@ export class EventRequest implements RequestHandle {
     if (this.#ended) return;
     const size = Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
     this.#allowance = Math.max(0, this.#allowance - size);
-    const mayCross = this.#kind === 'transfers' && this.#context.units().length > 1;
-    const events = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
-    const isImport = (this.#flags & SubBatchFlag.imported) !== 0;
-    const order =
-      mayCross && size > 1
-        ? new RequestOrder(
-            this.#context,
-            this.#records,
-            events,
-            !isImport && this.#context.takesNotes(),
-          )
-        : null;
+    const span = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
+    const isOrdered = size > 1 && this.#context.units().length > 1;
+    const order = isOrdered
+      ? new RequestOrder(this.#context, this.#kind, this.#records, span)
+      : null;
     this.#attempts.beginRound(order);
     const groups = new Map<number, Group>();
     const lost: number[] = [];

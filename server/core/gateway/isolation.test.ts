@@ -9,7 +9,7 @@ import {
   transferOf,
   U128_MAX,
 } from '../../../ledger/model/fields.ts';
-import { TransferStatus } from '../../../ledger/status.ts';
+import { AccountStatus, TransferStatus } from '../../../ledger/status.ts';
 import type { Result } from '../../../ledger/testing/commands.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
 import { TURNS_STALLED_MS, UNDECIDED_MS_MAX } from '../limits.ts';
@@ -247,6 +247,17 @@ describe('the events of a request', () => {
     const { book } = setUp();
     expect(book(pay(a, b, 100n), pay(b, c, 150n))).toEqual(['created', 'created']);
     expect(book(pay(b, c, 60n), pay(c, b, 100n))).toEqual(['exceeds_credits', 'created']);
+  });
+
+  it.each([1, 2, 3])('create an account by the first that names it (seed %i)', (seed) => {
+    const [here, there] = [accountOf({ id: accountIn(1, 3) }), accountOf({ id: accountIn(2, 3) })];
+    const results = setUp(seed).cluster.createAccounts([
+      { ...here, flags: AccountBit.linked },
+      there,
+      there,
+    ]);
+    const { created, exists } = AccountStatus;
+    expect(results.map(({ status }) => status)).toEqual([created, created, exists]);
   });
 
   it('are one round for a payroll that takes all there is', () => {

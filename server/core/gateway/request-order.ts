@@ -8,11 +8,11 @@ import {
 } from '../../../ledger/earlier.ts';
 import { hashId } from '../../../ledger/ids/index.ts';
 import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
-import { balances, resolves } from '../../../ledger/leg.ts';
+import { balances, isImported, resolves } from '../../../ledger/leg.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
-import { NO_UNIT } from './routing.ts';
+import { type EventKind, NO_UNIT } from './routing.ts';
 
 const W = TransferWord;
 /**
@@ -32,6 +32,8 @@ const ACCOUNT_WORDS = 3 * TALLY_WORDS;
 export class RequestOrder {
   readonly #context: GatewayContext;
   readonly #records: Uint32Array;
+  readonly #isTransfers: boolean;
+  /** Of new accounts, of imports and under older rules only the ids are looked at. */
   readonly #takesNotes: boolean;
   readonly #accounts: IdTable;
   readonly #ids: IdTable;
@@ -47,11 +49,12 @@ export class RequestOrder {
   readonly #places: Int32Array;
   #first = -1;
 
-  /** The round's events lie within `span` records. Without `takesNotes` only ids are looked at. */
-  constructor(context: GatewayContext, records: Uint32Array, span: number, takesNotes: boolean) {
+  /** The round's events lie within `span` records. */
+  constructor(context: GatewayContext, kind: EventKind, records: Uint32Array, span: number) {
     this.#context = context;
     this.#records = records;
-    this.#takesNotes = takesNotes;
+    this.#isTransfers = kind === 'transfers';
+    this.#takesNotes = this.#isTransfers && !isImported(records) && context.takesNotes();
     const { slab } = context;
     const ints = (count: number) => {
       const words = slab.take(count);
@@ -90,7 +93,8 @@ export class RequestOrder {
       const at = event * RECORD_WORDS;
       isGuessed ||= isOverUnits && balances(this.#records, at);
       goes &&= this.#mayUse(at + W.id, user);
-      if (resolves(this.#records, at)) goes &&= this.#mayUse(at + W.pendingId, user);
+      if (this.#isTransfers && resolves(this.#records, at))
+        goes &&= this.#mayUse(at + W.pendingId, user);
     }
     if (!goes) user = -1;
     // What a unit earmarks for a guessed amount does not bound what the chain will move.
@@ -98,7 +102,7 @@ export class RequestOrder {
     for (let event = first; event < end; event += 1) {
       const at = event * RECORD_WORDS;
       this.#use(at + W.id, user);
-      if (resolves(this.#records, at)) this.#use(at + W.pendingId, user);
+      if (this.#isTransfers && resolves(this.#records, at)) this.#use(at + W.pendingId, user);
       if (!this.#takesNotes) continue;
       this.#count(event, 0, seenBy, way);
       this.#count(event, 1, seenBy, way);
