@@ -11,12 +11,14 @@ import {
   spreadAccountId,
   voidOf,
 } from '../../client/index.ts';
+import { reopen, sweepAndClose } from '../../docs/recipes/close-account.ts';
 import { passOn, repaymentOf, split } from '../../docs/recipes/co-lending.ts';
 import { direct, payOut } from '../../docs/recipes/directed-payment.ts';
 import { authorise, cancel, capture } from '../../docs/recipes/hold-and-capture.ts';
 import { disburse } from '../../docs/recipes/loan-disbursement.ts';
 import { balanceOf, changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
 import { REVERSAL, reversalOf, reverse } from '../../docs/recipes/reversal.ts';
+import { payInOrder } from '../../docs/recipes/waterfall.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
 import { connect, startCluster } from './support/cluster.ts';
@@ -301,6 +303,40 @@ it('a repayment reaches all lenders, exact to the minor unit, once', async () =>
   const toNobody = repaymentOf(borrower, [...lenders, stranger], 1_010n, LEDGER);
   expect(await passOn(client, toNobody)).toBe(false);
   expect(await of(borrower)).toMatchObject({ debitsPosted: 10_001n });
+});
+
+it('a waterfall pays claims in their order as far as the money goes, once', async () => {
+  const [bank, payer, fees, interest, principal] = await openAccounts(5);
+  await pay(bank!, payer!, 100n);
+  const claims = [fees!, interest!, principal!].map((account) => ({
+    id: id(),
+    account,
+    amount: 70n,
+  }));
+  const toNobody = [...claims, { account: accountId(), amount: 1n }].map((claim) => ({
+    ...claim,
+    id: id(),
+  }));
+  expect(await payInOrder(client, payer!, toNobody, LEDGER)).toBeNull();
+  expect(await payInOrder(client, payer!, claims, LEDGER)).toEqual([70n, 30n, 0n]);
+  await pay(bank!, payer!, 100n);
+  expect(await payInOrder(client, payer!, claims, LEDGER)).toEqual([70n, 30n, 0n]);
+  expect(await of(payer!)).toMatchObject({ debitsPosted: 100n });
+});
+
+it('an account is closed empty while payments arrive, and is opened again', async () => {
+  const [payer, account, successor] = (await openAccounts(3)) as [bigint, bigint, bigint];
+  await pay(payer, account, 100n);
+  const closing = { account, successor, ledger: LEDGER, ids: [id(), id()] as const };
+  const arriving = Promise.all(Array.from({ length: 20 }, () => pay(payer, account, 1n)));
+  expect(await sweepAndClose(client, closing)).toBe(true);
+  expect(await sweepAndClose(client, closing)).toBe(true);
+  const total = 100n + BigInt((await arriving).filter(({ ok }) => ok).length);
+  expect(await of(account)).toMatchObject({ debitsPosted: total, creditsPosted: total });
+  expect(await of(successor)).toMatchObject({ creditsPosted: total });
+  expect((await pay(payer, account, 1n)).status).toBe('credit_account_already_closed');
+  expect((await reopen(client, closing, id())).ok).toBe(true);
+  expect((await pay(payer, account, 1n)).ok).toBe(true);
 });
 
 it('what a process has asked before it ended, another one asks again, and nothing is moved twice', async () => {

@@ -1,0 +1,47 @@
+import {
+  AMOUNT_ALL,
+  chain,
+  type EvenkeelClient,
+  isChainDone,
+  pending,
+  TransferFlag,
+  type TransferResult,
+  voidOf,
+} from '../../client/index.ts';
+
+const CLOSING = 600;
+
+export interface Closing {
+  /** An account whose credits exceed its debits, or equal them. */
+  readonly account: bigint;
+  /** The account that gets the money. It may be in any unit. */
+  readonly successor: bigint;
+  readonly ledger: number;
+  /** Two from `id()`, kept for every retry and for `reopen`. A refused closing needs new ones. */
+  readonly ids: readonly [sweep: bigint, closing: bigint];
+}
+
+/**
+ * Moves the whole balance to the successor and closes the account, both or neither. A payment that
+ * arrives meanwhile is either swept along or refused. Money that pending transfers have reserved
+ * stays in the account, so post or void them first.
+ */
+export async function sweepAndClose(client: EvenkeelClient, closing: Closing): Promise<boolean> {
+  const { account, successor, ledger, ids } = closing;
+  const way = { debitAccountId: account, creditAccountId: successor, ledger, code: CLOSING };
+  const both = chain([
+    { id: ids[0], ...way, amount: AMOUNT_ALL, flags: TransferFlag.balancingDebit },
+    pending({ id: ids[1], ...way, amount: 0n, flags: TransferFlag.closingDebit }),
+  ]);
+  return isChainDone(await client.createTransfers(both));
+}
+
+/** Opens the account again, without its money. `reopenId` from `id()`, kept for every retry. */
+export function reopen(
+  client: EvenkeelClient,
+  { account, successor, ids }: Closing,
+  reopenId: bigint,
+): Promise<TransferResult> {
+  const closing = { id: ids[1], debitAccountId: account, creditAccountId: successor };
+  return client.transfer(voidOf(closing, { id: reopenId }));
+}
