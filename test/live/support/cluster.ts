@@ -14,6 +14,7 @@ export async function startCluster(
   defer: Defer,
   dataDir: string,
   overrides?: LocalClusterOptions['overrides'],
+  more?: Partial<Pick<LocalClusterOptions, 'command' | 'serversPerZone'>>,
 ): Promise<LocalCluster> {
   const cluster = await LocalCluster.create({
     dataDir,
@@ -21,6 +22,7 @@ export async function startCluster(
     zones: 3,
     command: SERVER_COMMAND,
     overrides: { consensus: TOLERANT, ...overrides },
+    ...more,
   });
   defer(() => cluster.stop());
   await cluster.start();
