@@ -2,8 +2,8 @@ import { TransferFlag } from '../../ledger/layout.ts';
 import { Outcome } from '../load/request-log.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 
-/** A sweep waits for a few open crossings, each of which takes some milliseconds. */
-const SWEEP_MS_MAX = 500;
+/** A request may need several rounds, and in each may wait for the turns of older ones. */
+const SWEEP_MS_MAX = 2_000;
 const { balancingDebit, balancingCredit, closingDebit, closingCredit } = TransferFlag;
 const SWEEPS = balancingDebit | balancingCredit | closingDebit | closingCredit;
 

@@ -21,7 +21,7 @@ const LAST_MOMENT_MS = 12;
 const RECENT = 6;
 const HOLDS_MAX = 8;
 /** A member's number has four bits of the id, and a transaction may add three events, and voids as many. */
-const EVENTS_BEFORE_LAST_MAX = 5;
+const EVENTS_BEFORE_LAST_MAX = 4;
 
 interface Hold extends NewEvent {
   readonly place: EventPlace;
@@ -41,6 +41,7 @@ export class ContendedMix {
   readonly #holds: Hold[] = [];
   readonly #closings: Hold[] = [];
   readonly #lastMoments: { readonly atMs: number; readonly hold: Hold }[] = [];
+  readonly #twinned = new Set<string>();
   /** The newest request on the private accounts. */
   #lastAlone: number | null = null;
   /** The request that is being drawn: its events so far, and the accounts that it may use. */
@@ -97,7 +98,7 @@ export class ContendedMix {
     const isEnded = (member: number) =>
       this.#events.some(({ ends }) => ends?.row === row && ends.member === member);
     return this.#events.flatMap((event, member) =>
-      (event.flags & Flag.pending) === 0 || isEnded(member)
+      (event.flags & Flag.pending) === 0 || event.idOf !== undefined || isEnded(member)
         ? []
         : [{ ...event, place: { row, member } }],
     );
@@ -129,11 +130,13 @@ export class ContendedMix {
   /** Several transfers and chains, of which each tends to spend what the one before has brought. */
   #batch(): void {
     for (let left = 2 + this.#random.below(4); left > 0; left -= 1) {
-      if (this.#events.length > EVENTS_BEFORE_LAST_MAX) return;
+      if (this.#events.length > EVENTS_BEFORE_LAST_MAX) break;
       const [hold] = this.#openHolds();
       if (hold !== undefined && this.#chance(0.6)) this.#events.push(this.#end(hold));
       else this.#transaction();
     }
+    const first = { row: this.#requests.count, member: 0 };
+    if (this.#chance(this.#plan.idClashes ?? 0)) this.#addTwin(this.#events[0]!, first);
   }
 
   #mayRunAlone(): boolean {
@@ -181,7 +184,8 @@ export class ContendedMix {
   }
 
   #transfer(): NewEvent {
-    const { special = 0, twoPhase } = this.#plan;
+    const { special = 0, twoPhase, popularity } = this.#plan;
+    if (popularity === 'one hot') return this.#payOrSweep(special);
     const plain = { ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 };
     const timeout = this.#chance(0.7) ? TIMEOUT_S : 0;
     const transfer = this.#chance(twoPhase) ? { ...plain, flags: Flag.pending, timeout } : plain;
@@ -193,6 +197,14 @@ export class ContendedMix {
     const { balancingDebit: debit, balancingCredit: credit } = Flag;
     const flags = transfer.flags | this.#oneOf([debit, debit, debit, credit, debit | credit]);
     return { ...transfer, amount: this.#chance(0.6) ? ALL : plain.amount, flags };
+  }
+
+  /** The first account, which has no limit, pays the others. Sweeps bring it back to zero. */
+  #payOrSweep(sweeps: number): NewEvent {
+    const [hot, other] = [this.#among[0]!, this.#oneOf(this.#among.slice(1))];
+    return this.#chance(sweeps)
+      ? { debit: other, credit: hot, amount: ALL, flags: Flag.balancingCredit, timeout: 0 }
+      : { debit: hot, credit: other, amount: this.#amount(), flags: 0, timeout: 0 };
   }
 
   #sides(): { debit: number; credit: number } {
@@ -227,21 +239,36 @@ export class ContendedMix {
     return { ...this.#requests.asked.get(again)!, again };
   }
 
-  /** Another transfer takes a recent id: with the same debit account, or with any accounts. */
+  /** Another transfer takes a recent id. With unrelated accounts both may be booked. */
   #reuseId(): NewRequest {
     const row = this.#oneOf(this.#recent);
     const events = this.#requests.asked.get(row)!.events!;
-    const member = this.#random.below(events.length);
-    const { debit, ends } = events[member]!;
-    const transfer = this.#transfer();
-    if (closes(transfer) || ends !== undefined) return this.#repeat();
-    if (events.length === 1 && this.#chance(0.3)) {
-      this.#events.push(transfer);
+    if (events.length === 1 && events[0]!.ends === undefined && this.#chance(0.5)) {
+      this.#events.push({ ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 });
       return { ...this.#write(), idOf: row };
     }
-    const credit = this.#oneOf(this.#among.filter((account) => account !== debit));
-    this.#events.push({ ...transfer, debit, credit, idOf: { row, member } });
-    return this.#write();
+    const member = this.#random.below(events.length);
+    return this.#addTwin(events[member]!, { row, member }) ? this.#write() : this.#repeat();
+  }
+
+  /**
+   * Adds a transfer with the id of an event, and with its debit account or both its accounts, so
+   * that one unit sees both. An id gets one such twin, and that of a post or void none.
+   */
+  #addTwin({ debit, credit, ends, idOf }: NewEvent, place: EventPlace): boolean {
+    const key = `${place.row}.${place.member}`;
+    const transfer = this.#transfer();
+    if (closes(transfer) || ends !== undefined || idOf !== undefined || this.#twinned.has(key))
+      return false;
+    this.#twinned.add(key);
+    const other = this.#oneOf(this.#among.filter((account) => account !== debit));
+    const isReversed =
+      this.#among.includes(debit) && this.#among.includes(credit) && this.#chance(0.6);
+    const sides = isReversed ? { debit: credit, credit: debit } : { debit, credit: other };
+    // No post or void of the id may find a hold on other accounts than it expects.
+    const flags = transfer.flags & ~Flag.pending;
+    this.#events.push({ ...transfer, flags, timeout: 0, ...sides, idOf: place });
+    return true;
   }
 
   #read(): NewRequest {
@@ -251,8 +278,8 @@ export class ContendedMix {
     const kind = this.#oneOf([look, statement, find]);
     const read = { kind, debit, credit, amount: 0, transfers: 0, isConsistent };
     if (kind === find) {
-      const rows = [...this.#recent, ...this.#requests.clashing].slice(0, 3 * RECENT);
-      return { ...read, of: this.#oneOf(this.#chance(0.7) ? this.#recent.slice(-2) : rows) };
+      const rows = [...this.#recent, ...[...this.#requests.clashing].slice(-RECENT)];
+      return { ...read, of: this.#oneOf(this.#chance(0.6) ? this.#recent.slice(-2) : rows) };
     }
     if (!isConsistent) return read;
     return { ...read, accounts: this.#chance(0.7) ? this.#among : [debit, credit] };

@@ -51,7 +51,7 @@ export interface NewEvent {
   /** The hold of a post or void. */
   readonly ends?: EventPlace;
   readonly isUnnamed?: boolean;
-  /** The event takes the id of this one, which has the same debit account. */
+  /** The event takes the id of this one, and its debit account or both its accounts. */
   readonly idOf?: EventPlace;
 }
 

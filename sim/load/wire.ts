@@ -110,7 +110,7 @@ export class Wire {
       words.fill(0xffff_ffff, at + TransferWord.amount, at + TransferWord.pendingId);
     else words[at + TransferWord.amount] = amount;
     if (ends !== undefined) this.putId(ends.row, words, at + TransferWord.pendingId, ends.member);
-    words[at + TransferWord.userData32] = this.#requests.origin(row) + 1;
+    words[at + TransferWord.userData32] = this.#requests.origin(row) * 16 + member + 1;
     words[at + TransferWord.timeout] = event.timeout;
     words[at + TransferWord.ledger] = LEDGER;
     words[at + TransferWord.codeAndFlags] = (event.flags << 16) | CODE;

@@ -19,7 +19,7 @@ describe('a drawn plan', () => {
       const plan = drawPlan(seed);
       expect(parsePlan(JSON.parse(JSON.stringify(plan)))).toEqual(plan);
       expect(unsurvivable(plan)).toBe(null);
-      expect(plan.faults.length > 0).toBe(plan.cores === undefined);
+      expect(plan.faults.length > 0).toBe(plan.cores === undefined && plan.load.perSecond < 1_000);
     }
   });
 

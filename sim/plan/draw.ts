@@ -13,6 +13,8 @@ const BUSY_SHARE = 0.08;
 const ROOMS_SHARE = 0.5;
 /** This share of plans has a contended load. */
 const CONTENDED_SHARE = 0.3;
+/** This share of those has accounts that always have an open crossing. */
+const NEVER_QUIET_SHARE = 0.1;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -22,7 +24,9 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
-  if (new Random(seed, 'contended').chance(CONTENDED_SHARE)) return drawContendedPlan(seed);
+  const contended = new Random(seed, 'contended');
+  if (contended.chance(CONTENDED_SHARE))
+    return contended.chance(NEVER_QUIET_SHARE) ? drawNeverQuiet(seed) : drawContendedPlan(seed);
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
   const units = oneOf(random, [1, 2, 3, 4, 4, 8]);
@@ -78,13 +82,27 @@ export function drawContendedPlan(seed: number): Plan {
       repeats: share(0.15),
       special: share(0.4),
       unnamed: share(0.3),
-      idClashes: share(0.1),
+      idClashes: share(0.2),
       balances: share(0.3),
       nobodys: share(0.2),
       batches: share(0.3),
       consistent: share(0.8),
     },
     faults: drawFaults(new Random(seed, 'faults'), frame),
+  };
+}
+
+/** Nothing fails, and payments never pause. A few sweeps must still get through. */
+function drawNeverQuiet(seed: number): Plan {
+  const plan = drawContendedPlan(seed);
+  const none = { crossings: 0, twoPhase: 0, chains: 0, reads: 0, repeats: 0 };
+  const few = { contended: true, accounts: 2, popularity: 'one hot', shape: 'steady' } as const;
+  return {
+    ...plan,
+    units: 4,
+    durationMs: 3_000,
+    load: { ...few, ...none, perSecond: 1_000, special: 0.002 },
+    faults: [],
   };
 }
 
