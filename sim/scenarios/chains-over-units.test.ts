@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { RESULT_WITH_BALANCES_WORDS } from '../../ledger/layout.ts';
+import { AccountBit, accountOf, Flag, U128_MAX } from '../../ledger/model/fields.ts';
 import { CREATED, TransferStatus } from '../../ledger/status.ts';
 import { LinkedUnits } from '../testing/linked-units.ts';
+import { LEDGER, ThreeUnits } from '../testing/three-units.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 /** A chain needs some ways to the far zone and back, and no time-out has to help. */
@@ -44,6 +47,24 @@ describe('a chain over units', () => {
     for (const pair of pairs) {
       const outcomes = new Set(pair.map(({ statuses }) => statuses![0]));
       expect(outcomes).toEqual(new Set([refused, CREATED]));
+    }
+  });
+
+  it('is refused though a later sweep of its request prepares on its account in every round', () => {
+    const units = new ThreeUnits();
+    const [payee, payer] = units.customers as [bigint, bigint];
+    const other = units.accountIn(1, payee + 1n);
+    const flags = AccountBit.debitsLimited;
+    units.create([payee, payer, other].map((id) => accountOf({ id, ledger: LEDGER, flags })));
+    for (const id of [10n, 20n, 30n]) {
+      const results = units.book(
+        { id, debit: payer, credit: payee, flags: Flag.linked },
+        { id: id + 1n, debit: other, credit: payee },
+        { id: id + 2n, debit: payer, credit: other, amount: U128_MAX, flags: Flag.balancingDebit },
+      );
+      const { exceeds_credits, linked_event_failed } = TransferStatus;
+      const statuses = [0, 1, 2].map((i) => results[i * RESULT_WITH_BALANCES_WORDS]);
+      expect(statuses).toEqual([exceeds_credits, linked_event_failed, CREATED]);
     }
   });
 

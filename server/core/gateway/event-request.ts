@@ -140,7 +140,7 @@ export class EventRequest implements RequestHandle {
    */
   #beginRound(): void {
     if (this.#ended) return;
-    const size = Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
+    const size = this.#roundSize();
     this.#allowance = Math.max(0, this.#allowance - size);
     const span = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
     const isOrdered = size > 1 && this.#context.units().length > 1;
@@ -165,6 +165,15 @@ export class EventRequest implements RequestHandle {
     this.#nameAccounts(lost.filter((first) => isLinked(this.#records, first)));
     this.#findHomes(lost.filter((first) => !isLinked(this.#records, first)));
     this.#partEnded();
+  }
+
+  /**
+   * A later event may be prepared in one unit, and hold up an earlier one there, while it gives way to
+   * that in another unit. So where nothing gets a result, every fourth round has the first event alone.
+   */
+  #roundSize(): number {
+    if (this.#idleRounds > 0 && this.#idleRounds % 4 === 0) return 1;
+    return Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
   }
 
   #join(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
