@@ -56,7 +56,12 @@ export function createTransfer(
     return status === OK ? openResolution(state, words, at, event) : status;
   }
   const fields = statusOfFields(words, at, flags);
-  if (fields !== OK) return fields;
+  if (fields !== OK) {
+    // The id is tested first, and the unit of the debit account may know it.
+    const isAway = !state.chain.open && state.debitUnitOf(words, at) !== state.unit;
+    const isDoubted = isAway && state.isSerializable && !state.isImport;
+    return isDoubted ? doubtStatus(state.unit, fields) : fields;
+  }
   if (debit === NO_ACCOUNT || credit === NO_ACCOUNT) {
     return withoutAccount(state, words, at, flags, debit, credit);
   }

@@ -67,6 +67,8 @@ export function nameAccounts(
         if (isKnown) name(records, event, rows, from);
         from += TRANSFER_ROW_WORDS;
       }
+      // A member may name one as its pending transfer that has got its accounts only now.
+      nameByChains(records, events);
       done(early);
     });
     keep(lookup);
