@@ -18,7 +18,7 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{backup,bank*,client-*,server-bundle}.test.ts',
+  'test/{backup,bank*,client-*,old-books,server-bundle}.test.ts',
   'test/mutants/test-runs.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',

@@ -7,6 +7,13 @@ import type { Random } from './random.ts';
 import type { AccountFields, TransferFields } from './records.ts';
 import { again, older, spoil } from './spoil-transfers.ts';
 
+const SWEEPS = [
+  Flag.balancingDebit,
+  Flag.balancingCredit,
+  Flag.pending | Flag.closingDebit,
+  Flag.pending | Flag.closingCredit,
+];
+
 /**
  * Makes a request to create transfers. `sent` are those asked for lately; the request's are added.
  */
@@ -38,6 +45,7 @@ export function chainsCommand(
   for (let i = 0; i < size; i += 1) {
     let event = random.oneIn(3) ? makeTransfer(pool) : makePlain(pool);
     if (random.oneIn(4)) event = { ...event, flags: Flag.pending, timeout: random.below(3) };
+    else if (random.oneIn(5)) event = { ...makePlain(pool), flags: random.pick(SWEEPS) };
     if (random.oneIn(4)) event = makeResolution(pool, events);
     if (random.oneIn(10)) event = sentBefore(pool, sent) ?? event;
     if (random.oneIn(10)) event = spoil(pool, event);

@@ -76,12 +76,18 @@ export class BareCluster {
   #steps: Step[] = [];
   #tickMs = 0;
 
-  constructor(seed: number, ruleVersion: number = RuleVersion.last) {
+  /** `prepare` may apply an earlier log to the units. */
+  constructor(
+    seed: number,
+    ruleVersion: number = RuleVersion.last,
+    prepare?: (units: readonly UnitUnderTest[]) => void,
+  ) {
     this.random = new Random(seed);
     this.ruleVersion = ruleVersion;
+    prepare?.(this.units);
     for (const unit of this.units) {
       unit.ruleVersion = ruleVersion;
-      unit.initialise();
+      if (!unit.plain.initialised) unit.initialise();
     }
     this.#startNs = this.of(1).now;
     const router = (from: number) => {
@@ -104,6 +110,11 @@ export class BareCluster {
       random: () => this.random.next32(),
       later: (dueMs, run) => this.#steps.push({ dueMs, unit: 0, run }),
     };
+  }
+
+  /** All servers' clocks show this time. */
+  get nowNs(): bigint {
+    return this.#startNs + BigInt(Math.round(this.nowMs * 1e6));
   }
 
   of(unit: number): UnitUnderTest {
@@ -278,7 +289,7 @@ export class BareCluster {
         return replica.forgetful;
       },
     };
-    const wallNs = () => this.#startNs + BigInt(Math.round(this.nowMs * 1e6));
+    const wallNs = () => this.nowNs;
     const leader: UnitLeader = new UnitLeader(
       {
         self: 1,

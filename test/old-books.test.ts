@@ -1,0 +1,125 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import type { BundleScope } from '../ledger/audit/bundle/request.ts';
+import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
+import type { BackupRequest } from '../ledger/backup/cut.ts';
+import { Leg, RuleVersion, TransferRowWord } from '../ledger/layout.ts';
+import { legOf } from '../ledger/leg.ts';
+import { readSeal } from '../ledger/state/seals.ts';
+import { rowTime } from '../ledger/testing/memory-books.ts';
+import { OLD_RULES, replayOldLog } from '../ledger/testing/old-logs.ts';
+import { Random } from '../ledger/testing/random.ts';
+import { idWords } from '../ledger/testing/records.ts';
+import type { UnitUnderTest } from '../ledger/testing/unit-under-test.ts';
+import { BareCluster } from '../server/core/gateway/testing/bare-cluster.ts';
+import { ClusterWorld } from '../server/core/gateway/testing/cluster-world.ts';
+import { Crowd } from '../server/core/gateway/testing/crowd.ts';
+import { exportCut } from '../server/node/audit/export/cut.ts';
+import { inPieces } from '../server/node/audit/export/pieces.ts';
+import { madeUpLogs, type UnitBooks } from '../server/node/audit/testing/made-up-logs.ts';
+import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
+import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
+import { BooksReader } from '../server/node/books/read/reader.ts';
+import { verifyBooks } from '../server/node/books/verify/verify.ts';
+import { BooksWriter } from '../server/node/books/write/writer.ts';
+import { addCut } from '../tools/backup/add-cut.ts';
+import { Chain } from '../tools/backup/chain.ts';
+import { restoreBooks } from '../tools/backup/restore/books.ts';
+import { FolderStore } from '../tools/backup/store/folder-store.ts';
+import { EVER } from './random-world.ts';
+
+const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
+
+it.each(OLD_RULES)(
+  `books of rules %i that go on by the newest rules verify, export and restore (seed ${seed})`,
+  async (rules) => {
+    const root = mkdtempSync(join(tmpdir(), 'evenkeel-old-books-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const writers: BooksWriter[] = [];
+    const cluster = new BareCluster(seed, RuleVersion.last, (units) => {
+      for (const one of units) {
+        prepareFile(booksFile(root, one.unit), one.unit, 'c0ffee');
+        const writer = new BooksWriter(booksFile(root, one.unit), one.unit);
+        one.onFold = (fold) => writer.commit(structuredClone(fold));
+        writers.push(writer);
+      }
+      replayOldLog(rules, units);
+    });
+    const { units } = cluster;
+    const oldRows = units.map(({ books }) => books.transfers().length);
+    const crowd = new Crowd(new ClusterWorld(cluster), new Random(seed));
+    crowd.run(200);
+    crowd.end();
+    for (const writer of writers) writer.close();
+    const newRows = units.flatMap(({ books }, i) => books.transfers().slice(oldRows[i]));
+    expect(newRows.map((row) => legOf(row))).toContain(Leg.home);
+    expect(newRows.map((row) => legOf(row))).not.toContain(Leg.hold);
+    for (const { unit } of units) {
+      expect(verifyBooks(booksFile(root, unit), () => {}).difference).toBeNull();
+    }
+
+    const readers = units.map(({ unit }) => new BooksReader(booksFile(root, unit)));
+    const { epoch } = units[0]!.plain;
+    const logs = madeUpLogs(
+      units.map((unit, i) => logged(unit, readers[i]!)),
+      epoch,
+    );
+    const scopes: BundleScope[] = [{ kind: 'all' }, { kind: 'account', account: 1n }];
+    for (const scope of scopes) {
+      const files = inMemory(filesOf(logs, { scope, from: null, to: { epoch } }));
+      const { claims } = await verifyBundle(files, {
+        policy: Buffer.from(logs.policy),
+        explain: true,
+      });
+      expect(claims.filter(({ holds }) => !holds)).toEqual([]);
+    }
+
+    const store = new FolderStore(join(root, 'backup'));
+    async function* ask({ fromEpoch }: BackupRequest) {
+      const crossings = units.map(({ plain }) => plain.sealedCrossings);
+      const registry = { ledgers: [], fourEyes: false, grants: [] };
+      yield* await Promise.resolve(
+        inPieces(exportCut(logs, { fromEpoch, epoch, crossings, registry })),
+      );
+    }
+    const onProgress = () => {};
+    await addCut({ store, ask, policy: null, recordsPerSecondMax: Infinity, onProgress });
+    const folder = join(root, 'restored');
+    mkdirSync(folder);
+    const membership = { voters: [1], outgoing: [], learners: [], learnersNext: [], follows: 0 };
+    const chain = await Chain.open(store, null, null);
+    const restored = await restoreBooks(chain, {
+      folder,
+      clusterId: 'ba'.repeat(16),
+      membership,
+      onProgress,
+    });
+    for (const [i, { file }] of restored.entries()) {
+      const [was, is] = [readers[i]!, new BooksReader(file)];
+      const seal = readSeal(units[i]!.plain.sealOf(epoch) as Uint32Array);
+      const all = { source: { kind: 'all' }, ...EVER, toTimestamp: seal.timestamp } as const;
+      expect(is.scan(all).map(booked)).toEqual(was.scan(all).map(booked));
+      for (const reader of [was, is]) reader.close();
+    }
+  },
+);
+
+/** A pending transfer may have expired after the cut. */
+function booked(row: Uint32Array): string {
+  return row.with(TransferRowWord.pendingState, 0).join();
+}
+
+function logged({ unit, books }: UnitUnderTest, reader: BooksReader): UnitBooks {
+  return {
+    unit,
+    read: (after, limit) => books.readAudit(after, limit),
+    rowOf: (id) => {
+      const [row] = books.lookUp(idWords(id));
+      return row instanceof Uint32Array ? rowTime(row) : null;
+    },
+    requestedAt: (timestamps) => reader.requestedAt(timestamps),
+    transfersAfter: (time) => books.transfers().filter((row) => rowTime(row) > time).length,
+  };
+}
