@@ -1230,7 +1230,7 @@ export type Event = Message<"evenkeel.v1.Event"> & {
 
   /**
    * The amount that was asked for is here only where another one was booked. Of a transfer between units only the unit
-   * that it started at tells.
+   * that it started at tells, but both do of a balancing member of a chain.
    *
    * @generated from oneof evenkeel.v1.Event.given_requested_amount
    */

@@ -3,12 +3,14 @@ import { expect } from 'vitest';
 import {
   AccountFlag,
   accountId,
+  chain,
   type EvenkeelClient,
   id,
   type NewTransfer,
   pending,
   post,
   spreadAccountId,
+  TransferFlag,
   voidOf,
 } from '../../../client/index.ts';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
@@ -29,6 +31,8 @@ export const OPENED = /beginning at|going on where/;
 
 const LEDGERS = [978, 840];
 const ROUND_MS = 40;
+/** Each sweep asks for this amount, and finds less. */
+const SWEEP = 2n ** 100n;
 
 type Env = Readonly<Record<string, string>>;
 /** A row as a target gives it back. Each value must be null, or read as the row's own as a text. */
@@ -134,8 +138,28 @@ export class FeedLedger {
       post(posted, { id: id(), amount: posted.amount / 2n }),
       voidOf(voided, { id: id() }),
     ];
-    mustBeOk(await this.client.createTransfers(ends));
+    await Promise.all([this.client.createTransfers(ends).then(mustBeOk), this.#sweepAndClose()]);
     await this.#addAccounts(1);
+  }
+
+  /**
+   * One chain pays into a new account, sweeps it into another, and closes it. It also reopens it,
+   * since an account's row has the flags of the time at which it is read.
+   */
+  async #sweepAndClose(): Promise<void> {
+    const [own, paid] = [accountId(), this.#transfer()];
+    mustBeOk(await this.client.createAccounts([{ id: own, ledger: paid.ledger, code: 1 }]));
+    const onward = (amount: bigint, flags: number) => {
+      return { ...paid, id: id(), debitAccountId: own, amount, flags };
+    };
+    const closing = pending(onward(1n, TransferFlag.closingDebit));
+    const members = [
+      { ...paid, creditAccountId: own },
+      onward(SWEEP, TransferFlag.balancingDebit),
+      closing,
+      voidOf(closing, { id: id() }),
+    ];
+    mustBeOk(await this.client.createTransfers(chain(members)));
   }
 
   /** Waits until no transfer is pending or on its way. */
@@ -172,6 +196,10 @@ export class FeedLedger {
     const differs = wanted.findIndex((row, i) => lineOf(row) !== lineOf(found[i] ?? {}));
     if (differs >= 0) expect(lineOf(found[differs] ?? {})).toBe(lineOf(wanted[differs]!));
     expect(found.length).toBe(wanted.length);
+    for (const row of wanted) {
+      if (row.kind !== 'transfer' || (row.flags & TransferFlag.balancingDebit) === 0) continue;
+      expect([row.requested_amount, row.amount! < SWEEP]).toEqual([SWEEP, true]);
+    }
     expect(sumsOf(wanted)).toEqual(await this.postedSums());
     console.log(`the target has each of ${wanted.length} events once, in its unit's order`);
   }
