@@ -26,7 +26,7 @@ import { LEDGER, SEED, statusesOf, ThreeUnits, UNITS } from '../testing/three-un
 
 const CUSTOMERS = 30;
 /** Cuts are taken until they have shown each case. */
-const CUTS = { min: 12, max: 500 };
+const CUTS = { min: 12, max: 5_000 };
 /** A pending transfer with a timeout of 1 s has expired in both units after this time. */
 const EXPIRED_US = 2_000_000;
 const NOBODY = 999_999n;
@@ -118,10 +118,13 @@ class Customer {
     const ids = this.accounts.map(({ id }) => id);
     const debit = random.pick(ids);
     const credit = random.oneIn(12) ? NOBODY : random.pick(ids.filter((id) => id !== debit));
-    const special = [Flag.balancingDebit, Flag.balancingCredit];
-    if (isPending) special.push(Flag.closingDebit, Flag.closingCredit);
     const isPlain = isSpread(debit) || isSpread(credit) || (isMember && !this.#takesAnyMember);
-    const flags = special.reduce((all, flag) => (isPlain || random.oneIn(2) ? all : all | flag), 0);
+    const { balancingDebit, balancingCredit, closingDebit, closingCredit } = Flag;
+    const balancing = [0, 0, 0, balancingDebit, balancingCredit, balancingDebit | balancingCredit];
+    const closing = isPending
+      ? [0, closingDebit, closingCredit, closingDebit | closingCredit]
+      : [0];
+    const flags = isPlain ? 0 : random.pick(balancing) | random.pick(closing);
     return transferOf({
       ...{ id: ++this.#lastId, debit, credit, ledger: LEDGER },
       amount: BigInt(1 + random.below(1_000)),
