@@ -1,5 +1,6 @@
 import { settleAccount } from '../accounts/account-member.ts';
 import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
@@ -62,7 +63,7 @@ export function complete(
   if (kind === CrossingKind.account) settleAccount(state, place, farStatus);
   else removeEarmark(state, place);
   if (kind === CrossingKind.chain) settleMember(state, place, farStatus, event);
-  else if (isNewTransfer(kind)) settleTransfer(state, words, row, farStatus, amount);
+  else if (isNewTransfer(kind)) settleTransfer(state, place, farStatus, amount);
   else if (kind !== CrossingKind.account) {
     invariant(farStatus === CREATED, 'the far unit refused what home had decided');
   }
@@ -83,26 +84,25 @@ export function complete(
 
 function settleTransfer(
   state: LedgerState,
-  words: Uint32Array,
-  row: number,
+  place: OpenPlace,
   decided: number,
   amount: Uint32Array | null,
 ): void {
+  const words = state.channels.pool.pageOf(place);
+  const row = state.channels.pool.offsetOf(place);
   const isGivenUp = decided === InternalStatus.wrong_unit || decided === InternalStatus.gives_way;
   const decides = decided === CREATED || isRefusal(decided) || isGivenUp;
   invariant(decides, 'a crossing was completed with a status that decides nothing');
   if (kindOf(words, row) === CrossingKind.transfer) settleHold(state, words, row, decided);
-  else if (decided === CREATED) bookEarmarked(state, words, row, amount);
+  else if (decided === CREATED) bookEarmarked(state, place, amount);
   burnIfTransient(state, decided, words, row + OpenRowWord.record);
 }
 
-function bookEarmarked(
-  state: LedgerState,
-  words: Uint32Array,
-  row: number,
-  amount: Uint32Array | null,
-): void {
+function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array | null): void {
   const { stored, ids } = state;
+  const { pool } = state.channels;
+  const words = pool.pageOf(place);
+  const row = pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   copyRecord(words, record, stored, 0);
   if (balancesBoth(stored)) {
@@ -111,9 +111,8 @@ function bookEarmarked(
     copy(amount, 0, stored, W.amount);
   }
   const isDebit = !startsAtCredit(stored);
-  const number = words[row + OpenRowWord.clearing]!;
-  const own = accountOfSide(state, stored, 0, isDebit, number);
-  const clearing = accountOfSide(state, stored, 0, !isDebit, number);
+  const own = pool.accountOf(place, isDebit);
+  const clearing = pool.accountOf(place, !isDebit);
   const farUnit = words[row + OpenRowWord.farUnit]!;
   const legFlags = isEarmarked(stored) ? 0 : LegFlag.chained;
   bookSide(state, farUnit, clearing, stored, 0, ids.hashOf(stored, W.id), own, isDebit, legFlags);

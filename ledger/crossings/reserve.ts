@@ -43,7 +43,7 @@ import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { limitToBalance, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
-import { earmark } from '../transfers/earmark.ts';
+import { earmark, earmarkOn } from '../transfers/earmark.ts';
 import { importedTransferStatus } from '../transfers/import-rules.ts';
 import { addToColumn, bookMovement, noteRequested, setClosed } from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
@@ -101,7 +101,7 @@ export function reserve(
     const place = openCrossing(state, otherUnit, CrossingKind.earmarked, asks, words, at, clearing);
     const requested = state.channels.pool.offsetOf(place) + OpenRowWord.requested;
     copy(event, eventAt + TransferWord.amount, state.channels.pool.pageOf(place), requested);
-    earmark(state, place);
+    earmarkOn(state, place, debit, credit);
     return InternalStatus.crossing_opened;
   }
   addToColumn(state, debit, HotWord.debitsPending, words, amount);

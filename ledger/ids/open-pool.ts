@@ -1,9 +1,12 @@
-import type { OpenPlace } from '../handle.ts';
-import { OPEN_NOTED_WORDS, OPEN_ROW_WORDS } from '../layout.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { OPEN_NOTED_WORDS } from '../layout.ts';
+import { copyWords } from '../words.ts';
 
 const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
+/** A row's notes are followed by its two accounts. */
+const PLACE_WORDS = OPEN_NOTED_WORDS + 2;
 
 /** The pool has the rows of open crossings, with their notes. A row keeps its place until it is released. */
 export class OpenPool {
@@ -16,17 +19,18 @@ export class OpenPool {
   }
 
   get bytes(): number {
-    return this.#pages.length * PAGE_ROWS * OPEN_NOTED_WORDS * Uint32Array.BYTES_PER_ELEMENT;
+    return this.#pages.length * PAGE_ROWS * PLACE_WORDS * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   take(): OpenPlace {
     const place = this.#free.pop() ?? (this.#used as OpenPlace);
     if (place === this.#used) {
       if (place >>> PAGE_SHIFT === this.#pages.length) {
-        this.#pages.push(new Uint32Array(PAGE_ROWS * OPEN_NOTED_WORDS));
+        this.#pages.push(new Uint32Array(PAGE_ROWS * PLACE_WORDS));
       }
       this.#used += 1;
     }
+    this.setAccounts(place, NO_ACCOUNT, NO_ACCOUNT);
     return place;
   }
 
@@ -39,11 +43,24 @@ export class OpenPool {
   }
 
   offsetOf(place: OpenPlace): number {
-    return (place & PAGE_MASK) * OPEN_NOTED_WORDS;
+    return (place & PAGE_MASK) * PLACE_WORDS;
   }
 
-  copyOf(place: OpenPlace, words = OPEN_ROW_WORDS): Uint32Array {
-    const at = this.offsetOf(place);
-    return this.pageOf(place).slice(at, at + words);
+  /** Copies so many words from the start of the row. */
+  copy(place: OpenPlace, to: Uint32Array, at: number, words: number): void {
+    copyWords(this.pageOf(place), this.offsetOf(place), to, at, words);
+  }
+
+  /** Returns the account on which that side is earmarked, or NO_ACCOUNT (transfers/earmark.ts). */
+  accountOf(place: OpenPlace, isDebit: boolean): AccountHandle {
+    const at = this.offsetOf(place) + OPEN_NOTED_WORDS + (isDebit ? 0 : 1);
+    return (this.pageOf(place)[at]! | 0) as AccountHandle;
+  }
+
+  setAccounts(place: OpenPlace, debit: AccountHandle, credit: AccountHandle): void {
+    const page = this.pageOf(place);
+    const at = this.offsetOf(place) + OPEN_NOTED_WORDS;
+    page[at] = debit;
+    page[at + 1] = credit;
   }
 }

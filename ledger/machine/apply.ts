@@ -232,7 +232,7 @@ function decideAll(
   const channel = state.channels.get(unit);
   state.seals.reach(words[bodyAt + DECIDE_EPOCH_WORD]!, state);
   state.channels.forgetThrough(channel, readSafeU64(words, bodyAt));
-  for (let i = 0; i < count; i += 1) {
+  for (let i = 0, touched = 0; i < count; i += 1) {
     const at = bodyAt + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
     const kind = kindOfItem(words, at);
     const record = at + DecideItemWord.record;
@@ -241,6 +241,10 @@ function decideAll(
       decideChain(state, channel, members, results);
       i += members.count - 1;
       continue;
+    }
+    if (i >= touched) {
+      touched = Math.min(count, i + LOOK_AHEAD_EVENTS);
+      state.lookAhead.touch(state, words, record, touched - i, DECIDE_ITEM_WORDS);
     }
     beginEvent(state);
     state.ticket = words[at + DecideItemWord.kind]! >>> 16;
@@ -269,6 +273,9 @@ function completeAll(
   const tellsAmounts = (flags & SubBatchFlag.amounts) !== 0;
   const amountsAt = bodyAt + count * COMPLETE_ITEM_WORDS;
   for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
+    if (i % LOOK_AHEAD_EVENTS === 0) {
+      state.lookAhead.touchOpen(state, channel, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i));
+    }
     beginEvent(state);
     const amount = tellsAmounts ? words.subarray(amountsAt + i * 4, amountsAt + i * 4 + 4) : null;
     const sequence = readSafeU64(words, at);

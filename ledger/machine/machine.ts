@@ -347,13 +347,20 @@ export class Machine {
     return this.#state.channels.copyOpen(false, max);
   }
 
-  /** Copies the OPEN row with its notes (OPEN_NOTED_WORDS); null: the crossing is not open. */
-  openCrossing(farUnit: number, sequenceLo: number, sequenceHi: number): Uint32Array | null {
+  /** Copies the OPEN row with its notes into `row` and returns that; null: it is not open. */
+  openCrossing(
+    farUnit: number,
+    sequenceLo: number,
+    sequenceHi: number,
+    row: Uint32Array = new Uint32Array(OPEN_NOTED_WORDS),
+  ): Uint32Array | null {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
     if (channel === undefined) return null;
     const place = channels.findOpen(channel, sequenceHi * 2 ** 32 + sequenceLo);
-    return place < 0 ? null : channels.pool.copyOf(place, OPEN_NOTED_WORDS);
+    if (place < 0) return null;
+    channels.pool.copy(place, row, 0, OPEN_NOTED_WORDS);
+    return row;
   }
 
   /** An open crossing touches the account. */

@@ -18,7 +18,7 @@ import {
 } from '../layout.ts';
 import { InternalStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
-import { clearWords, readSafeU64, WordBuffer, writeSafeU64 } from '../words.ts';
+import { clearWords, copyWords, readSafeU64, WordBuffer, writeSafeU64 } from '../words.ts';
 import { SequenceWindow } from './sequence-window.ts';
 
 /** A decision has these words in its window. */
@@ -80,7 +80,7 @@ export type CrossingRows = Omit<CrossingChanges, 'closed'>;
 /** A unit has its open crossings, decisions and channels here. */
 export class Channels {
   readonly pool = new OpenPool();
-  readonly #byUnit = new Map<number, Channel>();
+  readonly #byUnit: (Channel | undefined)[] = [];
   /** Channels ascend by the other unit. */
   readonly #all: Channel[] = [];
   readonly #closed = new WordBuffer();
@@ -93,11 +93,11 @@ export class Channels {
   }
 
   find(otherUnit: number): Channel | undefined {
-    return this.#byUnit.get(otherUnit);
+    return this.#byUnit[otherUnit];
   }
 
   get(otherUnit: number): Channel {
-    return this.#byUnit.get(otherUnit) ?? this.#add(otherUnit, 0, 0, 1);
+    return this.#byUnit[otherUnit] ?? this.#add(otherUnit, 0, 0, 1);
   }
 
   /** The next fold takes at most so many bytes for crossings. */
@@ -121,7 +121,7 @@ export class Channels {
    * would fill the memory.
    */
   isFull(otherUnit: number): boolean {
-    const channel = this.#byUnit.get(otherUnit);
+    const channel = this.#byUnit[otherUnit];
     if (channel === undefined) return false;
     const unfinished = channel.lastSequence - finishedThrough(channel);
     return channel.openCount >= OPEN_MAX || unfinished >= UNFINISHED_MAX;
@@ -216,7 +216,7 @@ export class Channels {
         if (place < 0) continue;
         left -= 1;
         const at = rows.addRow(OPEN_ROW_WORDS);
-        rows.words.set(this.pool.copyOf(place), at);
+        this.pool.copy(place, rows.words, at, OPEN_ROW_WORDS);
       }
     }
     return rows.take();
@@ -333,14 +333,14 @@ export class Channels {
     };
     // After a restart sequences behind an open one may be complete: they must count once it is.
     channel.open.reach(last);
-    this.#byUnit.set(otherUnit, channel);
+    this.#byUnit[otherUnit] = channel;
     this.#all.push(channel);
     this.#all.sort((a, b) => a.otherUnit - b.otherUnit);
     return channel;
   }
 
   #loaded(otherUnit: number): Channel {
-    const channel = this.#byUnit.get(otherUnit);
+    const channel = this.#byUnit[otherUnit];
     invariant(channel !== undefined, `the books hold no channel to unit ${otherUnit}`);
     return channel;
   }
@@ -353,15 +353,16 @@ export class Channels {
 
   /** Decisions that are forgotten by now are left out, for the books need not learn of them. */
   #takeDecisions(): Uint32Array {
-    const all = this.#decisions.take();
-    const kept = new WordBuffer();
-    for (let at = 0; at < all.length; at += DECISION_ROW_WORDS) {
-      const channel = this.get(all[at + DecisionRowWord.homeUnit]!);
-      if (readSafeU64(all, at + DecisionRowWord.sequence) <= channel.forgottenThrough) continue;
-      const row = kept.addRow(DECISION_ROW_WORDS);
-      kept.words.set(all.subarray(at, at + DECISION_ROW_WORDS), row);
+    const { words, length } = this.#decisions;
+    let kept = 0;
+    for (let at = 0; at < length; at += DECISION_ROW_WORDS) {
+      const channel = this.get(words[at + DecisionRowWord.homeUnit]!);
+      if (readSafeU64(words, at + DecisionRowWord.sequence) <= channel.forgottenThrough) continue;
+      copyWords(words, at, words, kept, DECISION_ROW_WORDS);
+      kept += DECISION_ROW_WORDS;
     }
-    return kept.take();
+    this.#decisions.truncate(kept);
+    return this.#decisions.take();
   }
 }
 
@@ -390,7 +391,7 @@ function addDecision(
   words[row + DecisionRowWord.timestamp] = lo;
   words[row + DecisionRowWord.timestamp + 1] = hi;
   words[row + DecisionRowWord.kind] = kind;
-  const amount = amounts.get(sequence);
+  const amount = amounts.size === 0 ? undefined : amounts.get(sequence);
   if (amount !== undefined) words.set(amount, row + DecisionRowWord.amount);
 }
 

@@ -73,6 +73,12 @@ export class Earmarks {
     return this.words[this.#placeOf(handle) + word]!;
   }
 
+  /** Only reads, so that the account's earmarks are in the cache when they are needed. */
+  touch(handle: AccountHandle): number {
+    const place = this.#placeOf(handle);
+    return this.words[place]! ^ this.words[place + EARMARK_WORDS - 1]!;
+  }
+
   /** Returns the account's place, which it gets now if it had none. */
   take(handle: AccountHandle): number {
     const known = this.#placeOf(handle);

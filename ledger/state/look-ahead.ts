@@ -1,5 +1,7 @@
-import type { AccountHandle } from '../handle.ts';
-import { RECORD_WORDS, TransferWord } from '../layout.ts';
+import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
+import { COMPLETE_ITEM_WORDS, OpenRowWord, RECORD_WORDS, TransferWord } from '../layout.ts';
+import { readSafeU64 } from '../words.ts';
+import type { Channel } from './channels.ts';
 import type { LedgerState } from './state.ts';
 
 /**
@@ -29,17 +31,54 @@ export class LookAhead {
 
   /** Looks at `count` events, from the record at `from` on. */
   fill(state: LedgerState, words: Uint32Array, from: number, count: number): void {
-    this.#hash(state, words, from, count);
-    this.#touchSlots(state, count);
-    this.#findCandidates(state, count);
-    this.#touchAccounts(state, count);
+    this.touch(state, words, from, count, RECORD_WORDS);
     this.#checkIds(state, words, from, count);
   }
 
-  #hash({ accounts, ids }: LedgerState, words: Uint32Array, from: number, count: number): void {
+  /** Only brings into the cache what these records need, which lie `stride` words apart. */
+  touch(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
+    this.#hash(state, words, from, count, stride);
+    this.#touchSlots(state, count);
+    this.#findCandidates(state, count);
+    this.#touchAccounts(state, count);
+  }
+
+  /** Only brings into the cache what the items of a Complete need, from the one at `from` on. */
+  touchOpen(
+    state: LedgerState,
+    channel: Channel,
+    words: Uint32Array,
+    from: number,
+    count: number,
+  ): void {
+    const { channels, ids } = state;
+    const { pool } = channels;
+    const { handles, hashes } = this;
+    handles.fill(NO_ACCOUNT, 0, 2 * count);
+    for (let i = 0, at = from; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
+      const place = channels.findOpen(channel, readSafeU64(words, at));
+      if (place < 0) continue;
+      const id = pool.offsetOf(place) + OpenRowWord.record + TransferWord.id;
+      hashes[i] = ids.hashOf(pool.pageOf(place), id);
+      handles[2 * i] = pool.accountOf(place, true);
+      handles[2 * i + 1] = pool.accountOf(place, false);
+    }
+    let touched = 0;
+    for (let i = 0; i < count; i += 1) touched ^= ids.touchSlot(hashes[i]!);
+    this.touched = touched;
+    this.#touchAccounts(state, count);
+  }
+
+  #hash(
+    { accounts, ids }: LedgerState,
+    words: Uint32Array,
+    from: number,
+    count: number,
+    stride: number,
+  ): void {
     const { hashes } = this;
     const accountHashes = this.#accountHashes;
-    for (let i = 0, at = from; i < count; i += 1, at += RECORD_WORDS) {
+    for (let i = 0, at = from; i < count; i += 1, at += stride) {
       accountHashes[2 * i] = accounts.hashOf(words, at + TransferWord.debitAccountId);
       accountHashes[2 * i + 1] = accounts.hashOf(words, at + TransferWord.creditAccountId);
       hashes[i] = ids.hashOf(words, at + TransferWord.id);
@@ -65,12 +104,16 @@ export class LookAhead {
     for (let i = 0; i < 2 * count; i += 1) handles[i] = accounts.candidate(accountHashes[i]!);
   }
 
-  #touchAccounts({ accounts }: LedgerState, count: number): void {
+  #touchAccounts({ accounts, channels, earmarks }: LedgerState, count: number): void {
     const { handles } = this;
     let touched = 0;
     for (let i = 0; i < 2 * count; i += 1) {
       const handle = handles[i]! as AccountHandle;
       if (handle >= 0) touched ^= accounts.touch(handle);
+    }
+    for (let i = 0; i < 2 * count && channels.pool.count > 0; i += 1) {
+      const handle = handles[i]! as AccountHandle;
+      if (handle >= 0) touched ^= earmarks.touch(handle);
     }
     this.touched = touched;
   }

@@ -17,6 +17,32 @@ const E = EarmarkWord;
  * pending transfer that it resolves, and earmarks what it may do to this unit's accounts.
  */
 export function earmark(state: LedgerState, place: OpenPlace): void {
+  const words = state.channels.pool.pageOf(place);
+  const row = state.channels.pool.offsetOf(place);
+  const record = row + OpenRowWord.record;
+  const openFlags = openFlagsOf(words, row);
+  const hasMoney = (openFlags & OpenFlag.noMoney) === 0;
+  const hasDebit = hasMoney && state.debitUnitOf(words, record) === state.unit;
+  const hasCredit = hasMoney && state.creditUnitOf(words, record) === state.unit;
+  // What is going to be booked on a clearing account must still fit there.
+  const clears =
+    (hasDebit || hasCredit) &&
+    !isResolution(words, row) &&
+    kindOf(words, row) !== CrossingKind.transfer &&
+    !(openFlags & OpenFlag.doomed);
+  const debit = hasDebit || clears ? needSide(state, words, row, true) : NO_ACCOUNT;
+  const credit = hasCredit || clears ? needSide(state, words, row, false) : NO_ACCOUNT;
+  earmarkOn(state, place, debit, credit);
+}
+
+/** Does what `earmark` does, for a caller that has the accounts of both sides at hand. */
+export function earmarkOn(
+  state: LedgerState,
+  place: OpenPlace,
+  debit: AccountHandle,
+  credit: AccountHandle,
+): void {
+  state.channels.pool.setAccounts(place, debit, credit);
   change(state, place, 1);
 }
 
@@ -42,40 +68,55 @@ export function accountOfSide(
     : needClearing(state, record[at + W.ledger]!, unit, clearing);
 }
 
+function needSide(
+  state: LedgerState,
+  words: Uint32Array,
+  row: number,
+  isDebit: boolean,
+): AccountHandle {
+  const clearing = words[row + OpenRowWord.clearing]!;
+  const handle = accountOfSide(state, words, row + OpenRowWord.record, isDebit, clearing);
+  invariant(handle !== NO_ACCOUNT, 'the account of an open crossing is gone');
+  return handle;
+}
+
 function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
-  const { ids, resolving, unit } = state;
-  const words = state.channels.pool.pageOf(place);
-  const row = state.channels.pool.offsetOf(place);
+  const { ids, resolving } = state;
+  const { pool } = state.channels;
+  const words = pool.pageOf(place);
+  const row = pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   const kind = kindOf(words, row);
-  const openFlags = openFlagsOf(words, row);
-  if ((isNewTransfer(kind) || kind === CrossingKind.chain) && !(openFlags & OpenFlag.noId)) {
+  const hasId = isNewTransfer(kind) || kind === CrossingKind.chain;
+  if (hasId && !(openFlagsOf(words, row) & OpenFlag.noId)) {
     if (sign === 1) ids.addOpen(words, record + W.id, place);
     else ids.removeOpen(words, record + W.id);
   }
-  const hasDebit = state.debitUnitOf(words, record) === unit;
-  const hasCredit = state.creditUnitOf(words, record) === unit;
-  if ((!hasDebit && !hasCredit) || (openFlags & OpenFlag.noMoney) !== 0) return;
-  const isResolution = kind === CrossingKind.expiry || resolves(words, record);
-  if (isResolution && sign === 1) resolving.add(place);
-  else if (isResolution) resolving.remove(place);
-  // What is going to be booked on a clearing account must still fit there.
-  const clears = !isResolution && kind !== CrossingKind.transfer && !(openFlags & OpenFlag.doomed);
-  if (hasDebit || clears) changeSide(state, words, row, true, sign);
-  if (hasCredit || clears) changeSide(state, words, row, false, sign);
+  const debit = pool.accountOf(place, true);
+  const credit = pool.accountOf(place, false);
+  if (debit === NO_ACCOUNT && credit === NO_ACCOUNT) return;
+  if (isResolution(words, row)) {
+    if (sign === 1) resolving.add(place);
+    else resolving.remove(place);
+  }
+  if (debit !== NO_ACCOUNT) changeSide(state, words, row, debit, true, sign);
+  if (credit !== NO_ACCOUNT) changeSide(state, words, row, credit, false, sign);
+}
+
+function isResolution(words: Uint32Array, row: number): boolean {
+  return kindOf(words, row) === CrossingKind.expiry || resolves(words, row + OpenRowWord.record);
 }
 
 function changeSide(
   state: LedgerState,
   words: Uint32Array,
   row: number,
+  handle: AccountHandle,
   isDebit: boolean,
   sign: 1 | -1,
 ): void {
   const { earmarks } = state;
   const record = row + OpenRowWord.record;
-  const handle = accountOfSide(state, words, record, isDebit, words[row + OpenRowWord.clearing]!);
-  invariant(handle !== NO_ACCOUNT, 'the account of an open crossing is gone');
   const at = earmarks.take(handle);
   const counts = earmarks.words;
   const side = isDebit ? DEBIT : CREDIT;
