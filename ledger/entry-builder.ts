@@ -138,7 +138,8 @@ export function completeSubBatch(
   const bodyWords = items.length * (COMPLETE_ITEM_WORDS + (tellsAmounts ? 4 : 0));
   const allFlags = flags | (tellsAmounts ? SubBatchFlag.amounts : 0);
   const words = subBatch(SubBatchKind.complete, items.length, bodyWords, farUnit, allFlags);
-  for (const [i, { amount }] of items.entries()) {
+  for (let i = 0; tellsAmounts && i < items.length; i += 1) {
+    const { amount } = items[i]!;
     if (amount !== undefined) words.set(amount, amountsAt + i * 4);
   }
   let at = SUB_BATCH_HEADER_WORDS;

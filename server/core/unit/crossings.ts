@@ -2,6 +2,7 @@ import { isMember, kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts'
 import { type CompleteItem, completeSubBatch } from '../../../ledger/entry-builder.ts';
 import {
   CrossingKind,
+  OPEN_NOTED_WORDS,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
@@ -9,12 +10,14 @@ import {
   ResultWord,
   SubBatchFlag,
   SubBatchKind,
+  SubBatchWord,
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/leg.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
+import { WordBuffer } from '../../../ledger/words.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
@@ -35,7 +38,7 @@ interface Channel {
    * Unsent rows by sequence, grouped into the sub-batches that they will travel in. Each chain goes
    * alone, for it may wait for further units, and nobody else with it.
    */
-  toSend: Uint32Array[][];
+  toSend: WordBuffer[];
   /** Decide sub-batches that are sent and unanswered. */
   readonly sent: Set<SentRequest>;
 }
@@ -63,6 +66,8 @@ export class Crossings {
   /** The far unit itself waits for an answer of ours before it can decide these. */
   #askAgain: Uint32Array[] = [];
   #askAgainMs = 0;
+  /** Each new row passes through here. */
+  readonly #row = new Uint32Array(OPEN_NOTED_WORDS);
   readonly #onDecided: () => void;
 
   /** `onDecided` says that the unit has something to propose, or to send. */
@@ -130,7 +135,7 @@ export class Crossings {
   /** Sends what has come together, in whole sub-batches. */
   flush(): void {
     for (const channel of this.#channels) {
-      while (maySend(channel)) this.#send(channel, channel.toSend.shift()!);
+      while (maySend(channel)) this.#send(channel, channel.toSend.shift()!.take());
     }
   }
 
@@ -142,6 +147,7 @@ export class Crossings {
       farUnit,
       words[at + ResultWord.sequence]!,
       words[at + ResultWord.sequence + 1]!,
+      this.#row,
     );
     if (row === null) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
     this.#queue(row);
@@ -163,7 +169,7 @@ export class Crossings {
     const farUnit = words[at + ResultWord.unit]!;
     const sequence = safeIntegerAt(words, at + ResultWord.sequence);
     const key = crossingKey(farUnit, sequence);
-    const far = this.#farResults.get(key) ?? null;
+    const far = this.#farResults.size === 0 ? null : (this.#farResults.get(key) ?? null);
     if (far !== null) this.#farResults.delete(key);
     this.#proposals.crossingDone(farUnit, sequence, words.subarray(at, at + stride), far);
   }
@@ -171,9 +177,13 @@ export class Crossings {
   #queue(row: Uint32Array): void {
     const isChains = isMember(kindOf(row)) && !this.#isLoneResolution(row);
     const channel = this.#channelOf(row[OpenRowWord.farUnit]!, isChains);
-    const last = channel.toSend.at(-1);
-    if (last !== undefined && goesWith(last, isChains)) last.push(row);
-    else channel.toSend.push([row]);
+    let rows = channel.toSend.at(-1);
+    if (rows === undefined || !goesWith(rows, isChains)) {
+      rows = new WordBuffer();
+      channel.toSend.push(rows);
+    }
+    const at = rows.addRow(OPEN_NOTED_WORDS);
+    rows.words.set(row, at);
     channel.openedThrough = Math.max(
       channel.openedThrough,
       safeIntegerAt(row, OpenRowWord.sequence),
@@ -203,10 +213,9 @@ export class Crossings {
     return channel;
   }
 
-  #send(channel: Channel, rows: readonly Uint32Array[]): void {
-    const balances = rows.some((row) => (openFlagsOf(row) & OpenFlag.balances) !== 0);
-    const flags = balances ? SubBatchFlag.balances : 0;
-    const words = decideOf(this.#state.machine, channel.farUnit, rows, flags);
+  #send(channel: Channel, rows: Uint32Array): void {
+    const words = decideOf(this.#state.machine, channel.farUnit, rows);
+    const flags = (words[SubBatchWord.kindAndFlags]! >>> 16) & SubBatchFlag.balances;
     const sent = this.#router.propose(channel.farUnit, words, (outcome, results) => {
       channel.sent.delete(sent);
       if (outcome !== ReplyOutcome.done) {
@@ -219,26 +228,20 @@ export class Crossings {
   }
 
   /** The far unit's answers go into our own log. */
-  #decided(
-    farUnit: number,
-    rows: readonly Uint32Array[],
-    results: Uint32Array,
-    flags: number,
-  ): void {
+  #decided(farUnit: number, rows: Uint32Array, results: Uint32Array, flags: number): void {
     const items: CompleteItem[] = [];
-    const stride = results.length / rows.length;
-    for (const [i, row] of rows.entries()) {
-      const at = i * stride;
+    const stride = results.length / (rows.length / OPEN_NOTED_WORDS);
+    for (let row = 0, at = 0; row < rows.length; row += OPEN_NOTED_WORDS, at += stride) {
       const status = results[at + ResultWord.status]!;
       // Forgotten means that we have completed it before: nothing is left to do.
       if (status === InternalStatus.decision_forgotten) continue;
       if (status === InternalStatus.in_flight) {
-        this.#askAgain.push(row);
+        this.#askAgain.push(rows.slice(row, row + OPEN_NOTED_WORDS));
         continue;
       }
       // The result has another sequence if a chain went on: that of the far unit's own crossing.
-      const sequenceLo = row[OpenRowWord.sequence]!;
-      const sequenceHi = row[OpenRowWord.sequence + 1]!;
+      const sequenceLo = rows[row + OpenRowWord.sequence]!;
+      const sequenceHi = rows[row + OpenRowWord.sequence + 1]!;
       const epoch = results[at + ResultWord.epoch]!;
       const item = { sequenceLo, sequenceHi, status, epoch };
       const told = results[at + ResultWord.flags]!;
@@ -247,7 +250,7 @@ export class Crossings {
       const isBooked = tellsAmount && status === CREATED;
       items.push(isBooked ? { ...item, amount: results.subarray(amountAt, amountAt + 4) } : item);
       if ((told & ResultFlag.creditBalances) === 0 && tellsAmount === isBooked) continue;
-      const key = crossingKey(farUnit, safeIntegerAt(row, OpenRowWord.sequence));
+      const key = crossingKey(farUnit, safeIntegerAt(rows, row + OpenRowWord.sequence));
       this.#farResults.set(key, results.slice(at, at + stride));
     }
     if (items.length === 0) return;
@@ -264,6 +267,7 @@ function maySend({ toSend, sent, isChains }: Channel): boolean {
 }
 
 /** Tells whether the next row goes with these. */
-function goesWith(rows: readonly Uint32Array[], isChains: boolean): boolean {
-  return isChains ? (rows.at(-1)![CODE_AND_FLAGS]! & LINKED) !== 0 : rows.length < DECIDE_ITEMS_MAX;
+function goesWith({ words, length }: WordBuffer, isChains: boolean): boolean {
+  if (!isChains) return length < DECIDE_ITEMS_MAX * OPEN_NOTED_WORDS;
+  return (words[length - OPEN_NOTED_WORDS + CODE_AND_FLAGS]! & LINKED) !== 0;
 }

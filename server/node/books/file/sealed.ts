@@ -1,4 +1,5 @@
 import { BurntRowWord, WORD_BYTES } from '../../../../ledger/layout.ts';
+import { copyWords } from '../../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 
 /** Puts each row's CRC-32 behind it, as the small tables store rows. */
@@ -8,7 +9,7 @@ export function sealRows(rows: Uint32Array, rowWords: number): Uint32Array {
   for (let row = 0; row < count; row++) {
     const from = row * rowWords;
     const to = row * (rowWords + 1);
-    sealed.set(rows.subarray(from, from + rowWords), to);
+    copyWords(rows, from, sealed, to, rowWords);
     sealed[to + rowWords] = crc32OfWords(rows, from, rowWords);
   }
   return sealed;
