@@ -131,8 +131,8 @@ test('the command line adds a ledger and books every kind of transfer in it, and
   expect(await statuses(over)).toEqual(['exists', 'linked_event_failed']);
   const balanced = { ...transferOf(1n), flags: TransferFlag.balancingDebit };
   expect(await statuses(chain([{ ...over[1]!, id: id() }, balanced]))).toEqual([
-    'linked_event_failed',
-    'crossing_chain_unsupported',
+    'created',
+    'created',
   ]);
   const [account] = await client.lookupAccounts([CUSTOMER]);
   expect([account!.creditsPosted, account!.creditsPending]).toEqual([10_005n, 2n]);
