@@ -217,6 +217,8 @@ export const ROUND_SIZE_MIN = 64;
 export const ROUND_SENDS_PER_RESULT = 4;
 /** A unit's leader gives turns on so many accounts at once. */
 export const TURNS_MAX = 256;
+/** An event that waits for undecided money pauses no longer than this, until TURNS_STALLED_MS. */
+export const TURN_PAUSE_MS_MAX = 10;
 /** A turn lasts for as long as its request has waited so far, within these bounds. */
 export const TURN_MS_MIN = 250;
 export const TURN_MS_MAX = 5_000;

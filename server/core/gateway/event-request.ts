@@ -20,6 +20,8 @@ import {
   PROMPT_ROUNDS_MAX,
   ROUND_SENDS_PER_RESULT,
   ROUND_SIZE_MIN,
+  TURN_PAUSE_MS_MAX,
+  TURNS_STALLED_MS,
   UNDECIDED_MS_MAX,
 } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
@@ -83,6 +85,7 @@ export class EventRequest implements RequestHandle {
   /** An event got its result at this time last, and so many rounds have ended since. */
   #progressMs: number;
   #idleRounds = 0;
+  #isAlone = false;
   #isBundle = false;
   #ended = false;
 
@@ -169,10 +172,13 @@ export class EventRequest implements RequestHandle {
 
   /**
    * A later event may be prepared in one unit, and hold up an earlier one there, while it gives way to
-   * that in another unit. So where nothing gets a result, every fourth round has the first event alone.
+   * that in another unit. So where nothing gets a result, every fourth round has the first event alone,
+   * and so have the next ones for as long as it learns something.
    */
   #roundSize(): number {
-    if (this.#idleRounds > 0 && this.#idleRounds % 4 === 0) return 1;
+    const goesOn = this.#isAlone && this.#attempts.hasLearnt;
+    this.#isAlone = this.#idleRounds > 0 && (goesOn || this.#idleRounds % 4 === 0);
+    if (this.#isAlone) return 1;
     return Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
   }
 
@@ -332,8 +338,13 @@ export class EventRequest implements RequestHandle {
   }
 
   #pauseMs(nowMs: number): number {
+    const waitedMs = nowMs - this.#progressMs;
     const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
-    const pauseMs = Math.max(doubled, (nowMs - this.#progressMs) * IN_FLIGHT_WAITED_SHARE);
+    // The request may have an account's turn, and others wait for as long as it pauses.
+    const mayHaveTurn = this.#attempts.metUndecided && waitedMs < TURNS_STALLED_MS;
+    const pauseMs = mayHaveTurn
+      ? Math.min(doubled, TURN_PAUSE_MS_MAX)
+      : Math.max(doubled, waitedMs * IN_FLIGHT_WAITED_SHARE);
     // The pause is up to half as long again, at random, so that two that give way to each other don't
     // meet for ever.
     return pauseMs * (1 + this.#context.random() / 2 ** 33);
