@@ -30,7 +30,9 @@ describe('three units', () => {
     ['rules that rise meanwhile', RuleVersion.serializable - 1],
   ])('keep chains whole and cuts level for overlapping requests, by %s', (_, rules) => {
     const chains = { booked: 0, refused: 0 };
-    for (const worldSeed of fc.sample(seed, 3)) {
+    for (const [i, worldSeed] of fc.sample(seed, 20).entries()) {
+      // Few random chains are booked, so a seed may need more worlds.
+      if (i >= 2 && chains.booked > 0) break;
       const cluster = new BareCluster(worldSeed, rules);
       const crowd = new Crowd(new ClusterWorld(cluster), new Random(worldSeed));
       crowd.run(60);
