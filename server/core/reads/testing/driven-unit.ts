@@ -208,9 +208,12 @@ export class DrivenUnit {
       ? this.#record(credit, this.#away, step, flags | TransferFlag.balancingCredit)
       : this.#record(this.#away, credit, step, flags);
     putU64(record, TransferWord.timestamp, this.#now - 5n);
+    const rows = this.snapshots.length;
+    this.#tell(CrossingKind.transfer, record);
+    // The transfer has given way to an open sweep of its account.
+    if (this.snapshots.length === rows) return;
     if (flags !== 0 && isBack) this.#pendingIds.push(record[TransferWord.id]!);
     else if (flags !== 0) this.#farPendings.push(record);
-    this.#tell(CrossingKind.transfer, record);
   }
 
   /** The other unit has posted or voided what it holds for an account here, or let it expire. */
