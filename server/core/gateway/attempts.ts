@@ -44,6 +44,8 @@ export class Attempts {
   hasLearnt = false;
   /** In this round an event could not be decided because of other transfers. */
   metUndecided = false;
+  /** That was so in the event's first unit. */
+  waitsAtFirst = false;
 
   constructor(context: GatewayContext, kind: EventKind, records: Uint32Array, count: number) {
     this.#context = context;
@@ -56,6 +58,7 @@ export class Attempts {
     this.#order = order;
     this.hasLearnt = false;
     this.metUndecided = false;
+    this.waitsAtFirst = false;
   }
 
   of(first: number): Readonly<Found> | undefined {
@@ -98,6 +101,7 @@ export class Attempts {
       }
       if (status === InternalStatus.in_flight || status === InternalStatus.wrong_unit) continue;
       this.metUndecided = true;
+      this.waitsAtFirst ||= status === InternalStatus.undecided;
       this.hasLearnt ||= status !== InternalStatus.undecided && status !== InternalStatus.gives_way;
     }
     return true;

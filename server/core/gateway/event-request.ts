@@ -340,8 +340,9 @@ export class EventRequest implements RequestHandle {
   #pauseMs(nowMs: number): number {
     const waitedMs = nowMs - this.#progressMs;
     const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
-    // The request may have an account's turn, and others wait for as long as it pauses.
-    const mayHaveTurn = this.#attempts.metUndecided && waitedMs < TURNS_STALLED_MS;
+    // The request may have an account's turn, and others wait for as long as it pauses. One that
+    // has given way costs three entries and an audit record each time, so it is asked less often.
+    const mayHaveTurn = this.#attempts.waitsAtFirst && waitedMs < TURNS_STALLED_MS;
     const pauseMs = mayHaveTurn
       ? Math.min(doubled, TURN_PAUSE_MS_MAX)
       : Math.max(doubled, waitedMs * IN_FLIGHT_WAITED_SHARE);

@@ -58,7 +58,9 @@ class World {
   differentAccounts(): bigint[] {
     return this.accounts.filter((id) => {
       const [real, modelled] = [this.cluster.account(id)!, this.model.accounts.get(id)!];
-      return real.flags !== modelled.flags || `${balancesOf(real)}` !== `${balancesOf(modelled)}`;
+      return (
+        real.flags !== modelled.flags || balancesOf(real).join() !== balancesOf(modelled).join()
+      );
     });
   }
 
@@ -114,7 +116,7 @@ function shown(events: readonly TransferFields[], statuses: readonly number[]): 
   const names = statuses.map(
     (status) => Object.entries(TransferStatus).find(([, n]) => n === status)?.[0],
   );
-  return `${described({ kind: 'transfers', events, balances: false })}\n${names}`;
+  return `${described({ kind: 'transfers', events, balances: false })}\n${names.join()}`;
 }
 
 it('a request that runs alone gets the results of one ledger, event by event', () => {
