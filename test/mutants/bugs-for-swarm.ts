@@ -200,7 +200,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'kept-amount-booked',
       fault:
         'Of a transfer that balances both sides the first unit books what it has kept, though the other one had less.',
-      in: 'settleEarmarked',
+      in: 'bookEarmarked',
       find: 'copy(amount, 0, stored, W.amount)',
       quick: true,
     },
@@ -231,12 +231,6 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       replace: 'known === Known.open) return TransferStatus.exists',
     },
     {
-      name: 'closed-for-nothing',
-      fault: 'An account stays closed by a transfer that the other unit has refused.',
-      in: 'settle',
-      find: 'setClosed(state, own, false)',
-    },
-    {
       name: 'answer-without-epoch',
       fault: 'A home unit posts what a far unit of a later epoch has booked, and seals later.',
       in: 'Crossings.#decided',
@@ -248,9 +242,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'far-unit-expires-by-itself',
       fault: 'The far unit of a pending transfer lets it expire by its own clock too.',
-      in: 'bookSide',
-      find: 'isDebit && record[at + TransferWord.timeout]',
-      replace: 'record[at + TransferWord.timeout]',
+      in: 'notePendingSide',
+      find: '&& isHome',
+      replace: '',
       quick: true,
     },
     {
@@ -288,22 +282,25 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'The second unit of a chain books its part at once and answers, though a third one was to be asked.',
       in: 'prepareChain',
-      find: 'failure === null ? nextUnit(',
-      replace: 'failure === null && asking === null ? nextUnit(',
+      find: 'nextUnit(state, members)',
+      replace: 'asking === null ? nextUnit(state, members) : NO_UNIT',
     },
     {
       name: 'chain-not-held',
       fault:
         'What a chain is to bring an account does not count against its limit until the chain is booked.',
-      in: 'Earmarks.pageOf',
-      find: 'addCapped(view, HotWord.creditsPending',
+      in: 'changeSide',
+      find: 'counts[at + E.newSides]! += sign; earmarks.move(at + side.lowers, sign, words, amount)',
+      replace:
+        'counts[at + E.newSides]! += sign; if (isDebit || kind !== CrossingKind.chain) earmarks.move(at + side.lowers, sign, words, amount)',
+      contended: true,
     },
     {
       name: 'chain-let-go-at-start',
       fault:
         'After a restart a unit knows neither the ids of its open chains over units nor what it keeps for them.',
       in: 'loadState',
-      find: 'earmarkMember(',
+      find: 'earmark(state, place)',
     },
     {
       name: 'chain-refused-in-part',
@@ -341,6 +338,131 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'isSpreadId(record, at + W.id) ||',
       replace: '',
       quick: true,
+    },
+  ],
+  'one serial order': [
+    {
+      name: 'refused-for-earmarked-money',
+      fault: 'Money that an open crossing has earmarked counts as spent, though that may yet fail.',
+      in: 'statusOfSide',
+      find: 'return InternalStatus.undecided',
+      replace:
+        'return debit !== NO_ACCOUNT && !state.accounts.isClearing(debit) && flags === 0 && earmarks.count(debit, 0) > 0 ? TransferStatus.exceeds_credits : InternalStatus.undecided',
+      contended: true,
+    },
+    {
+      name: 'sweep-does-not-wait',
+      fault: 'A sweep takes its amount while an open crossing may still change the balance.',
+      in: 'isUndecided',
+      find: 'if (within(least, asked) !== within(most, asked))',
+      contended: true,
+    },
+    {
+      name: 'closing-does-not-wait',
+      fault: 'An account is closed while an open crossing may still pay into it or out of it.',
+      in: 'isUndecided',
+      find: 'if ((flags & side.closing) !== 0 && !isQuiet)',
+      contended: true,
+    },
+    {
+      name: 'swept-account-not-pinned',
+      fault:
+        'Money comes into an account whose sweep is under way, so opposite sweeps miss each other.',
+      in: 'isUndecided',
+      find: 'if (count(E.sweeps) > 0 &&',
+      contended: true,
+    },
+    {
+      name: 'request-out-of-order',
+      fault: 'An event does not wait for what earlier ones of its request bring from other units.',
+      in: 'RequestOrder.add',
+      find: 'debit | (credit << 16)',
+      replace: '0',
+      contended: true,
+    },
+    {
+      name: 'crossing-shows-as-pending',
+      fault: 'A crossing is reserved by a row, so that reads show money of a transfer that fails.',
+      in: 'reserve',
+      find: 'state.isSerializable || isEarmarked(words, at)',
+      replace: 'isEarmarked(words, at)',
+      contended: true,
+    },
+    {
+      name: 'open-id-exists',
+      fault:
+        'An id that is only open in the far unit counts as taken, so two transfers refuse each other.',
+      in: 'crossings/outcomeOf',
+      find: 'if (known === Known.open && state.isSerializable)',
+      contended: true,
+    },
+    {
+      name: 'first-unit-names-the-reason',
+      fault: 'A unit refuses a chain for its own reason, though another unit has an earlier one.',
+      in: 'toTell',
+      find: '!mayDoubt || isFirstFailure(state, members, member, status)',
+      replace: '!mayDoubt || isFirstFailure(state, members, member, status) || members.count > 1',
+      contended: true,
+    },
+    {
+      name: 'sweep-starves',
+      fault: 'Who has to wait gets no turn, so a sweep of a busy account does not end.',
+      in: 'waitsOn',
+      find: 'turns.claim(',
+      firstSeed: 39,
+    },
+  ],
+  'reads of one moment': [
+    {
+      name: 'open-crossing-is-quiet',
+      fault:
+        'A consistent read takes an account with an open crossing for quiet, and shows one side.',
+      in: 'areQuiet',
+      find: '&& !machine.hasOpenCrossing(handle)',
+      replace: '',
+      contended: true,
+    },
+    {
+      name: 'late-post-left-out',
+      fault:
+        'A consistent read shows a post or void in the unit that has decided it, and not in the other.',
+      in: 'UnitView.hasLateRow',
+      find: 'isTransfer(row) &&',
+      replace: 'isTransfer(row) && row[TransferWord.pendingId] === 0 &&',
+      contended: true,
+    },
+    {
+      name: 'look-up-ignores-the-cut',
+      fault: 'A consistent look-up finds whatever each unit has by then, and so half of a chain.',
+      in: 'readInView',
+      find: 'historyOf(row, TransferWord.debitAccountId)?.shown(row) ?? []',
+      replace: '[row]',
+      contended: true,
+    },
+    {
+      name: 'cut-without-decisions',
+      fault:
+        'A consistent read leaves out the sides that are booked after its cut, so its total never was.',
+      in: 'consistentCut',
+      find: 'if (has(decision))',
+      contended: true,
+    },
+    {
+      name: 'far-side-not-found',
+      fault: 'A look-up misses a transfer that the statement of its credit account lists.',
+      in: 'AgreedTransferLookup.#ask',
+      find: 'sides.some((side) => lacksAgreement(side, sides))',
+      replace: 'false',
+      contended: true,
+    },
+    {
+      name: 'last-answer-wins',
+      fault: 'Of two transfers with one id a look-up gives that of the unit which answers last.',
+      in: 'findSides',
+      find: 'sidesIn(units, answers, ids, count)',
+      replace:
+        'sidesIn(units, answers, ids, count).map((sides) => sides.some((side) => side.unit === unit && !isFar(side.row)) ? sides.filter((side) => side.unit === unit || isFar(side.row)) : sides)',
+      contended: true,
     },
   ],
   'ids and expiry': [
