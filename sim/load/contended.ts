@@ -41,6 +41,7 @@ export class ContendedMix {
   readonly #holds: Hold[] = [];
   readonly #closings: Hold[] = [];
   readonly #lastMoments: { readonly atMs: number; readonly hold: Hold }[] = [];
+  #shown: number | null = null;
   readonly #twinned = new Set<string>();
   /** The newest request on the private accounts. */
   #lastAlone: number | null = null;
@@ -59,6 +60,9 @@ export class ContendedMix {
     const { reads, repeats, batches = 0, idClashes = 0 } = this.#plan;
     this.#events = [];
     this.#among = this.#accounts.shared;
+    const shown = this.#shown;
+    this.#shown = null;
+    if (shown !== null) return this.#find(shown, false);
     const hasWritten = this.#recent.length > 0;
     if (hasWritten && this.#chance(reads)) return this.#read();
     if (hasWritten && this.#chance(repeats)) return this.#repeat();
@@ -71,8 +75,12 @@ export class ContendedMix {
     return this.#write();
   }
 
-  /** Holds are ended whether or not their answer has come. */
-  booked(): void {}
+  /** A statement may have shown a transfer that has no answer yet. Somebody looks that up next. */
+  booked(row: number): void {
+    const { kind, of, outcome } = this.#requests;
+    if (kind[row] === RequestKind.statement && outcome[of[row]!] === Outcome.open)
+      this.#shown = of[row]!;
+  }
 
   #write(): NewRequest {
     const events = this.#events;
@@ -243,8 +251,13 @@ export class ContendedMix {
   #reuseId(): NewRequest {
     const row = this.#oneOf(this.#recent);
     const events = this.#requests.asked.get(row)!.events!;
-    if (events.length === 1 && events[0]!.ends === undefined && this.#chance(0.5)) {
-      this.#events.push({ ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 });
+    const { unitOf } = this.#accounts;
+    const { debit, credit, ends } = events[0]!;
+    const [from, to] = this.#among.filter(
+      (one) => unitOf[one] !== unitOf[debit] && unitOf[one] !== unitOf[credit],
+    );
+    if (events.length === 1 && ends === undefined && to !== undefined && this.#chance(0.7)) {
+      this.#events.push({ debit: from!, credit: to, amount: 0, flags: 0, timeout: 0 });
       return { ...this.#write(), idOf: row };
     }
     const member = this.#random.below(events.length);
@@ -271,27 +284,42 @@ export class ContendedMix {
     return true;
   }
 
+  /** Reads go where something is under way. */
   #read(): NewRequest {
-    const { debit, credit } = this.#sidesOfNewest();
+    const { clashing, outcome, transfers } = this.#requests;
+    if (clashing.size > 0 && this.#chance(0.2))
+      return this.#find(this.#oneOf([...clashing].slice(-RECENT)), false);
+    const open = this.#recent.filter((row) => outcome[row] === Outcome.open);
+    const of = this.#oneOf(open.length > 0 ? open : this.#recent);
     const isConsistent = this.#chance(this.#plan.consistent ?? 0);
-    const { look, statement, find } = RequestKind;
-    const kind = this.#oneOf([look, statement, find]);
-    const read = { kind, debit, credit, amount: 0, transfers: 0, isConsistent };
-    if (kind === find) {
-      const rows = [...this.#recent, ...[...this.#requests.clashing].slice(-RECENT)];
-      return { ...read, of: this.#oneOf(this.#chance(0.6) ? this.#recent.slice(-2) : rows) };
+    const kind = this.#oneOf([RequestKind.look, RequestKind.statement, RequestKind.find]);
+    if (kind === RequestKind.find) {
+      const chain = open.findLast((row) => transfers[row]! > 1);
+      return this.#find(isConsistent ? (chain ?? of) : of, isConsistent);
     }
+    const event = this.#oneOf(this.#requests.asked.get(of)!.events!);
+    const sides = [event.credit, event.debit].filter((one) => this.#among.includes(one));
+    const debit = (this.#chance(0.7) ? sides[0] : sides[1]) ?? this.#oneOf(this.#among);
+    const read = { kind, debit, credit: debit, amount: 0, transfers: 0, of };
     if (!isConsistent) return read;
-    return { ...read, accounts: this.#chance(0.7) ? this.#among : [debit, credit] };
+    return {
+      ...read,
+      isConsistent,
+      accounts: sides.length > 1 && this.#chance(0.4) ? sides : this.#among,
+    };
   }
 
-  /** Reads go where something is under way. */
-  #sidesOfNewest(): { debit: number; credit: number } {
-    const newest = this.#oneOf(this.#requests.asked.get(this.#recent.at(-1)!)!.events!);
-    const sides = [newest.debit, newest.credit].filter((one) => this.#among.includes(one));
-    const debit = this.#oneOf(sides.length > 0 ? sides : this.#among);
-    const others = (sides.length > 1 ? sides : this.#among).filter((one) => one !== debit);
-    return { debit, credit: this.#oneOf(others) };
+  #find(of: number, isConsistent: boolean): NewRequest {
+    const debit = this.#requests.debit[of]!;
+    return {
+      kind: RequestKind.find,
+      debit,
+      credit: debit,
+      amount: 0,
+      transfers: 0,
+      of,
+      isConsistent,
+    };
   }
 
   #amount(): number {

@@ -59,13 +59,13 @@ describe('a run of a plan', () => {
     expect(runPlan(PLAN)).toEqual(record);
   });
 
-  it('passes though clients use ids twice, which one check can’t be made of', () => {
+  it('passes though clients use ids twice, with all checks made', () => {
     const load = { ...PLAN.load, crossings: 0.5, twoPhase: 0.2, idClashes: 0.2 };
     const clashing = runPlan({ ...PLAN, durationMs: 1_500, load });
     const { checks } = reportOf(clashing, { hypothesis: '', bounds: {}, again: '' });
     expect(checks.filter(({ pass }) => !pass)).toEqual([]);
     const notMade = Object.keys(record.checksMade).filter((name) => !(name in clashing.checksMade));
-    expect(notMade).toEqual(['histories linearizable']);
+    expect(notMade).toEqual([]);
   });
 
   it('lets its caller see how far it is, and leave it', () => {
