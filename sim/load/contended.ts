@@ -68,7 +68,8 @@ export class ContendedMix {
     if (hasWritten && this.#chance(repeats)) return this.#repeat();
     if (hasWritten && this.#chance(idClashes)) return this.#reuseId();
     const isBatch = this.#chance(batches);
-    if (isBatch && this.#mayRunAlone() && this.#chance(0.6)) return this.#alone();
+    const mayRunAlone = this.#lastAlone === null || this.#isAnswered(this.#lastAlone);
+    if (isBatch && mayRunAlone && this.#chance(0.6)) return this.#alone();
     if (isBatch) this.#batch();
     else this.#endOrTransaction(dueMs);
     this.#remember(dueMs);
@@ -130,7 +131,9 @@ export class ContendedMix {
     const isChain = this.#chance(this.#plan.chains);
     const isFirst = this.#chance(0.5);
     if (isChain && !isFirst) this.#events.push(this.#transfer());
-    this.#events.push(this.#end(hold));
+    // A chain that leaves out the accounts of a hold under way is outside the promise.
+    const isRacing = isChain && !this.#isAnswered(hold.place.row);
+    this.#events.push({ ...this.#end(hold), ...(isRacing && { isUnnamed: false }) });
     if (isChain && isFirst) this.#events.push(this.#transfer());
     this.#link(first);
   }
@@ -147,9 +150,8 @@ export class ContendedMix {
     if (this.#chance(this.#plan.idClashes ?? 0)) this.#addTwin(this.#events[0]!, first);
   }
 
-  #mayRunAlone(): boolean {
-    if (this.#lastAlone === null) return true;
-    const outcome = this.#requests.outcome[this.#lastAlone];
+  #isAnswered(row: number): boolean {
+    const outcome = this.#requests.outcome[row];
     return outcome === Outcome.ok || outcome === Outcome.refused;
   }
 

@@ -432,11 +432,12 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       contended: true,
     },
     {
-      name: 'look-up-ignores-the-cut',
+      name: 'look-up-without-a-cut',
       fault: 'A consistent look-up finds whatever each unit has by then, and so half of a chain.',
-      in: 'readInView',
-      find: 'historyOf(row, TransferWord.debitAccountId)?.shown(row) ?? []',
-      replace: '[row]',
+      in: 'ConsistentRead.constructor',
+      find: 'if (accountIds === null) this.#takeCut()',
+      replace:
+        'if (accountIds === null) read(context, (error, words) => { this.cancel(); done(error, words); })',
       contended: true,
     },
     {

@@ -36,8 +36,12 @@ export function storyOf(history: History, { verdict, step, order, steps }: Stuck
     take(ledger, later);
     if (isNear(later)) instead.add(answerNow(ledger, step));
   }
-  const telling = beside.length > STEPS_MAX ? beside.filter(({ hint }) => hint !== null) : beside;
-  const shown = telling.slice(0, STEPS_MAX);
+  const shared = (other: Step) =>
+    keys.of(other).filter((key) => keys.of(step).includes(key)).length;
+  const nearest = beside
+    .toSorted((a, b) => shared(b) - shared(a) || b.fromMs - a.fromMs)
+    .slice(0, STEPS_MAX);
+  const shown = beside.filter((other) => nearest.includes(other));
   return [
     `${verdict === 'impossible' ? 'no serial order explains' : 'the search gave up without an order that explains'} ${stepText(step)}`,
     `one ledger gives: ${[...instead].slice(0, STEPS_MAX).join(', or ')}`,
