@@ -5,8 +5,9 @@
  * it has all balanced sides, and else by the gateway's guess. The unit of the other side verifies
  * that. If it is wrong, the chain is given up and comes again with the right amount as its guess.
  *
- * So a chain that begins where its balanced accounts live needs one attempt. Others need a few more
- * for each balancing member, and an account that keeps changing is held still for them by its turn.
+ * So a chain that begins where its balanced accounts live needs one attempt. Others need one more for
+ * each unit that corrects guesses, and a few for each amount that depends on another unit's. An
+ * account that keeps changing is held still for them by its turn.
  */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { CrossingKind, OpenFlag, TransferFlag, TransferWord } from '../layout.ts';

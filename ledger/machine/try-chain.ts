@@ -69,12 +69,10 @@ export function tryChain(
   const { words, at, stride, doubt } = members;
   const { lo, hi } = time;
   const waits = { member: 0, status: InternalStatus.in_flight, timestampLo: lo, timestampHi: hi };
-  // The asking unit was restarted, and has lost the doubt.
-  if (doubt === 0 && (members.flags[0]! & OpenFlag.doomed) !== 0) {
-    return { ...waits, status: InternalStatus.gives_way };
-  }
+  if (!hasUsableDoubt(state, members)) return { ...waits, status: InternalStatus.gives_way };
   const doubted = doubt === 0 ? members.count : doubtedMember(doubt);
   state.prepares = next !== NO_UNIT;
+  let failure: Failure | null = null;
   for (let i = 0; i < members.count && i <= doubted; i += 1) {
     beginEvent(state);
     copyRecord(words, at + i * stride, stored, 0);
@@ -86,12 +84,29 @@ export function tryChain(
     if (status !== CREATED) {
       const { timestampLo, timestampHi } = outcome;
       const told = toTell(state, members, i, status, isFirstUnit);
-      return { member: i, status: told, timestampLo, timestampHi };
+      failure ??= { member: i, status: told, timestampLo, timestampHi };
+      // The chain is given up, but its next attempt gets all guesses that this unit can correct.
+      if (status !== InternalStatus.amount_differs) break;
     }
     time.next();
   }
+  if (failure !== null) return failure;
   if (mayOpen(state, next)) return null;
   return { ...waits, status: toTell(state, members, 0, waits.status, isFirstUnit) };
+}
+
+/**
+ * A unit that was restarted has lost the doubt of a doomed chain. A broken peer may send one that
+ * names no refusal, no member or no unit.
+ */
+function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: Members): boolean {
+  if (doubt === 0) return flags.every((own) => (own & OpenFlag.doomed) === 0);
+  return (
+    kind === CrossingKind.chain &&
+    doubtedStatus(doubt) !== OK &&
+    doubtedMember(doubt) < count &&
+    slots?.includes(doubtingUnit(doubt)) === true
+  );
 }
 
 function toTell(

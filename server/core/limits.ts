@@ -209,6 +209,8 @@ export const UNDECIDED_MS_MAX = 10_000;
  * that it pauses like all others.
  */
 export const PROMPT_ROUNDS_MAX = 32;
+/** For each balancing member of a chain so many such attempts count as progress, and need no pause. */
+export const ATTEMPTS_PER_GUESS = 4;
 /**
  * A round sends at least so many of a request's unfinished transfers and chains. More go while the
  * request has sent no more than so many times its own size and its results.

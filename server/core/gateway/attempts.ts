@@ -15,6 +15,7 @@ import { olderBy, ticketAt } from '../../../ledger/state/turns.ts';
 import { InternalStatus, isRepeated, TransferStatus } from '../../../ledger/status.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyRecord } from '../../../ledger/words.ts';
+import { ATTEMPTS_PER_GUESS } from '../limits.ts';
 import type { GatewayContext } from './context.ts';
 import type { RequestOrder } from './request-order.ts';
 import type { EventKind, Found } from './routing.ts';
@@ -22,6 +23,8 @@ import type { EventKind, Found } from './routing.ts';
 interface Attempt extends Found {
   /** The doubted member exists, with this timestamp, which no other route would tell. */
   existsSince: Uint32Array | null;
+  /** So many attempts have told what to try next. */
+  lessons: number;
 }
 
 /**
@@ -42,6 +45,8 @@ export class Attempts {
   #order: RequestOrder | null = null;
   /** In this round a unit has told what to try next. */
   hasLearnt = false;
+  /** That was one of the attempts that a chain may need to find its balancing amounts. */
+  hasAdvanced = false;
   /** In this round an event could not be decided because of other transfers. */
   metUndecided = false;
   /** That was so in the event's first unit. */
@@ -57,6 +62,7 @@ export class Attempts {
   beginRound(order: RequestOrder | null): void {
     this.#order = order;
     this.hasLearnt = false;
+    this.hasAdvanced = false;
     this.metUndecided = false;
     this.waitsAtFirst = false;
   }
@@ -102,7 +108,11 @@ export class Attempts {
       if (status === InternalStatus.in_flight || status === InternalStatus.wrong_unit) continue;
       this.metUndecided = true;
       this.waitsAtFirst ||= status === InternalStatus.undecided;
-      this.hasLearnt ||= status !== InternalStatus.undecided && status !== InternalStatus.gives_way;
+      if (status === InternalStatus.undecided || status === InternalStatus.gives_way) continue;
+      this.hasLearnt = true;
+      const attempt = this.#need(first);
+      attempt.lessons += 1;
+      this.hasAdvanced ||= attempt.lessons <= this.#balancingIn(first, count) * ATTEMPTS_PER_GUESS;
     }
     return true;
   }
@@ -155,6 +165,14 @@ export class Attempts {
     return words;
   }
 
+  #balancingIn(first: number, count: number): number {
+    let found = 0;
+    for (let event = first; event < first + count; event += 1) {
+      if (balances(this.#records, event * RECORD_WORDS)) found += 1;
+    }
+    return found;
+  }
+
   #keepTicket(ticket: number): void {
     if (this.#ticket === 0 || olderBy(ticket, this.#ticket) > 0) this.#ticket = ticket;
   }
@@ -163,7 +181,7 @@ export class Attempts {
     this.#attempts ??= new Map();
     let attempt = this.#attempts.get(first);
     if (attempt === undefined) {
-      attempt = { isNamed: false, crosses: false, doubt: 0, existsSince: null };
+      attempt = { isNamed: false, crosses: false, doubt: 0, existsSince: null, lessons: 0 };
       this.#attempts.set(first, attempt);
     }
     return attempt;

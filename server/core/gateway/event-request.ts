@@ -82,7 +82,7 @@ export class EventRequest implements RequestHandle {
   #underWay = 0;
   /** So many more transfers and chains may be sent in rounds of full size. */
   #allowance = 0;
-  /** An event got its result at this time last, and so many rounds have ended since. */
+  /** The request made progress at this time last. So many rounds in a row have had no result. */
   #progressMs: number;
   #idleRounds = 0;
   #isAlone = false;
@@ -329,9 +329,10 @@ export class EventRequest implements RequestHandle {
     const nowMs = this.#context.nowMs();
     this.#allowance += settled * ROUND_SENDS_PER_RESULT;
     this.#idleRounds = settled > 0 ? 0 : this.#idleRounds + 1;
-    if (settled > 0) this.#progressMs = nowMs;
-    const { hasLearnt, metUndecided } = this.#attempts;
-    if (settled > 0 || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
+    const { hasAdvanced, hasLearnt, metUndecided } = this.#attempts;
+    const isProgress = settled > 0 || hasAdvanced;
+    if (isProgress) this.#progressMs = nowMs;
+    if (isProgress || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
     else if (this.#isBundle && this.#unsettled < this.#count) this.#finish();
     else if (metUndecided && nowMs - this.#progressMs >= UNDECIDED_MS_MAX) this.#fail(undecided());
     else this.#context.later(nowMs + this.#pauseMs(nowMs), () => this.#beginRound());

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { EVENTS_PER_REQUEST_MAX } from '../../../ledger/layout.ts';
+import { doubtOf, doubtStatus } from '../../../ledger/doubt.ts';
+import { EVENTS_PER_REQUEST_MAX, SubBatchFlag } from '../../../ledger/layout.ts';
 import {
   AccountBit,
   accountOf,
@@ -9,10 +10,12 @@ import {
   transferOf,
   U128_MAX,
 } from '../../../ledger/model/fields.ts';
-import { AccountStatus, TransferStatus } from '../../../ledger/status.ts';
+import { AccountStatus, InternalStatus, TransferStatus } from '../../../ledger/status.ts';
 import type { Result } from '../../../ledger/testing/commands.ts';
+import { packTransfers } from '../../../ledger/testing/records.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
 import { TURNS_STALLED_MS, UNDECIDED_MS_MAX } from '../limits.ts';
+import { Attempts } from './attempts.ts';
 import { BareCluster, type Call } from './testing/bare-cluster.ts';
 
 // `a` and `c` share a unit, `b` and `d` another, and `e` has the third. `nobody` would be with `b`.
@@ -347,11 +350,57 @@ describe('a chain over units', () => {
     expect([a, d, e, b].map(balance)).toEqual([0n, 60n, 40n, 100n]);
   });
 
+  /** Opens so many accounts with 1 each, in the three units by turns. */
+  const openMany = (cluster: BareCluster, length: number) => {
+    const ids = Array.from({ length }, (_, i) => accountIn(1 + (i % 3), 3 + Math.floor(i / 3)));
+    cluster.createAccounts(ids.map((id) => accountOf({ id })));
+    cluster.createTransfers(ids.map((id) => pay(bank, id, 1n)));
+    return ids;
+  };
+
+  it('sweeps many accounts in one attempt for each unit', () => {
+    const { cluster, book, balance } = setUp();
+    const ids = openMany(cluster, 150);
+    const before = cluster.proposals;
+    book(...chain(...ids.map((id) => sweep(id, a))));
+    expect([balance(a), cluster.proposals - before]).toEqual([250n, 3]);
+  });
+
+  it('ends though each of its sweeps depends on the one before, and units are slow', () => {
+    const { cluster, balance } = setUp();
+    const ids = openMany(cluster, 111);
+    const call = cluster.send(chain(...ids.slice(1).map((id, i) => sweep(ids[i]!, id))));
+    // Each attempt takes a second.
+    let attempts = cluster.proposals;
+    cluster.runUntil(() => {
+      if (cluster.proposals > attempts) cluster.nowMs += 1_000;
+      attempts = cluster.proposals;
+      return call.results !== null || call.error !== null;
+    });
+    expect([call.error, balance(ids.at(-1)!)]).toEqual([null, 111n]);
+  });
+
   it('may be as long as a request, and balance', () => {
     const { book, balance } = setUp();
     const zeros = Array.from({ length: EVENTS_PER_REQUEST_MAX - 1 }, () => pay(b, a, 0n));
     expect(new Set(book(...chain(...zeros, sweep(a, b))))).toEqual(new Set(['created']));
     expect(balance(b)).toBe(200n);
+  });
+
+  it.each([
+    ['no member', 1, 1, TransferStatus.exceeds_credits],
+    ['the registry', 0, 0, TransferStatus.exceeds_credits],
+    ['a unit that does not exist', 0, 9, TransferStatus.exceeds_credits],
+    ['no refusal', 0, 1, 0],
+  ])("gives way if a broken peer's doubt names %s", (_, member, unit, status) => {
+    const { cluster } = setUp();
+    const attempts = new Attempts(cluster.context, 'transfers', packTransfers([pay(a, c, 1n)]), 1);
+    const doubt = doubtOf(doubtStatus(unit, status), member);
+    const { words } = cluster.of(1).commit(attempts.subBatch([0], SubBatchFlag.overUnits, doubt));
+    expect([words[0], cluster.of(1).plain.openCrossingCount]).toEqual([
+      InternalStatus.gives_way,
+      0,
+    ]);
   });
 
   it('is sent again if its unit has lost its notes in a restart', () => {
