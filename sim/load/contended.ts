@@ -246,7 +246,10 @@ export class ContendedMix {
   /** The same request once more, also while the first one has no answer yet. */
   #repeat(): NewRequest {
     const again = this.#oneOf(this.#recent);
-    return { ...this.#requests.asked.get(again)!, again };
+    const request = this.#requests.asked.get(again)!;
+    // Two tries of a post or void without accounts that race are outside the promise.
+    const isRacing = !this.#isAnswered(again) && request.events!.some(({ isUnnamed }) => isUnnamed);
+    return isRacing ? this.#find(again, false) : { ...request, again };
   }
 
   /** Another transfer takes a recent id. With unrelated accounts both may be booked. */

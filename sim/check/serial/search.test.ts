@@ -107,6 +107,16 @@ describe('the search for a serial order', () => {
     expect(findOrder(script).verdict).toBe('explained');
   });
 
+  it('lets the first of two events with one id in a lone request have burnt it', () => {
+    const script = new Script();
+    const first = script.refused([1, 9], 'id_already_failed', { id: 7n, ...pay(A, C, 500n) });
+    const between = script.booked([1, 9], pay(A, B, 1n));
+    between.follows = first;
+    const last = script.refused([1, 9], 'id_already_failed', { id: 7n, ...pay(A, B, 2n) });
+    last.follows = between;
+    expect(findOrder(script).verdict).toBe('explained');
+  });
+
   it('finds an order whatever the hints say', () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const random = new Random(seed, 'history');

@@ -207,15 +207,18 @@ function orderRequests(
   burnings: readonly Step[],
 ): void {
   const newest = new Map<Transaction, Step | undefined>();
+  const placed = new Set<Step | undefined>();
   for (const [i, transaction] of transactions.entries()) {
     const { follows, events } = transaction;
     if (follows === null && transactions[i + 1]?.follows !== transaction) continue;
     const before = follows === null ? undefined : newest.get(follows);
     const first =
       own[i]!.find(({ hint }) => hint !== null) ??
-      burnings.find((step) => step.events.includes(events[0]!)) ??
+      burnings.find((step) => step.events.includes(events[0]!) && !placed.has(step)) ??
       own[i]![0];
     if (first !== undefined && before !== undefined) first.after = [...first.after, before];
+    // Of two transactions with one id, the first stands for the try that burnt it.
+    placed.add(first);
     const isFirm = first !== undefined && (first.hint !== null || events.length === 1);
     newest.set(transaction, isFirm ? first : before);
   }
