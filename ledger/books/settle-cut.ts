@@ -40,20 +40,6 @@ export interface Settlement extends Readonly<Sums> {
   /** The transfer's other side is in that unit, which may be the same one. */
   readonly otherUnit: number;
   readonly ledger: number;
-  /**
-   * With `voids` the account is reopened if the pending transfer had closed it, which only that
-   * transfer's own flags tell.
-   */
-  readonly closing: 'closes' | 'reopens' | 'voids' | null;
-  /** If this is false the transfer had not taken effect, and its `hold` is taken out. */
-  readonly counts: boolean;
-  /** The record is that of the pending transfer which has expired. */
-  readonly isExpiry: boolean;
-  /**
-   * The transfer's record has the amount that is booked. That of a post or void may have 0 in the
-   * code and user data that it inherits.
-   */
-  readonly record: Uint32Array;
 }
 
 /** An OPEN row of a seal. */
@@ -63,7 +49,7 @@ export interface OpenRow {
 }
 
 type Side = Settlement['side'];
-type Change = Pick<Settlement, 'closing' | 'counts'> & { pending: bigint; posted: bigint };
+type Change = { readonly pending: bigint; readonly posted: bigint };
 
 const F = TransferFlag;
 /** A post with this amount takes all that was reserved. */
@@ -71,39 +57,32 @@ const ALL = 2n ** 128n - 1n;
 
 /**
  * Returns what turns the sealed accounts into those after whole transactions. `seals` are of one
- * epoch, and of all units from 1 on. Where several settlements close or reopen one account the last
- * one counts.
+ * epoch, and of all units from 1 on.
  */
 export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] {
   const decisionOf = decisionsIn(seals);
-  const prepared: Settlement[] = [];
-  // These come last, since a pending transfer may have ended at home before its far unit books it.
-  const followed: Settlement[] = [];
+  const settlements: Settlement[] = [];
   for (const open of openRows(seals)) {
     const kind = kindOf(open.row);
     const told = decisionOf(open);
     if (kind === CrossingKind.transfer) {
       const record = recordOf(open.row, null);
       const side = startsAtCredit(record) ? 'credit' : 'debit';
-      const change = ofHold(record, side, told !== null);
-      prepared.push(settlementOf(open.row, record, side, change, unitOf));
+      settlements.push(settlementOf(record, side, ofHold(record, told !== null), unitOf));
     } else if (isEarmarking(kind)) {
       if (told === null) continue;
       const record = recordOf(open.row, told);
       for (const side of ['debit', 'credit'] as const) {
         if (unitOfSide(record, side, unitOf) !== open.unit) continue;
-        prepared.push(
-          settlementOf(open.row, record, side, ofBooking(open.row, record, side), unitOf),
-        );
+        settlements.push(settlementOf(record, side, ofBooking(open.row, record), unitOf));
       }
     } else if (told === null) {
       // The home unit has booked a post, a void or an expiry, and the far unit can't refuse it.
       const record = recordOf(open.row, null);
-      const change = ofBooking(open.row, record, 'credit');
-      followed.push(settlementOf(open.row, record, 'credit', change, unitOf));
+      settlements.push(settlementOf(record, 'credit', ofBooking(open.row, record), unitOf));
     }
   }
-  return prepared.concat(followed);
+  return settlements;
 }
 
 export function* openRows(seals: readonly Seal[]): Generator<OpenRow> {
@@ -164,35 +143,31 @@ function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
   return record;
 }
 
-/** A `hold` has made the amount pending where the crossing started, and closed the account. */
-function ofHold(record: Uint32Array, side: Side, counts: boolean): Change {
+/** A `hold` has made the amount pending where the crossing started. */
+function ofHold(record: Uint32Array, counts: boolean): Change {
   const amount = u128At(record, TransferWord.amount);
-  const closing = closes(record, side) ? (counts ? 'closes' : 'reopens') : null;
-  if (!counts) return { pending: -amount, posted: 0n, closing, counts };
+  if (!counts) return { pending: -amount, posted: 0n };
   const posted = (flagsOf(record) & F.pending) === 0 ? amount : 0n;
-  return { pending: -posted, posted, closing, counts };
+  return { pending: -posted, posted };
 }
 
 /** Returns what a side books that shows nothing of the row yet. */
-function ofBooking(row: Uint32Array, record: Uint32Array, side: Side): Change {
+function ofBooking(row: Uint32Array, record: Uint32Array): Change {
   const flags = flagsOf(record);
   const amount = u128At(record, TransferWord.amount);
-  const change: Change = { pending: 0n, posted: 0n, closing: null, counts: true };
   const pending = -u128At(row, OpenRowWord.released);
-  if (kindOf(row) === CrossingKind.expiry) {
-    return { ...change, pending, closing: closes(record, side) ? 'reopens' : null };
+  if (kindOf(row) === CrossingKind.expiry || (flags & F.voidPendingTransfer) !== 0) {
+    return { pending, posted: 0n };
   }
-  if ((flags & F.voidPendingTransfer) !== 0) return { ...change, pending, closing: 'voids' };
-  if ((flags & F.postPendingTransfer) !== 0) return { ...change, pending, posted: amount };
-  if ((flags & F.pending) === 0) return { ...change, posted: amount };
-  return { ...change, pending: amount, closing: closes(record, side) ? 'closes' : null };
+  if ((flags & F.postPendingTransfer) !== 0) return { pending, posted: amount };
+  if ((flags & F.pending) === 0) return { pending: 0n, posted: amount };
+  return { pending: amount, posted: 0n };
 }
 
 function settlementOf(
-  row: Uint32Array,
   record: Uint32Array,
   side: Side,
-  { pending, posted, closing, counts }: Change,
+  { pending, posted }: Change,
   unitOf: UnitOf,
 ): Settlement {
   const isDebit = side === 'debit';
@@ -206,19 +181,11 @@ function settlementOf(
     debitsPosted: isDebit ? posted : 0n,
     creditsPending: isDebit ? 0n : pending,
     creditsPosted: isDebit ? 0n : posted,
-    closing,
-    counts,
-    isExpiry: kindOf(row) === CrossingKind.expiry,
-    record,
   };
 }
 
 function unitOfSide(record: Uint32Array, side: Side, unitOf: UnitOf): number {
   return unitOf(record, side === 'debit' ? debitHome(record, 0) : creditHome(record, 0));
-}
-
-function closes(record: Uint32Array, side: Side): boolean {
-  return (flagsOf(record) & (side === 'debit' ? F.closingDebit : F.closingCredit)) !== 0;
 }
 
 function flagsOf(record: Uint32Array): number {

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { type Settlement, type Sums, settleCut } from '../../ledger/books/settle-cut.ts';
+import { openRows, type Settlement, type Sums, settleCut } from '../../ledger/books/settle-cut.ts';
 import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
-import { RuleVersion } from '../../ledger/layout.ts';
+import { kindOf } from '../../ledger/crossing-kind.ts';
+import { CrossingKind, OpenRowWord, RuleVersion } from '../../ledger/layout.ts';
 import { balancesBoth } from '../../ledger/leg.ts';
 import {
   AccountBit,
@@ -144,26 +145,27 @@ function sumsOf(one: Sums & { readonly code: number }): unknown[] {
   return [one.code, one.debitsPending, one.debitsPosted, one.creditsPending, one.creditsPosted];
 }
 
-function closesAs(state: readonly AccountFields[], settlements: readonly Settlement[]): boolean {
-  return state.every((account) => {
-    const last = settlements.findLast(
-      (one) => one.accountId === account.id && one.closing !== null,
-    );
-    return last === undefined || (last.closing === 'closes') === has(account, AccountBit.closed);
-  });
-}
-
-const CASES: Record<string, (settlement: Settlement) => boolean> = {
-  hold: ({ counts }) => !counts,
-  expiry: ({ isExpiry }) => isExpiry,
-  post: ({ record }) => has(unpackTransfer(record, 0), Flag.post),
-  void: ({ closing }) => closing === 'voids',
-  closing: ({ closing }) => closing === 'closes',
-  reopening: ({ closing }) => closing === 'reopens',
-  'balancing both': ({ record, isExpiry }) => !isExpiry && balancesBoth(record),
+/** Each case is a settlement, with the open row from which it comes. */
+const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolean> = {
+  hold: (one, row) => kindOf(row) === CrossingKind.transfer && movesPendingOnly(one),
+  expiry: (_, row) => kindOf(row) === CrossingKind.expiry,
+  post: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.post),
+  void: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.void),
+  'balancing both': (_, row) =>
+    kindOf(row) !== CrossingKind.expiry && balancesBoth(row, OpenRowWord.record),
   'within a unit': ({ unit, otherUnit }) => unit === otherUnit,
   spread: ({ accountId }) => isSpread(accountId),
 };
+
+function movesPendingOnly(one: Sums): boolean {
+  return one.debitsPosted + one.creditsPosted === 0n && one.debitsPending + one.creditsPending < 0n;
+}
+
+/** A customer has one transaction open at a time, so its accounts tell where a settlement is from. */
+function isFrom({ accountId }: Settlement, row: Uint32Array): boolean {
+  const { debit, credit } = unpackTransfer(row, OpenRowWord.record);
+  return accountId === debit || accountId === credit;
+}
 
 it.each([RuleVersion.serializable - 1, RuleVersion.last])(
   `settled sums are those after whole transactions, all acknowledged ones among them: rules %i, seed ${SEED}`,
@@ -194,14 +196,15 @@ it.each([RuleVersion.serializable - 1, RuleVersion.last])(
       units.until(() => machinesOf(server).every((machine) => machine.epoch >= epoch));
       const seals = machinesOf(server).map((one) => readSeal(one.sealOf(epoch) as Uint32Array));
       const settlements = settleCut(seals, (words, at) => units.unitOf(getWords(words, at, 4)));
-      for (const name of unseen) if (settlements.some(CASES[name]!)) unseen.delete(name);
+      for (const { row } of openRows(seals)) {
+        const own = settlements.filter((one) => isFrom(one, row));
+        for (const name of unseen)
+          if (own.some((one) => CASES[name]!(one, row))) unseen.delete(name);
+      }
       const settled = ledgers[0]!.settled!;
       for (const [i, { states }] of customers.entries()) {
         const own = settled.filter(({ code }) => Math.floor(code / 10) === i + 1).map(sumsOf);
-        const allowed = states
-          .slice(firsts[i], lasts[i])
-          .filter((state) => closesAs(state, settlements))
-          .map((state) => state.map(sumsOf));
+        const allowed = states.slice(firsts[i], lasts[i]).map((state) => state.map(sumsOf));
         if (!allowed.some((sums) => isDeepStrictEqual(sums, own)))
           expect(allowed, `epoch ${epoch}`).toContainEqual(own);
       }
