@@ -96,9 +96,11 @@ export class TransferLookup implements RequestHandle {
 }
 
 /**
- * Finds transfers by id as soon as either side shows them. Where only the credit side has booked a
- * transfer, or only one side has resolved it, the other one is about to. Those ids are looked up
- * again until the two agree, so that the answer is never behind either account's statement.
+ * Finds transfers by id as soon as either side shows them, so that the answer is never behind either
+ * account's statement. Where only the credit side has booked a transfer, its home unit is about to.
+ * Such ids are looked up again, because the home rows decide between transfers that share an id. At
+ * the time limit the credit side's row is given. That of a post or void can't be found by its id, so
+ * then the call fails.
  */
 export class AgreedTransferLookup implements RequestHandle {
   readonly #context: ReadContext;
@@ -106,6 +108,8 @@ export class AgreedTransferLookup implements RequestHandle {
   readonly #found: Found;
   readonly #done: GatewayDone;
   #sent: RequestHandle;
+  /** The ids at these positions have yet to be found in their home units. */
+  #unsettled: readonly number[] = [];
   /** This is null until a round leaves an id unsettled. */
   #waiting: WaitingRead | null = null;
 
@@ -131,10 +135,12 @@ export class AgreedTransferLookup implements RequestHandle {
       const open: { position: number; pendingId: Uint32Array }[] = [];
       all.forEach((sides, i) => {
         const position = positions[i]!;
-        this.#found[position] = homeOf(sides);
+        const home = homeOf(sides);
+        const ahead = sides.find((side) => isAheadOfHome(side, sides))?.row;
         const post = sides.find(({ row }) => isFar(row) && resolves(row))?.row;
-        if (sides.some((side) => lacksAgreement(side, sides))) unsettled.push(position);
-        else if (post !== undefined && this.#found[position] === undefined)
+        this.#found[position] = home === undefined ? ahead : withFarState(home, sides);
+        if (ahead !== undefined) unsettled.push(position);
+        else if (post !== undefined && home === undefined)
           open.push({ position, pendingId: post.subarray(PENDING_ID, PENDING_ID + 4) });
       });
       if (open.length === 0) {
@@ -151,22 +157,28 @@ export class AgreedTransferLookup implements RequestHandle {
   }
 
   #settle(unsettled: readonly number[]): void {
+    this.#unsettled = unsettled;
     if (unsettled.length === 0) {
-      this.#waiting?.cancel();
-      this.#done(null, join(this.#found, TRANSFER_ROW_WORDS));
+      this.#answer();
       return;
     }
     this.#waiting ??= new WaitingRead(
       this.#context,
-      () => 'a unit to book its side of a transfer that another unit has booked',
+      () => 'a unit to book its side of a post or void that another unit has booked',
       (error) => {
         this.#sent.cancel();
-        this.#done(error, new Uint32Array(0));
+        if (this.#unsettled.every((position) => this.#found[position])) this.#answer();
+        else this.#done(error, new Uint32Array(0));
       },
     );
     this.#waiting.afterPause(() => {
       this.#sent = this.#ask(unsettled, pickIds(this.#ids, unsettled));
     });
+  }
+
+  #answer(): void {
+    this.#waiting?.cancel();
+    this.#done(null, join(this.#found, TRANSFER_ROW_WORDS));
   }
 }
 
@@ -224,11 +236,23 @@ function homeOf(sides: readonly Side[]): Uint32Array | undefined {
   return first;
 }
 
-/** The side is a far one whose home unit has not booked it, or has another pending state. */
-function lacksAgreement({ row }: Side, sides: readonly Side[]): boolean {
-  if (!isFar(row) || resolves(row)) return false;
-  const home = sides.find(({ unit }) => unit === otherUnitOf(row));
-  return home?.row[TransferRowWord.pendingState] !== row[TransferRowWord.pendingState];
+/** The side is a far one whose home unit has not booked it. */
+function isAheadOfHome({ row }: Side, sides: readonly Side[]): boolean {
+  return isFar(row) && !resolves(row) && otherSideOf(row, sides) === undefined;
+}
+
+/** The far unit may have booked the post or void of a pending transfer before its home unit. */
+function withFarState(home: Uint32Array, sides: readonly Side[]): Uint32Array {
+  const { pendingState } = TransferRowWord;
+  if (home[pendingState] !== PendingState.pending) return home;
+  const far = otherSideOf(home, sides);
+  return far !== undefined && isPostedOrVoided(far)
+    ? home.with(pendingState, far[pendingState]!)
+    : home;
+}
+
+function otherSideOf(row: Uint32Array, sides: readonly Side[]): Uint32Array | undefined {
+  return sides.find(({ unit }) => unit === otherUnitOf(row))?.row;
 }
 
 function isFar(row: Uint32Array): boolean {
