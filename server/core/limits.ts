@@ -125,6 +125,11 @@ export const MARK_KEPT_MS = 1_000;
 export const JOURNAL_BYTES_MAX = 32 << 20;
 /** A report of the notes must fit into a message. After a longer one the read begins again. */
 export const REPORT_BYTES_MAX = 3 << 20;
+/**
+ * A unit answers as of a cut by undoing the newer rows of the accounts that are read. If they are
+ * more than this, the read begins again with a newer cut.
+ */
+export const NEWER_ROWS_MAX = 200_000;
 
 /**
  * One call lists at most this many open crossings, and a home unit's leader looks at as many for

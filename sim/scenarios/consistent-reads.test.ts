@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { AccountFlag, PendingState, RuleVersion, TransferFlag } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import {
@@ -10,10 +10,20 @@ import {
   type TransferFields,
   transferOf,
 } from '../../ledger/testing/records.ts';
+import { encodeTransfers } from '../../server/core/codec/read-responses.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, GatewayDone } from '../../server/core/gateway/api.ts';
 import { MARK_KEPT_MS, READ_WAIT_MS_MAX } from '../../server/core/limits.ts';
+import { RequestKind } from '../../server/core/peers/messages.ts';
+import {
+  ConsistentReads,
+  ConsistentStep,
+  HEAD_WORDS,
+  HeadWord,
+  headOf,
+} from '../../server/core/reads/consistent-reads.ts';
 import type { AccountTransfersRequest } from '../../server/core/reads/query.ts';
+import { Runs } from '../../server/core/reads/runs.ts';
 import { ALL, fourOf } from '../../server/core/reads/testing/query.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { concat } from '../../server/core/words.ts';
@@ -451,6 +461,33 @@ describe('a consistent read', () => {
     expect(shown()).toEqual([0n, 0n, [[1n, PendingState.expired]]]);
   });
 
+  it('does not end a server if a broken peer counts a post without its pending transfer', () => {
+    const units = quietUnits();
+    const [debit, credit] = units.customers as [bigint, bigint];
+    // A read of transfers leaves a mark in each unit's leader.
+    const answers = vi.spyOn(ConsistentReads.prototype, 'answer');
+    units.ask((to, done) => to.lookupTransfers(idWords(1n), 1, done, true));
+    const call = answers.mock.calls.findIndex(([source]) =>
+      replicasOf(units, 1).some((one) => one === source),
+    );
+    const [[leader], reads] = [
+      answers.mock.calls[call]!,
+      answers.mock.contexts[call] as ConsistentReads,
+    ];
+    answers.mockRestore();
+    const head = headOf(ConsistentStep.read, leader.machine.index);
+    units.book({ debit, credit, flags: F.pending });
+    units.book({ id: 2n, debit, credit, pendingId: 1n, flags: F.postPendingTransfer });
+    const second = new Runs();
+    second.add(2, 2, 1);
+    head[HeadWord.kind] = RequestKind.lookupAccounts;
+    head[HeadWord.runsWords] = second.pack().length;
+    const answer = reads.answer(leader, concat([head, second.pack(), idWords(debit)]), 0);
+    expect(accountsIn(answer.subarray(HEAD_WORDS))).toMatchObject([
+      { debitsPending: 0n, debitsPosted: 0n },
+    ]);
+  });
+
   it('is refused while a server of an older release remains', () => {
     const world = new World({ seed: SEED, units: 1 });
     world.host(3).release = OLDER_RELEASE;
@@ -484,16 +521,43 @@ describe('a plain look-up', () => {
     expect(statesOf(lookUp(units, 1n, 2n))).toEqual([[1n, PendingState.pending]]);
     leaveDecided(units);
     const asked = [lookUp(units, 1n), lookUp(units, 2n)];
+    expect(asked.map(statesOf)).toEqual([[[1n, PendingState.posted]], undefined]);
     pause(units, 1, false);
     wait(units, 100);
     expect(asked.map(statesOf)).toEqual([[[1n, PendingState.posted]], [[2n, PendingState.none]]]);
   });
 
-  it('ends as unavailable if the second side is not booked in time', () => {
+  it('does not wait for the credit side to follow an expiry', () => {
     const units = quietUnits();
-    leaveOpen(units, {});
+    const [debit, credit] = units.customers as [bigint, bigint];
+    units.book({ debit, credit, flags: F.pending, timeout: 1 });
+    pause(units, 2);
+    wait(units, 3_000);
+    expect(statesOf(lookUp(units, 1n))).toEqual([[1n, PendingState.expired]]);
+  });
+
+  it('gives the same transfer from its credit side if the debit side is not booked in time', () => {
+    const units = quietUnits();
+    units.book({ id: 2n, debit: units.customers[2]!, credit: units.customers[1]! });
+    leaveOpen(units, { flags: F.pending, timeout: 60 });
     leaveDecided(units);
-    const asked = lookUp(units, 1n);
+    const asked = lookUp(units, 1n, 2n);
+    wait(units, READ_WAIT_MS_MAX);
+    expect(statesOf(asked)).toEqual([
+      [1n, PendingState.pending],
+      [2n, PendingState.none],
+    ]);
+    pause(units, 1, false);
+    expect(encodeTransfers(asked.words!)).toEqual(encodeTransfers(lookUp(units, 1n, 2n).words!));
+  });
+
+  it('ends as unavailable if the debit side of a post is not booked in time', () => {
+    const units = quietUnits();
+    const [debit, credit] = units.customers as [bigint, bigint];
+    units.book({ debit, credit, flags: F.pending });
+    leaveOpen(units, { id: 2n, pendingId: 1n, flags: F.postPendingTransfer });
+    leaveDecided(units);
+    const asked = lookUp(units, 2n);
     wait(units, READ_WAIT_MS_MAX);
     expect(asked.error?.code).toBe('unavailable');
   });

@@ -1,4 +1,16 @@
+import { expect, it, vi } from 'vitest';
+import { NEWER_ROWS_MAX } from '../../server/core/limits.ts';
+import { RequestKind } from '../../server/core/peers/messages.ts';
+import {
+  ConsistentReads,
+  ConsistentStep,
+  HeadWord,
+  headOf,
+  StepOutcome,
+} from '../../server/core/reads/consistent-reads.ts';
 import { describeReads } from '../../server/core/reads/reads.conformance.ts';
+import { DrivenUnit } from '../../server/core/reads/testing/driven-unit.ts';
+import { concat } from '../../server/core/words.ts';
 import { SimulatedBooks } from '../books/books.ts';
 
 describeReads(
@@ -10,3 +22,20 @@ describeReads(
   }),
   { count: 25, steps: 90 },
 );
+
+it('a consistent read from far back begins again, and does not read all rows since', async () => {
+  const unit = new DrivenUnit(new SimulatedBooks(1, (_bytes, complete) => complete()));
+  const id = unit.accounts[0]!;
+  unit.take({ kind: 'plain', debit: 0, credit: 0, amount: 1, pick: 1 });
+  const [row] = unit.machine.unfoldedAccountTransfers(id);
+  await new Promise<void>((resolve) => unit.fold(resolve));
+  const head = headOf(ConsistentStep.read, 0, { lastRowTimestamp: 0n, accountCount: 1 });
+  head[HeadWord.kind] = RequestKind.lookupAccounts;
+  const outcome = () => new ConsistentReads().answer(unit, concat([head, id]), 0)[HeadWord.what];
+  expect(outcome()).toBe(StepOutcome.done);
+  const read = vi
+    .spyOn(unit.books, 'accountTransfers')
+    .mockImplementation(({ limit }) => Array(Math.min(limit, 2 * NEWER_ROWS_MAX)).fill(row));
+  expect(outcome()).toBe(StepOutcome.again);
+  expect(read.mock.calls.map(([{ limit }]) => limit)).toEqual([NEWER_ROWS_MAX + 1]);
+});

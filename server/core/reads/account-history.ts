@@ -68,12 +68,10 @@ export class AccountHistory {
   rows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
     if (reversed) {
       const rows = this.#newestInMemory(from, to, limit);
-      rows.push(...this.#fromBooks(from, to, true, limit - rows.length));
-      return rows;
+      return rows.concat(this.#fromBooks(from, to, true, limit - rows.length));
     }
     const rows = this.#fromBooks(from, to, false, limit);
-    rows.push(...this.#oldestInMemory(from, to, limit - rows.length));
-    return rows;
+    return rows.concat(this.#oldestInMemory(from, to, limit - rows.length));
   }
 
   /** The balances after all rows up to this time. */

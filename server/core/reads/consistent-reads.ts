@@ -5,7 +5,7 @@
 import { Leg, OpenRowWord, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { writeSafeU64 } from '../../../ledger/words.ts';
-import { READ_ROWS_MAX, READ_WAIT_MS_MAX, REPORT_BYTES_MAX } from '../limits.ts';
+import { NEWER_ROWS_MAX, READ_ROWS_MAX, READ_WAIT_MS_MAX, REPORT_BYTES_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { concat, putU64, safeIntegerAt, u64At } from '../words.ts';
 import { pageOf } from './account-transfers.ts';
@@ -154,7 +154,7 @@ export class ConsistentReads {
         : this.#viewAt(machine, index, words.subarray(HEAD_WORDS, queryAt));
     if (view === null) return headOf(StepOutcome.notYet);
     const rows = readInView(source, view, words[HeadWord.kind]!, words.subarray(queryAt));
-    return concat([headOf(StepOutcome.done), ...rows]);
+    return rows === null ? headOf(StepOutcome.again) : concat([headOf(StepOutcome.done), ...rows]);
   }
 
   /** Returns null while one of the decided crossings is still open. */
@@ -197,21 +197,39 @@ function areQuiet(machine: Machine, ids: Uint32Array, since: Position): boolean 
   return true;
 }
 
-/** The parts of the result, joined, have the form of the plain read's answer. */
+/**
+ * The parts of the result, joined, have the form of the plain read's answer. It is null if the
+ * accounts have too many rows that are newer than the view.
+ */
 function readInView(
   source: Source,
   view: UnitView,
   kind: number,
   query: Uint32Array,
-): Uint32Array[] {
+): Uint32Array[] | null {
   const histories = new Map<number, ViewedHistory>();
+  let rowsLeft = NEWER_ROWS_MAX;
   const historyOf = (words: Uint32Array, at: number) => {
     const id = words.slice(at, at + 4);
     const handle = source.machine.findAccount(id, 0);
-    if (!view.hasAccount(id, handle)) return undefined;
-    if (!histories.has(handle)) histories.set(handle, new ViewedHistory(source, id, handle, view));
+    if (rowsLeft < 0 || !view.hasAccount(id, handle)) return undefined;
+    if (!histories.has(handle)) {
+      const history = new ViewedHistory(source, id, handle, view, rowsLeft);
+      rowsLeft -= history.newerCount;
+      if (rowsLeft >= 0) histories.set(handle, history);
+    }
     return histories.get(handle);
   };
+  const parts = answerOf(source, kind, query, historyOf);
+  return rowsLeft < 0 ? null : parts;
+}
+
+function answerOf(
+  source: Source,
+  kind: number,
+  query: Uint32Array,
+  historyOf: (words: Uint32Array, at: number) => ViewedHistory | undefined,
+): Uint32Array[] {
   if (kind === RequestKind.accountTransfers) {
     const history = historyOf(query, FilterWord.accountId);
     return history === undefined ? [] : [pageOf(history, query)];

@@ -20,8 +20,10 @@ const CLOSED = AccountFlag.closed << 16;
 /**
  * One account as a view shows it: the present without the rows that don't count. An instance
  * serves a single call, and reads all rows of the account that are newer than the view's position.
+ * If `newerCount` exceeds the given maximum, it has read only some of them and must not be used.
  */
 export class ViewedHistory extends AccountHistory {
+  readonly newerCount: number = 0;
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
   /** These rows are newer than the position and count. The newest comes first, here and below. */
@@ -32,14 +34,20 @@ export class ViewedHistory extends AccountHistory {
   /** Hidden rows have resolved the pending transfers with these ids. */
   readonly #stillPending = new Set<string>();
 
-  constructor(source: Source, accountId: Uint32Array, handle: number, view: UnitView) {
+  constructor(
+    source: Source,
+    accountId: Uint32Array,
+    handle: number,
+    view: UnitView,
+    newerMax: number,
+  ) {
     super(source, accountId, handle);
     this.#accountId = accountId;
     this.#position = view.position.lastRowTimestamp;
     if (source.machine.accountLatestTransfer(handle) > this.#position) {
-      for (const row of super.rows(this.#position + 1n, TIMESTAMP_MAX, true, Infinity)) {
-        (view.hasLateRow(row) ? this.#late : this.#hidden).push(row);
-      }
+      const newer = super.rows(this.#position + 1n, TIMESTAMP_MAX, true, newerMax + 1);
+      this.newerCount = newer.length;
+      if (newer.length <= newerMax) this.#sortOut(newer, view);
     }
     const early = view.earlyRows(source, accountId);
     early.sort((a, b) => Number(rowTimestampOf(b) - rowTimestampOf(a)));
@@ -98,6 +106,25 @@ export class ViewedHistory extends AccountHistory {
     if (skipped === undefined) return page;
     const position = rowTimestampOf(skipped) - 1n;
     return { more: true, position, rows: page.rows.filter((row) => isWithin(row, 0n, position)) };
+  }
+
+  /**
+   * No real cut has a row without the one that reserved its amount. A broken peer's may, and undoing
+   * the reservation alone would take a balance below zero.
+   */
+  #sortOut(newer: readonly Uint32Array[], view: UnitView): void {
+    const reserved = new Set<string>();
+    for (const row of newer.toReversed()) {
+      const needs = resolvesPending(row) ? TransferWord.pendingId : TransferWord.id;
+      if (view.hasLateRow(row) && !reserved.has(idKey(row, needs))) this.#late.push(row);
+      else {
+        this.#hidden.push(row);
+        const isPending = isTransfer(row) && (flagsOf(row) & TransferFlag.pending) !== 0;
+        if (isPending || legOf(row) === Leg.hold) reserved.add(idKey(row, TransferWord.id));
+      }
+    }
+    this.#late.reverse();
+    this.#hidden.reverse();
   }
 
   /** True if the row has closed the account, false if it has opened it again, and else null. */
