@@ -1,5 +1,12 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { votersOf } from '../../consensus/membership.ts';
+import { RESULT_WORDS, RuleVersion } from '../../ledger/layout.ts';
+import { AccountBit, accountOf, transferOf } from '../../ledger/model/fields.ts';
+import { slotOf } from '../../ledger/slot.ts';
+import { CREATED } from '../../ledger/status.ts';
+import { idWords, packAccounts, packTransfers } from '../../ledger/testing/records.ts';
+import { RELEASE } from '../../server/core/release.ts';
+import { slotOwners } from '../../server/core/topology.ts';
 import { RoomsWorld } from '../testing/rooms-world.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 
@@ -173,4 +180,50 @@ it('writes nothing about the layout beside an older release', () => {
   const rooms = new RoomsWorld({ seed, units: 1, server: { release: OLDER_RELEASE } }, 0);
   expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('release_too_old');
   expect(rooms.topology.layout).toBeUndefined();
+});
+
+describe('a server without copies', () => {
+  /** Returns the statuses of two payments, of which the second spends what the first brings. */
+  function relayBy(release: typeof RELEASE, isCutOff: boolean): number[] | null {
+    const rooms = new RoomsWorld({ seed, units: 3 }, 0);
+    const { world } = rooms;
+    expect(rooms.change({ change: 'balance' })).toBe('done');
+    expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('done');
+    const id = rooms.addServer('sh2');
+    expect(world.host(id).books.size).toBe(0);
+    const ids = Array.from({ length: 30 }, (_, i) => 900_000n + BigInt(i));
+    const byUnit = Map.groupBy(ids, (one) => slotOwners(3)[slotOf(idWords(one), 0)]);
+    const [bank, payer, shop] = [byUnit.get(1)![0]!, byUnit.get(2)![0]!, byUnit.get(2)![1]!];
+    const ledger = 978;
+    const accounts = [bank, payer, shop].map((one) =>
+      accountOf({ id: one, ledger, flags: one === payer ? AccountBit.debitsLimited : 0 }),
+    );
+    world.host(1).server!.gateway.createAccounts(packAccounts(accounts), 3, () => {});
+    world.kill(id);
+    rooms.pause(1);
+    world.host(id).release = release;
+    world.restart(id);
+    rooms.pause(1);
+    if (isCutOff) for (const other of [1, 2, 3]) world.network.cut(other, id);
+    rooms.pause(1);
+    const relay = packTransfers([
+      transferOf({ id: 1n, debit: bank, credit: payer, ledger }),
+      transferOf({ id: 2n, debit: payer, credit: shop, ledger }),
+    ]);
+    let statuses: number[] | null = null;
+    world.host(id).server!.gateway.createTransfers(relay, 2, false, (_error, words) => {
+      statuses = [words[0]!, words[RESULT_WORDS]!];
+    });
+    world.network.heal();
+    rooms.pause(3);
+    return statuses;
+  }
+
+  it('keeps the order of a request that comes while it hears nobody', () => {
+    expect(relayBy(RELEASE, true)).toEqual([CREATED, CREATED]);
+  });
+
+  it('gets no results if it is of a release that could not read them', () => {
+    expect(relayBy({ ...RELEASE, ruleVersion: RuleVersion.serializable - 1 }, false)).toBeNull();
+  });
 });

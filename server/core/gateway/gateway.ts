@@ -99,7 +99,6 @@ const NO_TOKEN = new Uint8Array(0);
 
 /** Splits requests by unit, and puts the answers back into the order of the request. */
 export class UnitGateway implements Gateway {
-  readonly #registry: RegistryUnit;
   readonly #ledgerCheck: LedgerCheck;
   readonly #context: GatewayContext;
   #delayed: Delayed[] = [];
@@ -112,6 +111,8 @@ export class UnitGateway implements Gateway {
 
   readonly #wake: () => void;
   readonly #doAllKnow: (ruleVersion: number) => boolean;
+  /** Requests wait until the units and their rules are known. Without notes they would lose their order. */
+  readonly #isReady: () => boolean;
 
   constructor(
     registry: RegistryUnit,
@@ -122,19 +123,19 @@ export class UnitGateway implements Gateway {
     random: () => number,
     wake: () => void,
     doAllKnow: (ruleVersion: number) => boolean,
-    takesNotes: () => boolean,
+    takesNotes: () => boolean | null,
   ) {
-    this.#registry = registry;
     this.#open = open;
     this.#ledgerCheck = new LedgerCheck((ledger) => registry.knowsLedger(ledger), ledgers);
     this.#wake = wake;
     this.#doAllKnow = doAllKnow;
+    this.#isReady = () => registry.topology !== null && takesNotes() !== null;
     this.#context = {
       router,
       slab: new Slab(),
       partBytesMax: Number.POSITIVE_INFINITY,
       checksTokens: () => doAllKnow(RuleVersion.checkedTokens),
-      takesNotes,
+      takesNotes: () => takesNotes() === true,
       nowMs,
       random,
       unitOf: (words, offset) => registry.slotOwners![slotOf(words, offset)]!,
@@ -297,7 +298,7 @@ export class UnitGateway implements Gateway {
 
   /** Call this once a turn. */
   runDue(): void {
-    if (this.#earlyStarts.length > 0 && this.#registry.topology !== null) {
+    if (this.#earlyStarts.length > 0 && this.#isReady()) {
       const starts = this.#earlyStarts;
       this.#earlyStarts = [];
       for (const start of starts) start();
@@ -356,8 +357,8 @@ export class UnitGateway implements Gateway {
         this.#earlyStarts = this.#earlyStarts.filter((early) => early !== start);
       }
     };
-    if (this.#registry.topology === null) this.#earlyStarts.push(start);
-    else start();
+    if (this.#isReady()) start();
+    else this.#earlyStarts.push(start);
     this.#wake();
     return { cancel: () => cancel('cancelled') };
   }

@@ -234,16 +234,19 @@ function doAllKnow(shared: SharedParts, ruleVersion: number): boolean {
 }
 
 /**
- * True if the gateway may send notes, which no older leader can read. A server without a copy can't
- * see by which rules the units go. It takes the word of the servers that it hears, and a leader drops
- * notes that come too early.
+ * True if the gateway may send notes, which no older leader can read. A server without a copy, or with
+ * empty ones, can't see by which rules the units go. It takes the word of the servers that it hears,
+ * and a leader drops notes that come too early. The result is null while it hears none.
  */
-function takesNotes(shared: SharedParts): boolean {
+function takesNotes(shared: SharedParts): boolean | null {
   const { cluster, replicas, health, options } = shared;
   const { serializable } = RuleVersion;
-  if (replicas.units.length > 0) return doAllKnow(shared, serializable);
+  if (replicas.units.some(({ machine }) => machine.initialised))
+    return doAllKnow(shared, serializable);
   const heard = cluster.topology.servers.map(({ id }) => health.ruleVersionOf(id)).filter(Boolean);
-  return heard.length > 0 && Math.min(options.release.ruleVersion, ...heard) >= serializable;
+  return heard.length === 0
+    ? null
+    : Math.min(options.release.ruleVersion, ...heard) >= serializable;
 }
 
 /** Gives the shortest and the longest candidacy timeout. A remote server campaigns last. */

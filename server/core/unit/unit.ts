@@ -24,6 +24,7 @@
  * group's output, and `endTurn` at the end of a turn in which the unit had work.
  */
 import type { Entry, Message, ServerId, Snapshot } from '../../../consensus/types.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import type { Machine, MachineOptions, Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';
@@ -262,7 +263,7 @@ export class LedgerUnit implements ProposalBlockers {
 
   #receiveProposals(from: ServerId, request: RequestMessage): void {
     const subBatches = splitSubBatches(asWords(request.body));
-    const refused = this.#refusal();
+    const refused = this.#refusal(from);
     const { epoch, ref } = request;
     const isHere = (_: unknown, i: number) => this.#unanswered.has(from, epoch, (ref + i) >>> 0);
     if (refused !== null && !subBatches.some(isHere)) {
@@ -279,11 +280,16 @@ export class LedgerUnit implements ProposalBlockers {
     });
   }
 
-  /** Says why this server takes no proposals now; null if it takes them. */
-  #refusal(): number | null {
+  /** Says why this server takes no proposals from that one now; null if it takes them. */
+  #refusal(from: ServerId): number | null {
     if (!this.group.serving) return ReplyOutcome.notLeader;
     if (this.diskFull) return ReplyOutcome.diskFull;
-    return this.#leader.isFull ? ReplyOutcome.overloaded : null;
+    // A server without a copy may go back to an older release, and would pass on results that it
+    // can't read.
+    const { serializable } = RuleVersion;
+    const known = this.#options.ruleVersionOf(from);
+    const isTooOld = known > 0 && known < serializable && this.machine.ruleVersion >= serializable;
+    return isTooOld || this.#leader.isFull ? ReplyOutcome.overloaded : null;
   }
 
   #reply(
