@@ -15,6 +15,8 @@ const ROOMS_SHARE = 0.5;
 const CONTENDED_SHARE = 0.3;
 /** This share of those has accounts that always have an open crossing. */
 const NEVER_QUIET_SHARE = 0.1;
+/** This share of the rest has mostly reads. */
+const MUCH_READ_SHARE = 0.3;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -25,8 +27,10 @@ const SURGE_MS = 700;
  */
 export function drawPlan(seed: number): Plan {
   const contended = new Random(seed, 'contended');
-  if (contended.chance(CONTENDED_SHARE))
-    return contended.chance(NEVER_QUIET_SHARE) ? drawNeverQuiet(seed) : drawContendedPlan(seed);
+  if (contended.chance(CONTENDED_SHARE)) {
+    if (contended.chance(NEVER_QUIET_SHARE)) return drawNeverQuiet(seed);
+    return contended.chance(MUCH_READ_SHARE) ? drawMuchRead(seed) : drawContendedPlan(seed);
+  }
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
   const units = oneOf(random, [1, 2, 3, 4, 4, 8]);
@@ -104,6 +108,13 @@ function drawNeverQuiet(seed: number): Plan {
     load: { ...few, ...none, perSecond: 1_000, special: 0.002 },
     faults: [],
   };
+}
+
+/** Several reads fall between the two sides of one crossing, since some leaders are far away. */
+function drawMuchRead(seed: number): Plan {
+  const plan = drawContendedPlan(seed);
+  const load = { ...plan.load, perSecond: 900, reads: 0.9, consistent: 0.2 };
+  return { ...plan, weights: '1:1:1', load };
 }
 
 /** Orders come on top of any other faults, as far as the cluster must survive both. */
