@@ -59,7 +59,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'nextPlacedMembers',
       find: '&& without(view.voters, voters).every(view.isCaughtUp)',
       replace: '',
-      firstSeed: 6,
+      firstSeed: 408,
       quick: true,
     },
     {
@@ -454,7 +454,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'AgreedTransferLookup.#ask',
       find: 'sides.some((side) => lacksAgreement(side, sides))',
       replace: 'false',
-      contended: true,
+      firstSeed: 26,
     },
     {
       name: 'last-answer-wins',
