@@ -27,7 +27,9 @@ export function register(drill: Command): void {
 async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const jobs = parseWhole('--jobs', flags.jobs, 64, 1);
   const tasks: PlanTask[] = DRILLS.map((drill) => {
-    const plan = planOf(drill, flags);
+    // A few contended accounts take far fewer requests than the rates that suit the other drills.
+    const own = drill.load.contended && { rate: String(drill.load.perSecond) };
+    const plan = planOf(drill, { ...flags, ...own });
     return { plan, bounds: boundsFor(drill, plan.durationMs) };
   });
   const progress = new Progress();
