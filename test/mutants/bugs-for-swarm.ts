@@ -452,8 +452,8 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'far-side-not-found',
       fault: 'A look-up misses a transfer that the statement of its credit account lists.',
       in: 'AgreedTransferLookup.#ask',
-      find: 'sides.some((side) => lacksAgreement(side, sides))',
-      replace: 'false',
+      find: 'sides.find((side) => isAheadOfHome(side, sides))?.row',
+      replace: 'sides.find(() => false)?.row',
       firstSeed: 26,
     },
     {
