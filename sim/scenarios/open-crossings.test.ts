@@ -44,9 +44,9 @@ it('a crossing whose far unit decides nothing shows through every server, until 
   units.until(() => sent.statuses !== null && balances.length === 1);
   const [{ epoch, ledgers, wrong }] = balances as [TrialBalance];
   expect([epoch, wrong]).toEqual([1, []]);
-  // The transfer was reserved before the cut, and not told to be posted until after it.
+  // The transfer began before the cut and was booked at home after it, so no balance there shows it.
   const pair = ledgers[0]!.pairs.find(({ fromUnit }) => fromUnit === 1)!;
-  expect(pair).toMatchObject({ toUnit: 2, crossings: 1, sentPending: 5n, sentPosted: 0n });
+  expect(pair).toMatchObject({ toUnit: 2, crossings: 1, sentPending: 0n, sentPosted: 0n });
   expect(listed()).toEqual(Array(3).fill([undefined, undefined, undefined]));
   // Open crossings are counted where the unit is led, and there alone.
   const led = [1, 2, 3].map((server) => world.host(server).server!.units[0]!.transfersLed);
