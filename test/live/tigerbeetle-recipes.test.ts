@@ -26,6 +26,8 @@ import {
 } from './support/placed-accounts.ts';
 
 const POINTS = 7;
+/** With more a client may wait so long that it asks again, and is told `id_already_failed`. */
+const AT_ONCE = 12;
 const { balancingDebit, balancingCredit, closingDebit, closingCredit } = TransferFlag;
 const defer = forFile();
 let clients: EvenkeelClient[];
@@ -58,7 +60,11 @@ function divisions(count: number): number[][] {
 function recipe<Name extends string>(title: string, steps: Recipe<Name>): void {
   test(title, async () => {
     const all = divisions(Object.keys(steps.accounts).length);
-    const ends = await Promise.all(all.map((division, turn) => run(steps, division, turn)));
+    const ends: Awaited<ReturnType<typeof run>>[] = [];
+    for (let first = 0; first < all.length; first += AT_ONCE) {
+      const some = all.slice(first, first + AT_ONCE);
+      ends.push(...(await Promise.all(some.map((division, i) => run(steps, division, first + i)))));
+    }
     expect(ends[0]).toMatchObject({ outcomes: steps.outcomes, balances: steps.balances });
     for (const [i, end] of ends.entries()) expect(end, all[i]!.join()).toEqual(ends[0]);
   });
