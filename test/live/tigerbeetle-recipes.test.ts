@@ -63,11 +63,29 @@ function recipe<Name extends string>(title: string, steps: Recipe<Name>): void {
     const ends: Awaited<ReturnType<typeof run>>[] = [];
     for (let first = 0; first < all.length; first += AT_ONCE) {
       const some = all.slice(first, first + AT_ONCE);
-      ends.push(...(await Promise.all(some.map((division, i) => run(steps, division, first + i)))));
+      ends.push(
+        ...(await Promise.all(
+          some.map((division, i) => runUnrepeated(steps, division, first + i)),
+        )),
+      );
     }
     expect(ends[0]).toMatchObject({ outcomes: steps.outcomes, balances: steps.balances });
     for (const [i, end] of ends.entries()) expect(end, all[i]!.join()).toEqual(ends[0]);
   });
+}
+
+/**
+ * A chain that is sent again, as when a new cluster moves a leader, tells `id_already_failed` in place
+ * of its reason. Then the recipe runs once more, on new accounts.
+ */
+async function runUnrepeated<Name extends string>(
+  steps: Recipe<Name>,
+  division: number[],
+  turn: number,
+) {
+  const end = await run(steps, division, turn);
+  const isRepeated = end.outcomes.some((outcome) => outcome.endsWith('id_already_failed'));
+  return isRepeated ? run(steps, division, turn) : end;
 }
 
 async function run<Name extends string>(steps: Recipe<Name>, division: number[], turn: number) {

@@ -111,7 +111,10 @@ test(
       full.addresses.join(),
     ]);
     expect(stdout).toMatch(/ledger's time is ahead of the clocks.*: by 23 h/);
-    expect(stdout).toMatch(/^units 1, 2, 3, 4 book nothing: disk full at /m);
+    // The units may have been elected on different servers, which then have a line each.
+    const lines = stdout.matchAll(/^units? ([\d, ]+) books? nothing: disk full at /gm);
+    const units = [...lines].flatMap(([, some]) => some!.split(', '));
+    expect(units.toSorted()).toEqual(['1', '2', '3', '4']);
     expect(code).toBe(1);
   },
   BUDGET_MS,
