@@ -1,14 +1,18 @@
+import { readEntry } from '../../ledger/entry.ts';
 import {
-  ENTRY_HEADER_WORDS,
   RECORD_WORDS,
-  SUB_BATCH_HEADER_WORDS,
+  RESULT_WITH_BALANCES_WORDS,
+  RESULT_WORDS,
+  ResultWord,
+  SubBatchFlag,
   SubBatchKind,
-  SubBatchWord,
   TransferWord,
 } from '../../ledger/layout.ts';
+import { InternalStatus } from '../../ledger/status.ts';
 import { asWords } from '../../server/core/words.ts';
 import { NONE, RequestKind } from '../load/requests.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+import type { CommittedEntry } from './committed-log.ts';
 
 /** A request may be asked again just as its answer comes, but that is rare. */
 const TIMES_MAX = 1.2;
@@ -16,7 +20,8 @@ const TIMES_MAX = 1.2;
 /**
  * Servers do what they are asked about as often as they are asked. One that repeats what only waits
  * makes it wait longer, until nothing else is done any more. Only single transfers within a unit
- * are counted, since others take several steps.
+ * are counted, since others take several steps. Where a unit has answered that one must wait for
+ * undecided money, that try is not counted: the unit has asked for the next.
  */
 export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
   name: 'work done once',
@@ -28,7 +33,7 @@ export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
     const asked = timesAsked(load);
     let taken = 0;
     for (const log of watch.logs.values()) {
-      for (const { payload } of log.commands()) taken += countOf(payload, load, asked);
+      for (const entry of log.commands()) taken += countOf(entry, load, asked);
     }
     const sent = asked.reduce((sum, times) => sum + times, 0);
     const text = `transfers that clients sent ${sent} times were done ${taken} times`;
@@ -51,19 +56,23 @@ function timesAsked({ requests, accounts }: CheckedRun['load']): Uint32Array {
 }
 
 /** Counts the transfers of an entry that are looked at. */
-function countOf(payload: Uint8Array, { wire }: CheckedRun['load'], asked: Uint32Array): number {
+function countOf(
+  { payload, results }: CommittedEntry,
+  { wire }: CheckedRun['load'],
+  asked: Uint32Array,
+): number {
   const words = asWords(payload);
-  let count = 0;
-  for (let at = ENTRY_HEADER_WORDS; at < words.length; ) {
-    const from = at + SUB_BATCH_HEADER_WORDS;
-    const isOfTransfers =
-      (words[at + SubBatchWord.kindAndFlags]! & 0xffff) === SubBatchKind.createTransfers;
-    const events = isOfTransfers ? words[at + SubBatchWord.count]! : 0;
-    for (let event = 0; event < events; event += 1) {
-      const row = wire.rowOf(words, from + event * RECORD_WORDS + TransferWord.id);
-      if (row !== NONE && asked[row]! > 0) count += 1;
+  let counted = 0;
+  let result = 0;
+  for (const { kind, flags, count, bodyAt } of readEntry(words).subBatches) {
+    const stride =
+      (flags & SubBatchFlag.balances) === 0 ? RESULT_WORDS : RESULT_WITH_BALANCES_WORDS;
+    for (let event = 0; event < count; event += 1, result += stride) {
+      if (kind !== SubBatchKind.createTransfers) continue;
+      if (results[result + ResultWord.status] === InternalStatus.undecided) continue;
+      const row = wire.rowOf(words, bodyAt + event * RECORD_WORDS + TransferWord.id);
+      if (row !== NONE && asked[row]! > 0) counted += 1;
     }
-    at = from + words[at + SubBatchWord.bodyWords]!;
   }
-  return count;
+  return counted;
 }
