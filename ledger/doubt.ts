@@ -8,6 +8,10 @@
  * again, along a route that ends in that unit. The others test all that comes before the failure,
  * and earmark it so that it stays true. The last one then finds the failure again, and refuses for
  * good. Such an attempt is doomed: if the failure has gone, it is given up too.
+ *
+ * The pending transfer of a post or void without accounts may be in any unit, so that no unit can
+ * refuse it alone. The route of such a search has all units. Each keeps both ids unused until the
+ * last one has answered, and then burns that of the post or void.
  */
 import { TransferWord } from './layout.ts';
 import { resolves } from './leg.ts';
@@ -81,4 +85,16 @@ export function lacksAccounts(record: Uint32Array, at: number): boolean {
   const debit = at + TransferWord.debitAccountId;
   const isNobody = isZero(record, debit) || isHighHalfMax(record, debit);
   return isNobody || isZero(record, at + TransferWord.creditAccountId);
+}
+
+/** The record is a post or void that leaves out an account, which is that of its pending transfer. */
+export function isUnnamed(record: Uint32Array, at: number): boolean {
+  const { debitAccountId, creditAccountId } = TransferWord;
+  if (!resolves(record, at)) return false;
+  return isZero(record, at + debitAccountId) || isZero(record, at + creditAccountId);
+}
+
+/** All units must agree to this refusal of the record. */
+export function isSearch(status: number, record: Uint32Array, at: number): boolean {
+  return status === S.pending_transfer_not_found && isUnnamed(record, at);
 }

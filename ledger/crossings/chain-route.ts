@@ -3,7 +3,7 @@
  * ascending. A doomed one (doubt.ts) ascends through the units that test anything before the failure,
  * and ends in the one that found it.
  */
-import { doubtedMember, doubtedStatus, doubtingUnit, Rank, rankOf } from '../doubt.ts';
+import { doubtedMember, doubtedStatus, doubtingUnit, isSearch, Rank, rankOf } from '../doubt.ts';
 import { CrossingKind, TransferWord } from '../layout.ts';
 import { resolves } from '../leg.ts';
 import { creditHome, debitHome, isSpreadId } from '../spread.ts';
@@ -14,15 +14,20 @@ import type { Members } from './members.ts';
 export const NO_UNIT = 0;
 
 type Records = Pick<Members, 'words' | 'at' | 'stride'>;
-/** Returns the unit that owns the account id at that word. */
-type OwnerOf = (words: Uint32Array, at: number) => number;
+
+interface Owners {
+  /** Returns the unit that owns the account id at that word. */
+  ownerOf(words: Uint32Array, at: number): number;
+  /** Has every unit at least once. */
+  readonly slots: Iterable<number> | null;
+}
 
 /** Returns the unit that this one asks; NO_UNIT: this is the last one. */
 export function nextUnit(state: LedgerState, members: Members): number {
   const { kind, words, stride, count, doubt } = members;
   if (doubt !== 0) {
     if (state.unit === doubtingUnit(doubt)) return NO_UNIT;
-    return doomedUnitAfter(state.unit, members, doubt, (ids, at) => state.ownerOf(ids, at));
+    return doomedUnitAfter(state.unit, members, doubt, state);
   }
   const first = firstUnitOf(state, members);
   const from = state.unit === first ? NO_UNIT : state.unit;
@@ -50,10 +55,10 @@ export function doomedUnitAfter(
   after: number,
   records: Records,
   doubt: number,
-  ownerOf: OwnerOf,
+  owners: Owners,
 ): number {
   const last = doubtingUnit(doubt);
-  const units = unitsBefore(records, doubtedMember(doubt), doubtedStatus(doubt), last, ownerOf);
+  const units = unitsBefore(records, doubtedMember(doubt), doubtedStatus(doubt), last, owners);
   const later = units.filter((unit) => unit > after && unit !== last);
   return later.length === 0 ? last : Math.min(...later);
 }
@@ -65,9 +70,7 @@ export function isFirstFailure(
   member: number,
   status: number,
 ): boolean {
-  const units = unitsBefore(members, member, status, state.unit, (ids, at) =>
-    state.ownerOf(ids, at),
-  );
+  const units = unitsBefore(members, member, status, state.unit, state);
   return units.every((unit) => hasTested(state, members, unit));
 }
 
@@ -88,20 +91,21 @@ function unitsBefore(
   member: number,
   status: number,
   finder: number,
-  ownerOf: OwnerOf,
+  owners: Owners,
 ): number[] {
+  const record = at + member * stride;
+  if (isSearch(status, words, record)) return [...new Set(owners.slots)];
   const units = new Set<number>();
   for (let i = 0; i < member; i += 1) {
-    units.add(ownerOf(words, debitHome(words, at + i * stride)));
-    units.add(ownerOf(words, creditHome(words, at + i * stride)));
+    units.add(owners.ownerOf(words, debitHome(words, at + i * stride)));
+    units.add(owners.ownerOf(words, creditHome(words, at + i * stride)));
   }
-  const record = at + member * stride;
-  const home = ownerOf(words, debitHome(words, record));
+  const home = owners.ownerOf(words, debitHome(words, record));
   const rank = rankOf(status, words, record, home === finder);
   const hasHome = !isNobodys(words, record + TransferWord.debitAccountId);
   if (rank > Rank.head && hasHome) units.add(home);
   if (rank > Rank.accounts && !resolves(words, record)) {
-    units.add(ownerOf(words, creditHome(words, record)));
+    units.add(owners.ownerOf(words, creditHome(words, record)));
   }
   return [...units];
 }

@@ -37,6 +37,7 @@ import { copy, equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
 import { type IdFilterOptions, LeftIds } from './left.ts';
 import { type LookUpResult, LookUpRole, LookUps } from './look-up.ts';
+import { OpenById } from './open-by-id.ts';
 import type { OpenPool } from './open-pool.ts';
 import { ResolvedIds } from './resolved.ts';
 import { RowRing } from './row-ring.ts';
@@ -61,6 +62,8 @@ export class KnownIds {
   readonly burnt = new RowRing(BURNT_ROW_WORDS);
   readonly lookUps = new LookUps();
   readonly resolved: ResolvedIds;
+  /** Open searches have not found these pending transfers (doubt.ts), which must wait for them. */
+  readonly searched: OpenById;
   readonly #index: IdIndex;
   readonly #open: OpenPool;
   readonly #residentMax: number;
@@ -81,6 +84,7 @@ export class KnownIds {
     this.left = new LeftIds(hashSeed, filter);
     this.#index = new IdIndex(hashSeed);
     this.resolved = new ResolvedIds(hashSeed, this.rows);
+    this.searched = new OpenById(hashSeed, open);
     this.#open = open;
     this.#residentMax = residentMax;
   }
@@ -128,7 +132,9 @@ export class KnownIds {
   locate(hash: number, words: Uint32Array, at: number, event: number): Known {
     this.hash = hash;
     const known = this.#locateResident(hash, words, at);
-    if (known !== Known.none || !this.left.mayContain(words, at)) return known;
+    if (known !== Known.none) return known;
+    if (this.searched.has(words, at)) return Known.open;
+    if (!this.left.mayContain(words, at)) return known;
     return this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at);
   }
 

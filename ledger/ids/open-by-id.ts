@@ -16,16 +16,19 @@ export class OpenById {
   }
 
   add(place: OpenPlace): void {
-    const hash = this.#index.hashOf(this.#open.pageOf(place), this.#idAt(place));
-    this.#index.add(hash, place + 1);
+    this.#index.add(this.#hashOf(place), place + 1);
   }
 
   remove(place: OpenPlace): void {
-    this.#index.removeAt(this.#slotOf(this.#open.pageOf(place), this.#idAt(place)));
+    this.#index.removeAt(this.#index.slotWith(this.#hashOf(place), place + 1));
   }
 
   has(id: Uint32Array, at: number): boolean {
     return this.#index.size > 0 && this.#slotOf(id, at) !== NONE;
+  }
+
+  #hashOf(place: OpenPlace): number {
+    return this.#index.hashOf(this.#open.pageOf(place), this.#idAt(place));
   }
 
   #slotOf(id: Uint32Array, at: number): number {

@@ -53,7 +53,9 @@ export function createTransfer(
   if (known !== Known.none) return statusOfKnown(state, known, words, at, flags, event);
   if ((flags & RESOLVES) !== 0) {
     const status = resolvePending(state, words, at, flags, event);
-    return status === OK ? openResolution(state, words, at, event) : status;
+    if (status === OK) return openResolution(state, words, at, event);
+    const isMissing = status === TransferStatus.pending_transfer_not_found;
+    return isMissing && mayBeElsewhere(state, words, at) ? doubtStatus(state.unit, status) : status;
   }
   const fields = statusOfFields(words, at, flags);
   if (fields !== OK) {
@@ -80,6 +82,13 @@ function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: nu
   if ((flags & RESOLVES) !== 0) return isZero(words, debit) || state.owns(words, debit);
   const isCredit = (flags & F.balancingCredit) !== 0;
   return state.owns(words, isCredit ? creditHome(words, at) : debit);
+}
+
+/** Another unit may have got the pending transfer of this post or void since the gateway looked. */
+function mayBeElsewhere(state: LedgerState, words: Uint32Array, at: number): boolean {
+  if (state.chain.open || !state.isSerializable || state.isImport) return false;
+  const namesHome = !isZero(words, at + TransferWord.debitAccountId);
+  return !namesHome && state.slots!.some((owner) => owner !== state.unit);
 }
 
 /** One of the accounts is not here: it doesn't exist, or is another unit's. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { doubtStatus } from '../doubt.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../status.ts';
 import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn, UNITS } from '../testing/slots.ts';
@@ -92,11 +93,14 @@ describe('a post or void', () => {
       unit.apply({ kind: 'transfers', events: [event], balances: false }),
     );
     const missing = TransferStatus.pending_transfer_not_found;
+    const elsewhere = doubtStatus(1, missing);
     const { wrong_unit } = InternalStatus;
     expect(results.map(({ status }) => status)).toEqual([
-      ...Array(3).fill(missing),
-      wrong_unit,
       missing,
+      elsewhere,
+      elsewhere,
+      wrong_unit,
+      elsewhere,
       wrong_unit,
     ]);
   });

@@ -9,6 +9,7 @@ import {
   doubtedStatus,
   doubtingUnit,
   doubtStatus,
+  isSearch,
   lacksAccounts,
   Rank,
   rankOf,
@@ -157,6 +158,7 @@ function tryDoubted(
   const { stored } = state;
   const expected = doubtedStatus(members.doubt);
   const last = doubtingUnit(members.doubt);
+  if (isSearch(expected, stored, 0)) return trySearch(state, members, member);
   const home = state.debitUnitOf(stored, 0);
   const rank = rankOf(expected, stored, 0, home === last);
   // The record itself is at fault, or its id is taken, and that does not pass with time.
@@ -176,6 +178,20 @@ function tryDoubted(
   if (status === S.transfer_must_have_the_same_ledger_as_accounts) {
     members.flags[member]! |= OpenFlag.otherLedger;
   }
+  return CREATED;
+}
+
+/** Tests that this unit knows neither the post or void in `state.stored` nor its pending transfer. */
+function trySearch(state: LedgerState, members: Members, member: number): number {
+  const { stored } = state;
+  const event = members.event + member;
+  if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
+  const known = statusOfId(state, stored, 0, event);
+  if (known !== OK) return known;
+  const pending = state.ids.locatePending(stored, W.pendingId, event);
+  if (pending === Known.row || pending === Known.open) return InternalStatus.refusal_gone;
+  if (state.unit === doubtingUnit(members.doubt)) return S.pending_transfer_not_found;
+  members.flags[member]! |= OpenFlag.noMoney;
   return CREATED;
 }
 

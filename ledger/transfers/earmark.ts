@@ -1,4 +1,5 @@
 import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { isUnnamed } from '../doubt.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { CrossingKind, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
@@ -91,6 +92,7 @@ function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
   if (hasId && !(openFlagsOf(words, row) & OpenFlag.noId)) {
     if (sign === 1) ids.addOpen(words, record + W.id, place);
     else ids.removeOpen(words, record + W.id);
+    if (isUnnamed(words, record)) ids.searched[sign === 1 ? 'add' : 'remove'](place);
   }
   const debit = pool.accountOf(place, true);
   const credit = pool.accountOf(place, false);

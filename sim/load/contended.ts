@@ -131,9 +131,7 @@ export class ContendedMix {
     const isChain = this.#chance(this.#plan.chains);
     const isFirst = this.#chance(0.5);
     if (isChain && !isFirst) this.#events.push(this.#transfer());
-    // A chain that leaves out the accounts of a hold under way is outside the promise.
-    const isRacing = isChain && !this.#isAnswered(hold.place.row);
-    this.#events.push({ ...this.#end(hold), ...(isRacing && { isUnnamed: false }) });
+    this.#events.push(this.#end(hold));
     if (isChain && isFirst) this.#events.push(this.#transfer());
     this.#link(first);
   }
@@ -246,10 +244,7 @@ export class ContendedMix {
   /** The same request once more, also while the first one has no answer yet. */
   #repeat(): NewRequest {
     const again = this.#oneOf(this.#recent);
-    const request = this.#requests.asked.get(again)!;
-    // Two tries of a post or void without accounts that race are outside the promise.
-    const isRacing = !this.#isAnswered(again) && request.events!.some(({ isUnnamed }) => isUnnamed);
-    return isRacing ? this.#find(again, false) : { ...request, again };
+    return { ...this.#requests.asked.get(again)!, again };
   }
 
   /** Another transfer takes a recent id. With unrelated accounts both may be booked. */

@@ -1,4 +1,4 @@
-import { doubtedMember, doubtedStatus, doubtOf, isDoubt } from '../../../ledger/doubt.ts';
+import { doubtedMember, doubtedStatus, doubtOf, isDoubt, isSearch } from '../../../ledger/doubt.ts';
 import {
   NoteWord,
   RECORD_WORDS,
@@ -43,6 +43,8 @@ export class Attempts {
   #guesses: Uint32Array | null = null;
   #ticket = 0;
   #order: RequestOrder | null = null;
+  /** A search has found the pending transfers of these events. */
+  searched: Set<number> | null = null;
   /** In this round a unit has told what to try next. */
   hasLearnt = false;
   /** That was one of the attempts that a chain may need to find its balancing amounts. */
@@ -103,7 +105,7 @@ export class Attempts {
         this.#keepTicket(isGuess ? flags >>> 16 : ticketAt(timestamp[0]!, timestamp[1]!));
         if (isDoubt(status)) {
           Object.assign(this.#need(first), { doubt: doubtOf(status, member), existsSince: null });
-        } else if (status === InternalStatus.refusal_gone) this.#need(first).doubt = 0;
+        } else if (status === InternalStatus.refusal_gone) this.#forgetDoubt(first);
       }
       if (status === InternalStatus.in_flight || status === InternalStatus.wrong_unit) continue;
       this.metUndecided = true;
@@ -163,6 +165,17 @@ export class Attempts {
     }
     if (hasNotes) words.set([this.#ticket, doubt], notes + NoteWord.ticket);
     return words;
+  }
+
+  #forgetDoubt(first: number): void {
+    const attempt = this.#need(first);
+    const event = first + doubtedMember(attempt.doubt);
+    if (isSearch(doubtedStatus(attempt.doubt), this.#records, event * RECORD_WORDS)) {
+      attempt.isNamed = false;
+      this.searched ??= new Set();
+      this.searched.add(event);
+    }
+    attempt.doubt = 0;
   }
 
   #balancingIn(first: number, count: number): number {

@@ -243,7 +243,8 @@ export class EventRequest implements RequestHandle {
       this.#sent.add(one);
     };
     this.#underWay += 1;
-    nameAccounts(this.#context, this.#records, chains.flatMap(eventsOf), keep, (early) => {
+    const events = chains.flatMap(eventsOf);
+    nameAccounts(this.#context, this.#records, events, this.#attempts.searched, keep, (early) => {
       if (this.#ended) return;
       for (const one of asked) this.#sent.delete(one);
       const waits = new Set(early);

@@ -36,8 +36,8 @@ export function findHomes(
       located.add(answer);
       waiting -= 1;
       if (waiting > 0) return;
-      // If no unit knows either id, every unit gives the same answer. It must always be the same
-      // unit that is asked, because it then burns the event's id.
+      // If no unit knows either id, every unit gives the same answer. Older rules burn the event's id
+      // only in the unit that is asked, so it must always be the same.
       const homes = events.map((_, i) => own.unitOf(i) || pending.unitOf(i) || units[0]!);
       done(
         homes,

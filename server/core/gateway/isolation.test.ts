@@ -196,6 +196,63 @@ describe('the end of a pending transfer', () => {
   });
 });
 
+describe('a post without accounts', () => {
+  const post = ({ id }: TransferFields) =>
+    end(transferOf({ id, debit: 0n, credit: 0n }), Flag.post);
+
+  it('burns its id in all units if there is no such hold', () => {
+    const { book } = setUp();
+    const lost = post(pay(a, b, 1n));
+    expect(book(lost)).toEqual(['pending_transfer_not_found']);
+    for (const local of [pay(a, c, 0n), pay(b, d, 0n), pay(e, foreign, 0n)]) {
+      expect(book({ ...local, id: lost.id })).toEqual(['id_already_failed']);
+    }
+  });
+
+  it('is booked by no try once another has missed its hold', () => {
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= 60; seed += 1) {
+      const { cluster } = setUp(seed);
+      const hold = pay(b, d, 5n, { flags: Flag.pending });
+      const event = post(hold);
+      const calls = [event, hold, event].map((one) => {
+        const call = cluster.send([one]);
+        for (let steps = cluster.random.below(24); steps > 0; steps -= 1) cluster.step();
+        return call;
+      });
+      outcomes.add(
+        calls
+          .flatMap((call) => names(cluster.finish(call))!)
+          .sort()
+          .join(),
+      );
+    }
+    expect([...outcomes].sort()).toEqual([
+      'created,created,exists',
+      'created,id_already_failed,pending_transfer_not_found',
+    ]);
+  });
+
+  it('finds a hold that came before the money which its chain spends', () => {
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= 60; seed += 1) {
+      const { cluster, book } = setUp(seed);
+      const payer = accountIn(3, 2);
+      cluster.createAccounts([accountOf({ id: payer })]);
+      const hold = pay(a, c, 5n, { flags: Flag.pending });
+      const call = cluster.send(chain(pay(e, d, 30n), post(hold)));
+      for (let steps = cluster.random.below(24); steps > 0; steps -= 1) cluster.step();
+      book(hold);
+      book(pay(payer, e, 30n));
+      outcomes.add(names(cluster.finish(call))!.join());
+    }
+    expect([...outcomes].sort()).toEqual([
+      'created,created',
+      'exceeds_credits,linked_event_failed',
+    ]);
+  });
+});
+
 describe('a refusal has the status that one ledger gives', () => {
   it.each([
     [

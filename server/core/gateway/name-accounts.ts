@@ -1,5 +1,5 @@
+import { isUnnamed } from '../../../ledger/doubt.ts';
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { copy, isZero } from '../../../ledger/u128.ts';
 import { sameId } from '../books/row.ts';
@@ -11,21 +11,12 @@ import { TransferLookup } from './lookups.ts';
 const { debitAccountId, creditAccountId, pendingId } = TransferWord;
 
 /**
- * True for a post or void that leaves out an account, which then is that of its pending transfer.
- */
-export function isUnnamed(records: Uint32Array, event: number): boolean {
-  const at = event * RECORD_WORDS;
-  if (!resolves(records, at)) return false;
-  return isZero(records, at + debitAccountId) || isZero(records, at + creditAccountId);
-}
-
-/**
  * Writes both accounts into the posts and voids of chains, because they tell which units take part.
  * They are those of the pending transfer, which either the chain itself makes or a unit knows.
  *
- * An event whose pending transfer nobody knows stays unnamed. The chain's first unit then refuses
- * it and burns its id. If the id is burnt in units that the event would not go to once it is named,
- * the event stays unnamed for ever.
+ * An event whose pending transfer nobody knows stays unnamed. The units then search for it together
+ * (ledger/doubt.ts). Older rules burnt its id in the chain's first unit alone. So the event also stays
+ * unnamed if its id is burnt only where it would not go once named, unless it is in `searched`.
  *
  * `events` holds whole chains in ascending order. `keep` gets each request that is sent. `done` may
  * be called at once. It gets the events whose pending transfers are still on their way, which must
@@ -35,11 +26,12 @@ export function nameAccounts(
   context: GatewayContext,
   records: Uint32Array,
   events: readonly number[],
+  searched: ReadonlySet<number> | null,
   keep: (asked: RequestHandle) => void,
   done: (early: readonly number[]) => void,
 ): void {
   nameByChains(records, events);
-  const unnamed = events.filter((event) => isUnnamed(records, event));
+  const unnamed = events.filter((event) => isUnnamed(records, event * RECORD_WORDS));
   if (unnamed.length === 0) {
     done([]);
     return;
@@ -53,7 +45,7 @@ export function nameAccounts(
       const early: number[] = [];
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
-        const burnt = burntIn(i);
+        const burnt = searched?.has(event) === true ? [] : burntIn(i);
         const isFound =
           from < rows.length && sameId(rows, from, records, event * RECORD_WORDS + pendingId);
         if (!isFound) {
@@ -85,7 +77,9 @@ function nameByChains(records: Uint32Array, events: readonly number[]): void {
   const made = new Map<string, number>();
   for (const event of events) {
     const at = event * RECORD_WORDS;
-    const pending = isUnnamed(records, event) ? made.get(idAt(at + pendingId)) : undefined;
+    const pending = isUnnamed(records, event * RECORD_WORDS)
+      ? made.get(idAt(at + pendingId))
+      : undefined;
     if (pending !== undefined) name(records, event, records, pending);
     made.set(idAt(at + TransferWord.id), at);
   }

@@ -1,9 +1,9 @@
 import { doomedUnitAfter } from '../../../ledger/crossings/chain-route.ts';
+import { isUnnamed } from '../../../ledger/doubt.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
-import { isUnnamed } from './name-accounts.ts';
 
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 /** Account and transfer records have this word, and the `linked` bit, in the same place. */
@@ -55,9 +55,10 @@ export class Routing {
     this.isOverUnits = doubt !== 0;
     if (doubt !== 0) {
       const records = { words: this.#records, at: start * RECORD_WORDS, stride: RECORD_WORDS };
-      return doomedUnitAfter(NO_UNIT, records, doubt, (words, at) =>
-        this.#context.unitOf(words, at),
-      );
+      return doomedUnitAfter(NO_UNIT, records, doubt, {
+        ownerOf: (words, at) => this.#context.unitOf(words, at),
+        slots: this.#context.units(),
+      });
     }
     return isLinked(this.#records, start) ? this.#ofChain(start, end, found) : this.#homeOf(start);
   }
@@ -75,11 +76,11 @@ export class Routing {
       crosses ||= !isWhole || this.#isEverywhere(event);
     }
     const isNamed = found?.isNamed === true;
-    const isUnnamed = this.#kind === 'transfers' && this.#hasUnnamed(start, end);
-    if (crosses && isUnnamed && !isNamed) return NO_UNIT;
+    const hasUnnamed = this.#kind === 'transfers' && this.#hasUnnamed(start, end);
+    if (crosses && hasUnnamed && !isNamed) return NO_UNIT;
     // An event whose pending transfer nobody knows is refused as in any chain over units. Any other
     // chain may turn out to be within one unit, now that its accounts are named.
-    this.isOverUnits = crosses || (isNamed && isUnnamed);
+    this.isOverUnits = crosses || (isNamed && hasUnnamed);
     // The chain begins where its first account lives. If it names no account, every unit gives the
     // same answer.
     return unit === NO_UNIT ? this.#context.units()[0]! : unit;
@@ -132,7 +133,7 @@ export class Routing {
 
   #hasUnnamed(start: number, end: number): boolean {
     for (let event = start; event < end; event += 1) {
-      if (isUnnamed(this.#records, event)) return true;
+      if (isUnnamed(this.#records, event * RECORD_WORDS)) return true;
     }
     return false;
   }

@@ -84,14 +84,8 @@ class World {
       const of = reopens ? random.pick(closed).record : random.pick(this.#pendings.slice(-6));
       const flags = reopens ? Flag.void : random.pick([Flag.post, Flag.void]);
       const amount = flags === Flag.post ? random.pick([U128_MAX, 1n, 30n]) : 0n;
-      return transferOf({
-        id,
-        pendingId: of.id,
-        debit: of.debit,
-        credit: of.credit,
-        flags,
-        amount,
-      });
+      const { debit, credit } = random.oneIn(3) ? { debit: 0n, credit: 0n } : of;
+      return transferOf({ id, pendingId: of.id, debit, credit, flags, amount });
     }
     // The third account of each unit is in another ledger, and there is no fourth.
     const any = () =>
