@@ -153,8 +153,10 @@ export const RuleVersion = {
    * adopt these rules only once every server of the cluster knows them.
    */
   serializable: 20,
+  /** The books go over to format 14, which older servers don't open. */
+  appendOnlyBooks: 21,
   /** This release can apply no newer rules. */
-  last: 20,
+  last: 21,
 } as const;
 
 /**

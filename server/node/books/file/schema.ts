@@ -16,11 +16,14 @@ export const COMPACT_FORMAT_VERSION = 11;
 /** Changes of accounts may wait in a table of their own (account-changes.ts). */
 const CHANGES_FORMAT_VERSION = 12;
 /** Rows of transfers may be in blocks (row-block.ts). */
-export const FORMAT_VERSION = 13;
+const BLOCKS_FORMAT_VERSION = 13;
+/** What changes often or in scattered places is appended, and not updated in a tree. */
+export const FORMAT_VERSION = 14;
 const FORMATS = [
   FIRST_FORMAT_VERSION,
   COMPACT_FORMAT_VERSION,
   CHANGES_FORMAT_VERSION,
+  BLOCKS_FORMAT_VERSION,
   FORMAT_VERSION,
 ];
 
@@ -162,7 +165,8 @@ export const UPGRADES = [
     ruleVersion: RuleVersion.accountChanges,
     tables: ACCOUNT_CHANGES,
   },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
+  { format: BLOCKS_FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.appendOnlyBooks, tables: '' },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -231,6 +235,10 @@ export function hasAccountChanges(format: number): boolean {
 
 export function hasBlocks(format: number): boolean {
   return format > CHANGES_FORMAT_VERSION;
+}
+
+export function isAppendOnly(format: number): boolean {
+  return format > BLOCKS_FORMAT_VERSION;
 }
 
 function putViews(database: Database, format: number): void {
