@@ -9,7 +9,7 @@ const EVENTS_AT_ONCE = 8_190;
 export const TREASURY_ID = 999_999n;
 const DEPOSIT = 1_000_000_000n;
 /** Ids of accounts are numbered from here on; the low 64 bits decide the slot. */
-const FIRST_ID = 1_000_000n;
+export const FIRST_ID = 1_000_000n;
 
 /** Holds the accounts of a bench by the unit that owns them. */
 export class BenchAccounts {

@@ -2,6 +2,7 @@ import { Views } from '../live/checks/views.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
+import { crossingsOfRandomPairs } from './peers/workload.ts';
 import { loadAtRate, loadFully, openLoad } from './runner/load.ts';
 import { type Latency, latencyOf, round, timed } from './runner/timings.ts';
 import { diskBytes, serversCpuSeconds } from './usage.ts';
@@ -10,7 +11,8 @@ export interface BenchOptions extends OnClusterOptions {
   readonly zones: 1 | 3;
   readonly batch: number;
   readonly accounts: number;
-  readonly crossings: number;
+  /** Null stands for random pairs. */
+  readonly crossings: number | null;
   readonly seconds: number;
   readonly audit: boolean;
   readonly bundles: boolean;
@@ -59,7 +61,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   const { zones, batch, units, accounts, bundles, seconds, progress } = options;
   progress(`opening ${accounts} accounts`);
   // A single unit has no other to cross to.
-  const crossings = units === 1 ? 0 : options.crossings;
+  const crossings = units === 1 ? 0 : (options.crossings ?? crossingsOfRandomPairs(units));
   const load = await openLoad(clientsOf(cluster, { bundles }), { accounts, batch, crossings });
   const views = new Views(cluster);
   progress(`warming up for ${WARM_UP_SECONDS} s`);

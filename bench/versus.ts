@@ -1,77 +1,93 @@
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
-import type { EvenkeelClient } from '../client/index.ts';
-import { Views } from '../live/checks/views.ts';
-import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
-import { loadFully, openLoad } from './runner/load.ts';
+import { mustBeOnDisk, type OnClusterOptions } from './on-cluster.ts';
+import { layoutOf, type Plan, type Run } from './peers/report.ts';
+import { measureInTurns } from './peers/run.ts';
+import { IN_FLIGHT_BATCHES, IN_FLIGHT_SINGLE } from './runner/load.ts';
 import { mean, round, standardError } from './runner/timings.ts';
-import { inTurns } from './runner/turns.ts';
-import { serversCpuSeconds } from './usage.ts';
 
 export interface VersusOptions extends OnClusterOptions {
   /** The `cmd/main.ts` of the other checkout. */
   readonly otherMain: string;
   readonly batch: number;
+  /** Single transfers may share a message. */
+  readonly bundles: boolean;
   readonly accounts: number;
-  readonly crossings: number;
+  /** Null stands for random pairs. */
+  readonly crossings: number | null;
   readonly rounds: number;
   readonly seconds: number;
+}
+
+/** This checkout's figure divided by the other's, over the rounds. */
+export interface Ratio {
+  readonly mean: number;
+  readonly standard_error: number;
 }
 
 /** The `--json` line holds exactly this. Times are the CPU time of all three servers. */
 export interface VersusReport {
   readonly this_us_per_transfer: number;
   readonly other_us_per_transfer: number;
-  /** This checkout's time by the other's, over the rounds. */
-  readonly ratio: { readonly mean: number; readonly standard_error: number };
+  readonly ratio: Ratio;
+  /** These count until the last answer. */
+  readonly this_per_second: number;
+  readonly other_per_second: number;
+  readonly rate_ratio: Ratio;
+  /** These count until books and audit log are written, with the share of a seal. */
+  readonly this_settled_per_second: number;
+  readonly other_settled_per_second: number;
+  readonly settled_ratio: Ratio;
 }
 
-const WARM_UP_ROUNDS = 2;
-
-/** Measures the CPU time of a transfer on servers of this checkout and of another one, in turns. */
-export function benchVersus(options: VersusOptions): Promise<VersusReport> {
-  const side = <T>(command: readonly string[], work: (turn: Turn) => Promise<T>): Promise<T> => {
-    const dataDir = mkdtempSync(join(options.dataDir, 'side'));
-    return onCluster({ ...options, dataDir, command }, { zones: 3 }, async (cluster, clients) =>
-      work(await turnOn(options, cluster, clients)),
-    );
+/** Runs `bench peers` with the servers of another checkout as the peer. Both get this one's client. */
+export async function benchVersus(options: VersusOptions): Promise<VersusReport> {
+  mustBeOnDisk(options.dataDir);
+  const { batch, bundles, seconds, command, otherMain } = options;
+  const layout = layoutOf(options.units, options.accounts, options.crossings);
+  const plan: Plan = {
+    ...layout,
+    otherLayouts: [],
+    workloads: [batch === 1 ? 'callers' : 'batches'],
+    replicas: [3],
+    turns: options.rounds,
+    seconds,
+    batch,
+    batches: IN_FLIGHT_BATCHES,
+    callers: IN_FLIGHT_SINGLE,
+    clients: undefined,
+    rates: [],
   };
-  return side(options.command, (ours) =>
-    side([process.execPath, options.otherMain, 'server'], (other) => measure(options, ours, other)),
-  );
-}
-
-/** Loads a cluster once, and gives its CPU time a transfer in microseconds. */
-type Turn = () => Promise<number>;
-
-async function turnOn(
-  options: VersusOptions,
-  cluster: LocalCluster,
-  clients: readonly EvenkeelClient[],
-): Promise<Turn> {
-  options.progress(`opening ${options.accounts} accounts`);
-  const load = await openLoad(clients, options);
-  const views = new Views(cluster);
-  return async () => {
-    const before = serversCpuSeconds(cluster);
-    const { answered } = await loadFully(load, options.seconds);
-    // What the books and the audit log do later counts too.
-    await views.untilLevel(SETTLE_MS_MAX);
-    await cluster.seal(SETTLE_MS_MAX);
-    return ((serversCpuSeconds(cluster) - before) / answered) * 1e6;
-  };
-}
-
-async function measure(options: VersusOptions, ours: Turn, other: Turn): Promise<VersusReport> {
-  const cases = { 'this checkout': ours, 'the other': other };
-  const progress = (text: string) => options.progress(`warming up, ${text}`);
-  await inTurns({ rounds: WARM_UP_ROUNDS, progress }, cases);
-  const times = await inTurns({ ...options, alternates: true }, cases);
-  const ratios = times['this checkout'].map((us, i) => us / times['the other'][i]!);
+  const clusters = [
+    { ...layout, bundles, name: 'this checkout', command },
+    { ...layout, bundles, name: 'the other', command: [process.execPath, otherMain, 'server'] },
+  ];
+  const [ours, other] = await measureInTurns({ ...options, plan }, 3, clusters, []);
+  const compare = (digits: number, of: (run: Run) => number) =>
+    compared(ours!.runs.map(of), other!.runs.map(of), digits);
+  const cpu = compare(1, (run) => run.serverCpuUs / run.transfers);
+  const answered = compare(0, (run) => run.transfers / run.seconds);
+  const settled = compare(0, (run) => run.transfers / run.settledSeconds);
   return {
-    this_us_per_transfer: round(mean(times['this checkout']), 1),
-    other_us_per_transfer: round(mean(times['the other']), 1),
+    this_us_per_transfer: cpu.ours,
+    other_us_per_transfer: cpu.other,
+    ratio: cpu.ratio,
+    this_per_second: answered.ours,
+    other_per_second: answered.other,
+    rate_ratio: answered.ratio,
+    this_settled_per_second: settled.ours,
+    other_settled_per_second: settled.other,
+    settled_ratio: settled.ratio,
+  };
+}
+
+function compared(
+  ours: readonly number[],
+  other: readonly number[],
+  digits: number,
+): { readonly ours: number; readonly other: number; readonly ratio: Ratio } {
+  const ratios = ours.map((value, i) => value / other[i]!);
+  return {
+    ours: round(mean(ours), digits),
+    other: round(mean(other), digits),
     ratio: { mean: round(mean(ratios), 3), standard_error: round(standardError(ratios), 3) },
   };
 }

@@ -4,8 +4,8 @@ import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type WithClusterOptions, withCluster } from '../../live/cluster/with-cluster.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
+import { type ThreadUsage, threadUsageBy, threadUsageOf } from '../threads.ts';
 import type { Sample } from './solve.ts';
-import { type ThreadCpu, threadCpu } from './thread-cpu.ts';
 
 /** A cluster of so many units under one kind of load. */
 export interface Regime {
@@ -94,7 +94,7 @@ function measureAll(
 interface Snapshot {
   readonly atMs: number;
   readonly statuses: readonly ControlStatus[];
-  readonly cpu: readonly ThreadCpu[];
+  readonly cpu: readonly ThreadUsage[];
   readonly clientUs: number;
 }
 
@@ -104,7 +104,7 @@ async function snapshot(cluster: LocalCluster): Promise<Snapshot> {
   return {
     atMs: performance.now(),
     statuses,
-    cpu: cluster.servers.map(({ pid }) => threadCpu(pid!)),
+    cpu: cluster.servers.map(({ pid }) => threadUsageOf([pid!])),
     clientUs: user + system,
   };
 }
@@ -131,9 +131,10 @@ async function measure(
     const requests = transfers / regime.batch;
     // A request of random accounts meets so many units.
     const parts = regime.units * (1 - (1 - 1 / regime.units) ** regime.batch);
-    const logicUs = after.cpu[i]!.logicUs - before.cpu[i]!.logicUs;
+    const used = threadUsageBy((field) => after.cpu[i]![field] - before.cpu[i]![field]);
+    // The simulator has two threads: the collector and the flushes count with the logic.
     samples.logic.push({
-      us: logicUs,
+      us: used.logicUs + used.flushUs + used.restUs,
       counts: {
         ...work.logic,
         requestUs: requests / servers.length,
@@ -143,8 +144,7 @@ async function measure(
         followerTransferUs: transfers * (1 - led),
       },
     });
-    const storageUs = after.cpu[i]!.storageUs - before.cpu[i]!.storageUs;
-    samples.storage.push({ us: storageUs, counts: work.storage });
+    samples.storage.push({ us: used.booksUs + used.auditUs, counts: work.storage });
   }
 }
 

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { expect, it, onTestFinished } from 'vitest';
-import { checkBooks, openBooks } from './books.ts';
+import { checkAll, checkSample, openBooks } from './books.ts';
 import { startSqlite } from './systems/sqlite.ts';
-import { Payments } from './workload.ts';
+import { BATCH, Payments } from './workload.ts';
 
-async function emptyBooks() {
+async function emptyBooks(customers = 4) {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-peers-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const system = await startSqlite({
@@ -20,7 +20,10 @@ async function emptyBooks() {
   });
   return {
     session: await system.connect(),
-    payments: new Payments([[1n, 2n, 3n, 4n]], 0),
+    payments: new Payments(
+      [[100_000n, ...Array.from({ length: customers }, (_, i) => BigInt(i + 1))]],
+      0,
+    ),
     tamper: (sql: string) => new Database(join(folder, 'ledger.sqlite')).exec(sql).close(),
   };
 }
@@ -35,10 +38,18 @@ it.each([
   await openBooks(session, payments);
   await session.bookBatch(payments.between, 50, 0);
   await Promise.all([0, 1].map((caller) => session.bookOne(payments.toHot, caller)));
-  await checkBooks(session, payments, 52);
-  await expect(checkBooks(session, payments, 51)).rejects.toThrow('51 of 52');
+  await checkSample(session, payments, 52);
+  await expect(checkSample(session, payments, 51)).rejects.toThrow('51 of 52');
   tamper(sql);
-  await expect(checkBooks(session, payments, 52)).rejects.toThrow(finding);
+  await expect(checkSample(session, payments, 52)).rejects.toThrow(finding);
+});
+
+it('opens more accounts than a batch holds, and checks the last one too', async () => {
+  const { session, payments, tamper } = await emptyBooks(BATCH + 1);
+  await openBooks(session, payments);
+  await checkAll(session, payments);
+  tamper(`UPDATE accounts SET debits = 1 WHERE id = ${BATCH + 1}`);
+  await expect(checkAll(session, payments)).rejects.toThrow(`account ${BATCH + 1} has debits`);
 });
 
 it('refuses a system that keeps no limits', async () => {

@@ -1,21 +1,27 @@
-import { TREASURY_ID } from '../accounts.ts';
+import { closedLoop } from '../runner/loops.ts';
 import type { Session } from './systems/system.ts';
-import { batchesOf, type Payments } from './workload.ts';
+import { BATCH, type Payments, type Sums } from './workload.ts';
+
+const IN_FLIGHT = 4;
 
 /** Opens the accounts, pays their deposits, and proves that their limits are in force. */
 export async function openBooks(session: Session, payments: Payments): Promise<void> {
-  await session.createAccounts([TREASURY_ID], false);
-  for (const ids of batchesOf(payments.customerIds)) {
+  await session.createAccounts(payments.treasuryIds, false);
+  await inBatches(payments, async (customers, caller) => {
+    const ids = customers.map((customer) => payments.idOf(customer));
     await session.createAccounts(ids, true);
-    await session.bookBatch(payments.deposit, ids.length, 0);
-  }
+    await session.bookBatch(payments.depositsFrom(customers[0]!), ids.length, caller);
+  });
   if ((await session.bookOne(payments.overdraft, 0)) > 0) {
     throw new Error('a transfer beyond the limit of its account was accepted');
   }
 }
 
-/** Throws unless the system has accepted and stored exactly what was drawn for it. */
-export async function checkBooks(
+/**
+ * Throws unless the system has accepted all that was drawn for it, and has the right sums in the
+ * treasuries, the hot account and a sample of the others, and the right statement for one of them.
+ */
+export async function checkSample(
   session: Session,
   payments: Payments,
   accepted: number,
@@ -23,21 +29,55 @@ export async function checkBooks(
   if (accepted !== payments.count) {
     throw new Error(`${accepted} of ${payments.count} transfers were accepted`);
   }
-  for (const expected of batchesOf(payments.sums)) {
-    const stored = await session.sums(expected.map(({ id }) => id));
-    const byId = new Map(stored.map((sums) => [sums.id, sums]));
-    for (const { id, debits, credits } of expected) {
-      const found = byId.get(id);
-      if (found === undefined) throw new Error(`account ${id} is missing`);
-      if (found.debits === debits && found.credits === credits) continue;
-      throw new Error(
-        `account ${id} has debits of ${found.debits} and credits of ${found.credits}, but must have ${debits} and ${credits}`,
-      );
-    }
-  }
-  const { id, transfers } = payments.sample();
+  const sample = new Set([0, ...Array.from({ length: BATCH - 1 }, () => payments.coldCustomer())]);
+  await checkSums(session, payments.treasurySums);
+  await checkCustomers(session, payments, [...sample]);
+  const customer = payments.coldCustomer();
+  const [id, transfers] = [payments.idOf(customer), payments.transfersOf(customer)];
   const length = await session.statementLength(id);
   if (length !== transfers) {
     throw new Error(`account ${id} has ${length} transfers, but must have ${transfers}`);
   }
+}
+
+/** Throws unless every customer has the right sums. */
+export function checkAll(session: Session, payments: Payments): Promise<void> {
+  return inBatches(payments, (customers) => checkCustomers(session, payments, customers));
+}
+
+function checkCustomers(
+  session: Session,
+  payments: Payments,
+  customers: readonly number[],
+): Promise<void> {
+  const expected = customers.map((customer) => payments.sumsOf(customer));
+  return checkSums(session, expected);
+}
+
+async function checkSums(session: Session, expected: readonly Sums[]): Promise<void> {
+  const stored = await session.sums(expected.map(({ id }) => id));
+  const byId = new Map(stored.map((sums) => [sums.id, sums]));
+  for (const { id, debits, credits } of expected) {
+    const found = byId.get(id);
+    if (found === undefined) throw new Error(`account ${id} is missing`);
+    if (found.debits === debits && found.credits === credits) continue;
+    throw new Error(
+      `account ${id} has debits of ${found.debits} and credits of ${found.credits}, but must have ${debits} and ${credits}`,
+    );
+  }
+}
+
+/** Gives `work` the numbers of all customers, a batch at a time. */
+async function inBatches(
+  { customers }: Payments,
+  work: (customers: readonly number[], caller: number) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const send = async (caller: number): Promise<number> => {
+    const batch = Array.from({ length: Math.min(BATCH, customers - next) }, (_, i) => next + i);
+    next += batch.length;
+    await work(batch, caller);
+    return batch.length;
+  };
+  await closedLoop(IN_FLIGHT, () => next === customers, send);
 }

@@ -1,21 +1,22 @@
-import { TREASURY_ID } from '../accounts.ts';
 import { closedLoop, sendAtRate, type Throughput } from '../runner/loops.ts';
 import { latencyOf } from '../runner/timings.ts';
-import { checkBooks, openBooks } from './books.ts';
+import { checkAll, checkSample, openBooks } from './books.ts';
+import { counted, type Reading } from './counted.ts';
 import { memoryMib, signalAll, usageOf } from './processes.ts';
 import type { Measured, Plan, Run } from './report.ts';
 import type { Session, Site, System } from './systems/system.ts';
-import { BATCH, type Payments, type Workload } from './workload.ts';
+import type { Payments, Workload } from './workload.ts';
 
 /**
  * Before the first turn each workload and each open loop runs this long, or as long as a run if that
  * is shorter. A server of Evenkeel takes some CPU seconds to compile the code for each.
  */
-const WARM_UP_SECONDS = 10;
+const WARM_UP_SECONDS = 5;
 /** Each turn starts with this much load that isn't measured. */
 const WAKE_UP_SECONDS = 0.3;
-/** An open loop lasts this share of a run. */
+/** An open loop lasts this share of a run, up to a limit. */
 const OPEN_LOOP_SHARE = 1 / 3;
+const OPEN_LOOP_SECONDS_MAX = 10;
 /** One caller in this many reads the clock, which would otherwise be a cost of every transfer. */
 const TIMED_CALLERS = 7;
 
@@ -29,6 +30,7 @@ export class Contender {
   /** Holds the latencies of each turn by the rate that was offered. */
   readonly #openLoopsMs: Map<number, number[][]>;
   #session: Session | null = null;
+  #turns = 0;
   #accepted = 0;
   #emptyBytes = 0;
   #memoryMib = 0;
@@ -49,6 +51,7 @@ export class Contender {
     await this.#awake(async (session) => {
       await openBooks(session, this.#payments);
       await session.settle();
+      await this.system.seal?.();
       this.#emptyBytes = this.system.diskBytes();
       const seconds = Math.min(WARM_UP_SECONDS, this.#plan.seconds);
       for (const workload of this.#workloads) {
@@ -62,9 +65,10 @@ export class Contender {
   async takeTurn(): Promise<void> {
     const [first] = this.#workloads;
     if (first === undefined) return;
+    this.#turns += 1;
     await this.#awake(async (session) => {
       // The first answer may wait for an election, which would use up the time to wake up.
-      await session.sums([TREASURY_ID]);
+      await session.sums(this.#payments.treasuryIds);
       await this.#closedLoop(session, first, WAKE_UP_SECONDS);
       await session.settle();
       for (const workload of this.#workloads) {
@@ -72,12 +76,13 @@ export class Contender {
         this.#runs.push(run);
         this.#memoryMib = Math.max(this.#memoryMib, memoryMib(this.system.pids));
         if (workload === 'callers') {
-          const seconds = this.#plan.seconds * OPEN_LOOP_SHARE;
+          const seconds = Math.min(this.#plan.seconds * OPEN_LOOP_SHARE, OPEN_LOOP_SECONDS_MAX);
           const loops = await this.#openLoops(session, run.transfers / run.seconds, seconds);
           for (const [rate, latenciesMs] of loops) this.#openLoopsMs.get(rate)!.push(latenciesMs);
         }
-        await checkBooks(session, this.#payments, this.#accepted);
+        await checkSample(session, this.#payments, this.#accepted);
       }
+      if (this.#turns === this.#plan.turns) await checkAll(session, this.#payments);
     });
   }
 
@@ -132,22 +137,24 @@ export class Contender {
   }
 
   async #run(session: Session, workload: Workload): Promise<Run> {
-    const before = usageOf(this.system.pids);
-    const startMs = performance.now();
+    const before = this.#read();
     const loop = await this.#closedLoop(session, workload, this.#plan.seconds);
     await session.settle();
-    const settledMs = performance.now();
-    const after = usageOf(this.system.pids);
+    const settled = this.#read();
+    const sealed = (await this.system.seal?.().then(() => this.#read())) ?? null;
     return {
       workload,
       inFlight: this.#inFlight(workload),
       transfers: loop.answered,
       seconds: loop.seconds,
-      settledSeconds: (settledMs - startMs) / 1_000,
       latencyMs: latencyOf(loop.tookMs),
-      serverCpuUs: after.serverCpuUs - before.serverCpuUs,
-      clientCpuUs: after.clientCpuUs - before.clientCpuUs,
+      ...counted({ before, settled, sealed }, loop.seconds),
     };
+  }
+
+  #read(): Reading {
+    const threads = this.system.threadUsage?.();
+    return { ...usageOf(this.system.pids), threads, atMs: performance.now() };
   }
 
   /** The timed callers end the loop, and give its latencies. */
@@ -164,7 +171,7 @@ export class Contender {
     const sendTimed = async (caller: number): Promise<number> => {
       const sentMs = performance.now();
       const accepted = await (isBatch
-        ? session.bookBatch(draw, BATCH, caller)
+        ? session.bookBatch(draw, this.#plan.batch, caller)
         : session.bookOne(draw, caller));
       const nowMs = performance.now();
       tookMs.push(nowMs - sentMs);

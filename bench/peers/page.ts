@@ -11,6 +11,7 @@ import {
   spaceTable,
   speedTable,
   type Table,
+  threadsTable,
 } from './tables.ts';
 import type { Workload } from './workload.ts';
 
@@ -23,6 +24,7 @@ export function pageOf(report: PeersReport, again: string): string {
     ...report.contests.flatMap((contest) => [
       ...report.plan.workloads.map((workload) => speedSection(contest, workload)),
       ...report.plan.rates.map((rate) => openLoopSection(contest, rate)),
+      sectionOf(threadsTable(contest)),
       sectionOf(spaceTable(contest)),
       notes(promisesOf(contest)),
     ]),

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { threadUsageBy } from '../threads.ts';
 import { contestOf, type Measured, spreadOf } from './report.ts';
-import { openLoopTable, spaceTable, speedTable } from './tables.ts';
+import { openLoopTable, spaceTable, speedTable, threadsTable } from './tables.ts';
 
 function measured(name: string, counts: readonly number[], settledSeconds: number): Measured {
   const runs = counts.map((transfers, i) => ({
@@ -12,13 +13,17 @@ function measured(name: string, counts: readonly number[], settledSeconds: numbe
     latencyMs: { p50: 1 + i, p99: 10 + i, p999: 100 },
     serverCpuUs: 6_000,
     clientCpuUs: 600,
+    ...(name === 'own' && {
+      seal: { seconds: 1 + i, serverCpuUs: 6e6, share: 0.1 },
+      threads: threadUsageBy((field) => (field === 'booksUs' ? 1_800 : 900)),
+    }),
   }));
   const openLoops = [{ perSecond: 1_000, turns: 0, latencyMs: null }];
   const space = { transfers: 1_000, grownBytes: 750_000, memoryMib: 900 };
   return { name, version: '1', durable: '', deferred: '', runs, openLoops, ...space };
 }
 
-const CONTEST = contestOf(3, [
+const CONTEST = contestOf(3, 4, [
   measured('own', [100, 200, 600], 4),
   measured('peer', [50, 400, 150], 2),
 ]);
@@ -34,6 +39,12 @@ it('takes ratios turn by turn, CPU of all replicas and bytes of one', () => {
     'peer|8|75|2.00 (0.50-4.00)|75|1.00 (0.25-2.00)|2|11|30|3',
   ]);
   expect(spaceTable(CONTEST).rows[0]).toEqual(['own', '1,000', '250', '300']);
+});
+
+it('gives the threads and the seal of one replica of Evenkeel', () => {
+  expect(threadsTable(CONTEST).rows.map((cells) => cells.join('|'))).toEqual([
+    'batches|1|2|1|1|1|1|2|2',
+  ]);
 });
 
 it('gives no latency at a rate that a system never reached', () => {

@@ -1,18 +1,28 @@
 import { median } from '../../sim/report/quantile.ts';
 import type { Latency } from '../runner/timings.ts';
+import { type ThreadUsage, threadUsageBy } from '../threads.ts';
 import type { Usage } from './processes.ts';
 import type { System } from './systems/system.ts';
-import type { Workload } from './workload.ts';
+import { crossingsOfRandomPairs, type Workload } from './workload.ts';
 
-export interface Plan {
-  readonly workloads: readonly Workload[];
-  readonly replicas: readonly (1 | 3)[];
-  readonly turns: number;
-  readonly seconds: number;
+/** A cluster of Evenkeel, with the load that depends on its units. */
+export interface Layout {
   readonly units: number;
   /** This is a multiple of `units`. */
   readonly accounts: number;
   readonly crossings: number;
+}
+
+/** The peers get the load of the plan's own layout. */
+export interface Plan extends Layout {
+  /** Further clusters of Evenkeel, which are compared with the same runs of the peers. */
+  readonly otherLayouts: readonly Layout[];
+  readonly workloads: readonly Workload[];
+  readonly replicas: readonly (1 | 3)[];
+  readonly turns: number;
+  readonly seconds: number;
+  /** A batch has this many transfers. */
+  readonly batch: number;
   /** This many batches are in flight. */
   readonly batches: number;
   readonly callers: number;
@@ -21,7 +31,18 @@ export interface Plan {
   readonly rates: readonly number[];
 }
 
-/** Holds one workload in one turn of one system. Usage counts until the system has settled. */
+/** The whole seal that was taken after a run. */
+export interface Seal {
+  readonly seconds: number;
+  readonly serverCpuUs: number;
+  /** The run's length over the time between two seals. So much of the seal counts in the run. */
+  readonly share: number;
+}
+
+/**
+ * Holds one workload in one turn of one system. Usage counts until the system has settled. Usage and
+ * `settledSeconds` include the share of the seal.
+ */
 export interface Run extends Usage {
   readonly workload: Workload;
   readonly inFlight: number;
@@ -31,6 +52,9 @@ export interface Run extends Usage {
   /** The time from the first request until the work that was put off was done too. */
   readonly settledSeconds: number;
   readonly latencyMs: Latency;
+  /** Evenkeel alone has these two. */
+  readonly seal?: Seal;
+  readonly threads?: ThreadUsage;
 }
 
 export interface OpenLoop {
@@ -74,11 +98,13 @@ export interface Result {
   readonly latencyMs: Pick<Latency, 'p50' | 'p99'>;
   /** CPU time is that of all replicas. */
   readonly perTransfer: Usage;
+  readonly threadsPerTransfer?: ThreadUsage;
 }
 
-/** Compares the systems that have the same number of replicas. */
+/** Compares one cluster of Evenkeel with the peers that have as many replicas. */
 export interface Contest {
   readonly replicas: number;
+  readonly units: number;
   readonly results: readonly Result[];
   readonly systems: readonly Measured[];
 }
@@ -91,7 +117,7 @@ export interface PeersReport {
 }
 
 /** Evenkeel must be the first of the systems. */
-export function contestOf(replicas: number, systems: readonly Measured[]): Contest {
+export function contestOf(replicas: number, units: number, systems: readonly Measured[]): Contest {
   const workloads = new Set(systems[0]!.runs.map(({ workload }) => workload));
   const results = [...workloads].flatMap((workload) => {
     const runs = systems.map((system) => system.runs.filter((run) => run.workload === workload));
@@ -99,7 +125,7 @@ export function contestOf(replicas: number, systems: readonly Measured[]): Conte
       runs[i]!.length === 0 ? [] : [resultOf(name, runs[i]!, runs[0]!)],
     );
   });
-  return { replicas, results, systems };
+  return { replicas, units, results, systems };
 }
 
 function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]): Result {
@@ -109,6 +135,8 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
       runs === evenkeel ? null : spreadOf(runs.map((run, i) => rate(evenkeel[i]!) / rate(run))),
   });
   const sum = (field: keyof Usage | 'transfers') => runs.reduce((all, run) => all + run[field], 0);
+  const ofThreads = (field: keyof ThreadUsage) =>
+    runs.reduce((all, run) => all + run.threads![field], 0) / sum('transfers');
   const middle = (key: keyof Latency) => median(runs.map(({ latencyMs }) => latencyMs[key]));
   return {
     system,
@@ -121,6 +149,16 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
       serverCpuUs: sum('serverCpuUs') / sum('transfers'),
       clientCpuUs: sum('clientCpuUs') / sum('transfers'),
     },
+    ...(runs[0]!.threads && { threadsPerTransfer: threadUsageBy(ofThreads) }),
+  };
+}
+
+/** Without a share of `crossings` anybody pays anybody. */
+export function layoutOf(units: number, accounts: number, crossings: number | null): Layout {
+  return {
+    units,
+    accounts: Math.max(2, Math.ceil(accounts / units)) * units,
+    crossings: units === 1 ? 0 : (crossings ?? crossingsOfRandomPairs(units)),
   };
 }
 
@@ -130,4 +168,8 @@ export function spreadOf(values: readonly number[]): Spread {
 
 export function replicasText(replicas: number): string {
   return replicas === 1 ? '1 replica' : `${replicas} replicas`;
+}
+
+export function unitsText(units: number): string {
+  return units === 1 ? '1 unit' : `${units} units`;
 }

@@ -6,16 +6,28 @@ import { accountsByUnit } from '../accounts.ts';
 import { mustBeOnDisk, type OnClusterOptions } from '../on-cluster.ts';
 import { inTurns } from '../runner/turns.ts';
 import { Contender } from './contender.ts';
-import { type Contest, contestOf, type PeersReport, type Plan, replicasText } from './report.ts';
-import { startEvenkeel } from './systems/evenkeel.ts';
+import {
+  type Contest,
+  contestOf,
+  type Layout,
+  type Measured,
+  type PeersReport,
+  type Plan,
+  replicasText,
+  unitsText,
+} from './report.ts';
+import { type EvenkeelOptions, startEvenkeel } from './systems/evenkeel.ts';
 import { findPostgres } from './systems/postgres.ts';
 import { startSqlite } from './systems/sqlite.ts';
 import type { Site, Start, System } from './systems/system.ts';
 import { findTigerBeetle } from './systems/tigerbeetle.ts';
 import { Payments } from './workload.ts';
 
-export interface PeersOptions extends Omit<OnClusterOptions, 'units' | 'onWait'> {
+export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
   readonly plan: Plan;
+}
+
+export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'command'> {
   /** The path of TigerBeetle's server. */
   readonly tigerbeetle: string | null;
   readonly postgres: boolean;
@@ -35,56 +47,67 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   ];
   // PostgreSQL may run as another user, who must get through to a folder in this one.
   if (options.postgres) chmodSync(dataDir, 0o711);
+  const clusters = [plan, ...plan.otherLayouts].map(({ units, accounts, crossings }, i) => {
+    const name = i === 0 ? 'Evenkeel' : `Evenkeel, ${unitsText(units)}`;
+    return { name, units, accounts, crossings, command: options.command, bundles: true };
+  });
   const contests: Contest[] = [];
   for (const replicas of plan.replicas) {
     const peers = options.sqlite && replicas === 1 ? [...servers, startSqlite] : servers;
-    contests.push(
-      await withSites(options, replicas, (newSite) => compete(options, peers, newSite)),
-    );
+    const measured = await measureInTurns(options, replicas, clusters, peers);
+    const ofPeers = measured.slice(clusters.length).filter(({ runs }) => runs.length > 0);
+    for (const [i, { units }] of clusters.entries()) {
+      contests.push(contestOf(replicas, units, [measured[i]!, ...ofPeers]));
+    }
   }
   const memoryGib = Math.round(totalmem() / 2 ** 30);
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}, ${memoryGib} GiB, Node ${process.versions.node}`;
   return { machine, plan, contests };
 }
 
-async function compete(
-  { plan, command, progress }: PeersOptions,
+/** Starts clusters of Evenkeel and their peers, lets them take turns, and gives them in that order. */
+export function measureInTurns(
+  options: TurnsOptions,
+  replicas: 1 | 3,
+  clusters: readonly (EvenkeelOptions & Layout)[],
   peers: readonly Start[],
-  newSite: () => Site,
-): Promise<Contest> {
-  const home = newSite();
-  const tell = (text: string) => progress(`${replicasText(home.replicas)}, ${text}`);
-  tell('starting servers');
-  const evenkeel = await startEvenkeel(home, { units: plan.units, command });
-  const ids = accountsByUnit(evenkeel.topology, plan.accounts / plan.units);
-  const contenders: Contender[] = [];
-  const enter = (system: System, site: Site) => {
-    site.signal.throwIfAborted();
-    tell(`warming up: ${system.name}`);
-    const contender = new Contender(system, new Payments(ids, plan.crossings), plan, site);
-    contenders.push(contender);
-    return contender.warmUp();
-  };
-  await enter(evenkeel, home);
-  for (const start of peers) {
-    const site = newSite();
-    await enter(await start(site), site);
-  }
-  const cases = contenders.map((one) => [one.system.name, () => one.takeTurn()] as const);
-  await inTurns(
-    { rounds: plan.turns, alternates: true, progress: tell },
-    Object.fromEntries(cases),
-  );
-  const measured = contenders.map((contender) => contender.measured);
-  return contestOf(
-    home.replicas,
-    measured.filter(({ runs }) => runs.length > 0),
-  );
+): Promise<Measured[]> {
+  const { plan } = options;
+  const tell = (text: string) => options.progress(`${replicasText(replicas)}, ${text}`);
+  return withSites(options, replicas, async (newSite) => {
+    const contenders: Contender[] = [];
+    const enter = (system: System, site: Site, payments: Payments) => {
+      site.signal.throwIfAborted();
+      tell(`opening ${payments.customers} accounts and warming up: ${system.name}`);
+      const contender = new Contender(system, payments, plan, site);
+      contenders.push(contender);
+      return contender.warmUp();
+    };
+    const loads: (() => Payments)[] = [];
+    for (const cluster of clusters) {
+      const site = newSite();
+      tell(`starting servers: ${cluster.name}`);
+      const evenkeel = await startEvenkeel(site, cluster);
+      const ids = () => accountsByUnit(evenkeel.topology, cluster.accounts / cluster.units + 1);
+      loads.push(() => new Payments(ids(), cluster.crossings));
+      await enter(evenkeel, site, loads.at(-1)!());
+    }
+    for (const start of peers) {
+      const site = newSite();
+      await enter(await start(site), site, loads[0]!());
+    }
+    const cases = contenders.map((one) => [one.system.name, () => one.takeTurn()] as const);
+    await inTurns(
+      { rounds: plan.turns, alternates: true, progress: tell },
+      Object.fromEntries(cases),
+    );
+    return contenders.map((contender) => contender.measured);
+  });
 }
 
 /** Gives `work` places for servers, and clears them however the work ends. */
 async function withSites<T>(
-  options: PeersOptions,
+  options: TurnsOptions,
   replicas: 1 | 3,
   work: (newSite: () => Site) => Promise<T>,
 ): Promise<T> {

@@ -1,6 +1,8 @@
 import { count, percent } from '../../sim/report/html/figure-text.ts';
-import { type Contest, type PeersReport, replicasText, type Spread } from './report.ts';
-import { BATCH, WORKLOADS, type Workload } from './workload.ts';
+import { median } from '../../sim/report/quantile.ts';
+import { SEAL_EVERY_SECONDS } from '../settle.ts';
+import { type Contest, type PeersReport, replicasText, type Spread, unitsText } from './report.ts';
+import { WORKLOADS, type Workload } from './workload.ts';
 
 /** The terminal, Markdown and the page show the same tables. The first column names the system. */
 export interface Table {
@@ -19,27 +21,32 @@ export function legendOf({ plan }: PeersReport): string[] {
     "A ratio is Evenkeel's rate divided by the peer's in the same turn: above 1 Evenkeel is ahead.",
     'Transfers/s end with the last answer. Settled/s end when the work that was put off is done too.',
     'The CPU time of all servers and of the client, in us a transfer, includes that work.',
+    `Evenkeel seals every ${SEAL_EVERY_SECONDS} s. A seal is timed after each run, and counts by the run's share of that time.`,
     ...(plan.rates.length === 0
       ? []
       : [
           'Open-loop latency counts from when a transfer was due, in the turns that reached its rate.',
         ]),
-    'After each run the sums of all accounts and the counts of transfers were found right.',
+    'The counts of transfers and a sample of accounts were found right after each run, and all accounts at the end.',
   ];
 }
 
 export function conditionsOf({ machine, plan }: PeersReport): string[] {
   return [
     `Client and all servers share ${machine}.`,
-    `${count(plan.accounts)} accounts with limits, batches of ${count(BATCH)}, ${percent(plan.crossings)} between Evenkeel's ${plan.units} units.`,
+    `${count(plan.accounts)} accounts with limits, random amounts, an indexed random reference, batches of ${count(plan.batch)}.`,
+    ...[plan, ...plan.otherLayouts].map(
+      ({ units, crossings }) =>
+        `Evenkeel with ${unitsText(units)}: ${percent(crossings)} of the transfers are between units.`,
+    ),
     `Turns: ${plan.turns}, with ${plan.seconds} s a run.`,
     ...(plan.turns < TURNS_MIN ? [`This is a trial: a result takes ${TURNS_MIN} turns.`] : []),
   ];
 }
 
-export function speedTable({ replicas, results }: Contest, workload: Workload): Table {
+export function speedTable({ replicas, units, results }: Contest, workload: Workload): Table {
   return {
-    title: `${replicasText(replicas)}: ${WORKLOADS[workload]}`,
+    title: `${replicasText(replicas)}, ${unitsText(units)}: ${WORKLOADS[workload]}`,
     head: [
       'system',
       'in flight',
@@ -88,6 +95,33 @@ export function spaceTable({ replicas, systems }: Contest): Table {
       figure(grownBytes / transfers / replicas),
       memoryMib === null ? 'in the client' : figure(memoryMib / replicas),
     ]),
+  };
+}
+
+/** Tells where Evenkeel's time goes. The first column names the workload. */
+export function threadsTable({ replicas, units, results, systems }: Contest): Table {
+  const threads = ['logic', 'books', 'audit', 'flush', 'rest'] as const;
+  const rows = results.flatMap(({ workload, threadsPerTransfer: used }) => {
+    if (used === undefined) return [];
+    const seals = systems[0]!.runs.flatMap((run) => (run.workload === workload && run.seal) || []);
+    const figures = [
+      ...threads.map((thread) => used[`${thread}Us`] / replicas),
+      used.booksWrittenBytes / replicas,
+      median(seals.map(({ seconds }) => seconds)),
+      median(seals.map(({ serverCpuUs }) => serverCpuUs)) / 1e6 / replicas,
+    ];
+    return [[workload, ...figures.map(figure)]];
+  });
+  return {
+    title: `${replicasText(replicas)}, ${unitsText(units)}: a replica of Evenkeel, by thread and transfer`,
+    head: [
+      'workload',
+      ...threads.map((thread) => `${thread} us`),
+      'bytes the books write',
+      'a whole seal, s',
+      'its CPU s',
+    ],
+    rows,
   };
 }
 

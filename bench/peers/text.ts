@@ -7,6 +7,7 @@ import {
   spaceTable,
   speedTable,
   type Table,
+  threadsTable,
 } from './tables.ts';
 
 export function reportText(report: PeersReport): string {
@@ -35,6 +36,7 @@ function written(report: PeersReport, linesOf: (table: Table) => string[]): stri
   const contests = report.contests.flatMap((contest) => [
     ...report.plan.workloads.map((workload) => linesOf(speedTable(contest, workload))),
     ...report.plan.rates.map((rate) => linesOf(openLoopTable(contest, rate))),
+    linesOf(threadsTable(contest)),
     linesOf(spaceTable(contest)),
     list(promisesOf(contest)),
   ]);

@@ -1,22 +1,42 @@
 import { expect, it } from 'vitest';
-import { drawMany, Payments } from './workload.ts';
+import { crossingsOfRandomPairs, drawMany, Payments, type Shape } from './workload.ts';
 
-/** The tens of an id are its unit. */
-const IDS = [10n, 20n, 30n].map((first) => [first, first + 1n, first + 2n]);
+/** The tens of an id are its unit, whose treasury ends with 0. */
+const IDS = [10n, 20n, 30n, 40n].map((first) => [first, first + 1n, first + 2n, first + 3n]);
+const CUSTOMER_IDS = IDS.flatMap((ids) => ids.slice(1));
 
-const drawn = (kind: 'between' | 'toHot') =>
-  drawMany(new Payments(IDS, 0.1)[kind], (_, from, to, amount) => ({ from, to, amount }), 2_000);
+type Drawn = Record<'from' | 'to' | 'amount' | 'reference', bigint>;
+const shape: Shape<Drawn> = (_, from, to, amount, reference) => ({ from, to, amount, reference });
+const crosses = ({ from, to }: Drawn) => from / 10n !== to / 10n;
+const drawn = (kind: 'between' | 'toHot', crossings = 0.1) =>
+  drawMany(new Payments(IDS, crossings)[kind], shape, 2_000);
 
-it('draws the same transfers for every system, a tenth of them between units', () => {
-  const transfers = drawn('between');
-  expect(drawn('between')).toEqual(transfers);
+it.each([
+  [0.1, 200],
+  [crossingsOfRandomPairs(4), 1_500],
+])('draws the same transfers for every system, %s of them between units', (share, crossings) => {
+  const transfers = drawn('between', share);
+  expect(drawn('between', share)).toEqual(transfers);
   expect(transfers.filter(({ from, to }) => from === to)).toEqual([]);
-  const crossing = transfers.filter(({ from, to }) => from / 10n !== to / 10n);
-  expect(Math.abs(crossing.length - 200)).toBeLessThan(40);
+  expect(Math.abs(transfers.filter(crosses).length - crossings)).toBeLessThan(50);
+});
+
+it.each(['between', 'toHot'] as const)('scatters the amounts and references of %s', (kind) => {
+  const transfers = drawn(kind);
+  expect(new Set(transfers.map(({ amount }) => amount)).size).toBeGreaterThan(1_700);
+  expect(new Set(transfers.map(({ reference }) => reference)).size).toBe(transfers.length);
+  const highest = new Set(transfers.map(({ reference }) => Number(reference >> 61n)));
+  expect(highest).toEqual(new Set([0, 1, 2, 3]));
 });
 
 it('lets all others pay into the hot account', () => {
   const transfers = drawn('toHot');
-  expect(new Set(transfers.map(({ to }) => to))).toEqual(new Set([10n]));
-  expect(new Set(transfers.map(({ from }) => from))).toEqual(new Set(IDS.flat().slice(1)));
+  expect(new Set(transfers.map(({ to }) => to))).toEqual(new Set([11n]));
+  expect(new Set(transfers.map(({ from }) => from))).toEqual(new Set(CUSTOMER_IDS.slice(1)));
+});
+
+it('pays each deposit from the treasury of the same unit', () => {
+  const deposits = drawMany(new Payments(IDS, 1).depositsFrom(2), shape, 10);
+  expect(deposits.map(({ to }) => to)).toEqual(CUSTOMER_IDS.slice(2));
+  expect(deposits.filter(crosses)).toEqual([]);
 });

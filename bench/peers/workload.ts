@@ -1,5 +1,4 @@
 import { id } from '../../client/index.ts';
-import { TREASURY_ID } from '../accounts.ts';
 
 export const WORKLOADS = {
   batches: 'full batches between random accounts',
@@ -14,8 +13,18 @@ export const BATCH = 8_189;
 export const DEPOSIT = 1_000_000_000_000n;
 const AMOUNTS = Array.from({ length: 10_000 }, (_, i) => BigInt(i + 1));
 
+/** The numbers of a customer lie together, so that a draw misses the cache once for each side. */
+const Field = { id: 0, debits: 1, credits: 2, transfers: 3 } as const;
+const FIELDS = 4;
+
 /** Gives a transfer the shape that one system's client takes, so that none pays for a copy. */
-export type Shape<T> = (id: bigint, debitId: bigint, creditId: bigint, amount: bigint) => T;
+export type Shape<T> = (
+  id: bigint,
+  debitId: bigint,
+  creditId: bigint,
+  amount: bigint,
+  reference: bigint,
+) => T;
 export type Draw = <T>(shape: Shape<T>) => T;
 
 export interface Sums {
@@ -24,99 +33,124 @@ export interface Sums {
   readonly credits: bigint;
 }
 
+/** Gives the share of transfers between units when anybody pays anybody. */
+export function crossingsOfRandomPairs(units: number): number {
+  return 1 - 1 / units;
+}
+
 /** Draws the transfers of one system, and keeps the books that the system must then have. */
 export class Payments {
-  /** The customers stand unit by unit. The first one is the hot account. */
-  readonly customerIds: readonly bigint[];
+  /** A treasury pays the deposits of its own unit, for crossings would make the opening slow. */
+  readonly treasuryIds: readonly bigint[];
+  /** Customers are numbered unit by unit. Number 0 is the hot account. */
+  readonly customers: number;
   readonly #perUnit: number;
   readonly #crossings: number;
-  readonly #debits: Float64Array;
-  readonly #credits: Float64Array;
-  readonly #counts: Float64Array;
-  #deposits = 0;
+  /** These two are views of the same memory. */
+  readonly #numbers: Float64Array;
+  readonly #ids: BigUint64Array;
+  readonly #reference = new BigUint64Array(1);
+  readonly #referenceWords = new Uint32Array(this.#reference.buffer);
+  #count = 0;
   /** Every system starts from this seed. */
   #random = 0x2545f491;
 
-  /** All units must have the same number of accounts, at least two. */
+  /** Each unit has a treasury, which comes first, and the same number of customers, at least two. */
   constructor(idsByUnit: readonly (readonly bigint[])[], crossings: number) {
-    this.customerIds = idsByUnit.flat();
-    this.#perUnit = idsByUnit[0]!.length;
+    this.treasuryIds = idsByUnit.map((ids) => ids[0]!);
+    this.#perUnit = idsByUnit[0]!.length - 1;
+    this.customers = idsByUnit.length * this.#perUnit;
     this.#crossings = idsByUnit.length === 1 ? 0 : crossings;
-    this.#debits = new Float64Array(this.customerIds.length);
-    this.#credits = new Float64Array(this.customerIds.length);
-    this.#counts = new Float64Array(this.customerIds.length);
+    this.#numbers = new Float64Array(this.customers * FIELDS);
+    this.#ids = new BigUint64Array(this.#numbers.buffer);
+    for (const [customer, customerId] of idsByUnit.flatMap((ids) => ids.slice(1)).entries()) {
+      this.#ids[customer * FIELDS + Field.id] = customerId;
+    }
   }
 
-  /** Draws the deposit of the next customer who has none. */
-  readonly deposit: Draw = (shape) => {
-    const customer = this.#deposits++;
-    this.#credits[customer]! += Number(DEPOSIT);
-    this.#counts[customer]! += 1;
-    return shape(id(), TREASURY_ID, this.customerIds[customer]!, DEPOSIT);
-  };
+  /** Counts the transfers drawn between customers. */
+  get count(): number {
+    return this.#count;
+  }
+
+  idOf(customer: number): bigint {
+    return this.#ids[customer * FIELDS + Field.id]!;
+  }
+
+  /** Draws the deposit of one customer after the other. Each customer must get exactly one. */
+  depositsFrom(first: number): Draw {
+    let customer = first;
+    return (shape) => {
+      const treasuryId = this.treasuryIds[Math.floor(customer / this.#perUnit)]!;
+      return shape(id(), treasuryId, this.idOf(customer++), DEPOSIT, 0n);
+    };
+  }
 
   /** Draws a transfer that the limit must refuse. */
-  readonly overdraft: Draw = (shape) =>
-    shape(id(), this.customerIds[1]!, this.customerIds[0]!, 2n * DEPOSIT);
+  readonly overdraft: Draw = (shape) => shape(id(), this.idOf(1), this.idOf(0), 2n * DEPOSIT, 0n);
 
   readonly between: Draw = (shape) => {
-    const all = this.customerIds.length;
+    const all = this.customers;
     const perUnit = this.#perUnit;
     const debit = this.#below(all);
     const first = debit - (debit % perUnit);
     const credit =
-      this.#share() < this.#crossings
+      this.#word() < this.#crossings * 2 ** 32
         ? (first + perUnit + this.#below(all - perUnit)) % all
         : first + ((debit + 1 + this.#below(perUnit - 1)) % perUnit);
     return this.#pay(shape, debit, credit);
   };
 
-  readonly toHot: Draw = (shape) => this.#pay(shape, this.#coldCustomer(), 0);
+  readonly toHot: Draw = (shape) => this.#pay(shape, this.coldCustomer(), 0);
 
-  /** Counts the transfers drawn between customers. */
-  get count(): number {
-    return (this.#counts.reduce((sum, count) => sum + count) - this.#deposits) / 2;
+  get treasurySums(): Sums[] {
+    const debits = BigInt(this.#perUnit) * DEPOSIT;
+    return this.treasuryIds.map((treasuryId) => ({ id: treasuryId, debits, credits: 0n }));
   }
 
-  get sums(): Sums[] {
-    const customers = this.customerIds.map((customerId, i) => ({
-      id: customerId,
-      debits: BigInt(this.#debits[i]!),
-      credits: BigInt(this.#credits[i]!),
-    }));
-    const debits = BigInt(this.#deposits) * DEPOSIT;
-    return [{ id: TREASURY_ID, debits, credits: 0n }, ...customers];
+  sumsOf(customer: number): Sums {
+    const at = customer * FIELDS;
+    return {
+      id: this.idOf(customer),
+      debits: BigInt(this.#numbers[at + Field.debits]!),
+      credits: BigInt(this.#numbers[at + Field.credits]!) + DEPOSIT,
+    };
   }
 
-  /** Draws a customer, and tells how many transfers that one's statement must have. */
-  sample(): { readonly id: bigint; readonly transfers: number } {
-    const customer = this.#coldCustomer();
-    return { id: this.customerIds[customer]!, transfers: this.#counts[customer]! };
+  /** Counts the transfers of a customer, with the deposit. */
+  transfersOf(customer: number): number {
+    return this.#numbers[customer * FIELDS + Field.transfers]! + 1;
+  }
+
+  /** Draws any customer but the hot one. */
+  coldCustomer(): number {
+    return 1 + this.#below(this.customers - 1);
   }
 
   #pay<T>(shape: Shape<T>, debit: number, credit: number): T {
     const amount = 1 + this.#below(AMOUNTS.length);
-    this.#debits[debit]! += amount;
-    this.#credits[credit]! += amount;
-    this.#counts[debit]! += 1;
-    this.#counts[credit]! += 1;
-    return shape(id(), this.customerIds[debit]!, this.customerIds[credit]!, AMOUNTS[amount - 1]!);
-  }
-
-  #coldCustomer(): number {
-    return 1 + this.#below(this.customerIds.length - 1);
+    this.#numbers[debit * FIELDS + Field.debits]! += amount;
+    this.#numbers[debit * FIELDS + Field.transfers]! += 1;
+    this.#numbers[credit * FIELDS + Field.credits]! += amount;
+    this.#numbers[credit * FIELDS + Field.transfers]! += 1;
+    this.#count += 1;
+    // A reference has 63 bits, for the integers of SQL are signed.
+    this.#referenceWords[0] = this.#word();
+    this.#referenceWords[1] = this.#word() >>> 1;
+    const reference = this.#reference[0]!;
+    return shape(id(), this.idOf(debit), this.idOf(credit), AMOUNTS[amount - 1]!, reference);
   }
 
   #below(bound: number): number {
-    return Math.floor(this.#share() * bound);
+    return Math.floor((this.#word() / 2 ** 32) * bound);
   }
 
-  /** Draws a number from 0 to below 1 by xorshift. */
-  #share(): number {
+  /** Draws 32 bits by xorshift. */
+  #word(): number {
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
     this.#random ^= this.#random << 5;
-    return (this.#random >>> 0) / 2 ** 32;
+    return this.#random >>> 0;
   }
 }
 
@@ -124,8 +158,4 @@ export function drawMany<T>(draw: Draw, shape: Shape<T>, count: number): T[] {
   const transfers = new Array<T>(count);
   for (let i = 0; i < count; i += 1) transfers[i] = draw(shape);
   return transfers;
-}
-
-export function* batchesOf<T>(all: readonly T[]): Generator<T[]> {
-  for (let at = 0; at < all.length; at += BATCH) yield all.slice(at, at + BATCH);
 }

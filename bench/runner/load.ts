@@ -20,8 +20,8 @@ interface LoadOptions extends Partial<Pick<Load, 'batch' | 'crossings'>> {
 export const BATCH_MAX = 8_190;
 export const CROSSINGS = 0.1;
 /** This many requests over all clients are unanswered while the most is asked for. */
-const IN_FLIGHT_SINGLE = 6_000;
-const IN_FLIGHT_BATCHES = 12;
+export const IN_FLIGHT_SINGLE = 6_000;
+export const IN_FLIGHT_BATCHES = 12;
 
 /** Creates the accounts of a load. */
 export async function openLoad(

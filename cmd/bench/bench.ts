@@ -13,7 +13,7 @@ import { disbursements } from './disbursements.ts';
 import { exportBooks } from './export.ts';
 import { register as failover } from './failover.ts';
 import { feed } from './feed.ts';
-import { CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
+import { BUNDLES, CROSSINGS, flag, LOAD, MANY_UNITS, whole } from './flags.ts';
 import { growth } from './growth.ts';
 import { institutions } from './institutions.ts';
 import { machine } from './machine.ts';
@@ -49,10 +49,7 @@ const transfers = preset({
       'on',
       parseOnOff,
     ),
-    bundles: toggle(
-      '--no-bundles',
-      'one message for each single transfer, as generated clients send',
-    ),
+    bundles: BUNDLES,
   },
   run: (options) => {
     const { latencyPerSecond, seconds, batch } = options;

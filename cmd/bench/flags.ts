@@ -55,18 +55,30 @@ export function toggle(name: string, help: string, conflicts: string[] = []): Fl
 
 export const asGiven = (_: string, text: string): string => text;
 
-export const UNITS = whole('--units', 'shards of the books', 4, [1, 64]);
+export const UNITS_MAX = 64;
+export const UNITS = whole('--units', 'shards of the books', 4, [1, UNITS_MAX]);
 export const MANY_UNITS = whole('--units', 'shards of the books', 4, [1, 256]);
 export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
 export const LOAD = {
   units: UNITS,
   accounts: whole('--accounts', 'how many accounts share the load evenly', 10_000, ACCOUNTS_RANGE),
 };
+/** The benches that give the speed of transfers have as many accounts as a bank. */
+export const BANK_ACCOUNTS = whole(
+  '--accounts',
+  'how many accounts share the load evenly',
+  1_000_000,
+  ACCOUNTS_RANGE,
+);
 export const CROSSINGS = flag(
   '--crossings <share>',
-  'share of transfers between units, 0 to 1',
-  0.1,
+  'share of transfers between units, 0 to 1 (default: that of random pairs, 0.75 with four units)',
+  null,
   parseShare,
+);
+export const BUNDLES = toggle(
+  '--no-bundles',
+  'one message for each single transfer, as generated clients send',
 );
 export const JSON_LINE = toggle('--json', 'one JSON line on stdout');
 export const FOLDER = {

@@ -1,20 +1,53 @@
 import { writeFileSync } from 'node:fs';
 import { pageOf } from '../../bench/peers/page.ts';
-import type { Plan } from '../../bench/peers/report.ts';
+import { layoutOf, type Plan } from '../../bench/peers/report.ts';
 import { benchPeers } from '../../bench/peers/run.ts';
 import { TURNS_MIN } from '../../bench/peers/tables.ts';
 import { reportMarkdown, reportText } from '../../bench/peers/text.ts';
-import { WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
+import { BATCH, WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
 import { COMMAND } from '../../package/command.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { asGiven, CROSSINGS, FOLDER, flag, LOAD, PAGE, toggle, whole } from './flags.ts';
+import {
+  asGiven,
+  BANK_ACCOUNTS,
+  CROSSINGS,
+  FOLDER,
+  flag,
+  PAGE,
+  toggle,
+  UNITS_MAX,
+  whole,
+} from './flags.ts';
 import { preset } from './preset.ts';
 
 const WORKLOAD_NAMES = Object.keys(WORKLOADS) as Workload[];
 
-/** The flags that make a plan. Each has the name of its field. */
-type PlanFlags = Omit<Plan, 'clients'> & { readonly clients: number | null };
+const PLAN_FLAGS = [
+  'workloads',
+  'replicas',
+  'turns',
+  'seconds',
+  'units',
+  'accounts',
+  'crossings',
+  'batches',
+  'callers',
+  'clients',
+  'rates',
+] as const;
+
+interface PlanFlags
+  extends Pick<
+    Plan,
+    'workloads' | 'turns' | 'seconds' | 'accounts' | 'batches' | 'callers' | 'rates'
+  > {
+  readonly replicas: Plan['replicas'] | null;
+  readonly units: readonly number[];
+  readonly crossings: number | null;
+  readonly clients: number | null;
+  readonly sqlite: boolean;
+}
 
 export const peers = preset({
   name: 'peers',
@@ -34,9 +67,14 @@ export const peers = preset({
       WORKLOAD_NAMES.join(),
       choicesOf(WORKLOAD_NAMES),
     ),
-    replicas: flag('--replicas <list>', '1, 3 or both', '3,1', choicesOf([1, 3] as const)),
+    replicas: flag(
+      '--replicas <list>',
+      '1, 3 or both (default: 3, and both with --sqlite)',
+      null,
+      choicesOf([1, 3] as const),
+    ),
     turns: whole('--turns', 'how often each system runs each workload', TURNS_MIN, [1, 100]),
-    seconds: whole('--seconds', 'how long a run takes', 10, [1, 600]),
+    seconds: whole('--seconds', 'how long a run takes', 60, [1, 600]),
     rates: flag(
       '--rates <list>',
       'transfers a second of open loops after callers, or none',
@@ -52,13 +90,19 @@ export const peers = preset({
       [1, 32],
     ),
     crossings: CROSSINGS,
-    ...LOAD,
+    units: flag(
+      '--units <list>',
+      'shards of the books; 4,1 compares both with the same runs of the peers',
+      4,
+      parseUnits,
+    ),
+    accounts: BANK_ACCOUNTS,
     ...FOLDER,
     markdown: toggle('--markdown', 'the tables as Markdown', ['json']),
     page: PAGE,
   },
   run: (options) => {
-    if (options.sqlite && !options.replicas.includes(1)) {
+    if (options.sqlite && options.replicas?.includes(1) === false) {
       throw new MisuseError('SQLite has one replica: add 1 to --replicas, or leave out --sqlite');
     }
     return benchPeers({ ...options, plan: planOf(options) });
@@ -71,29 +115,34 @@ export const peers = preset({
       ...(values.tigerbeetle === null ? [] : ['--tigerbeetle PATH']),
       ...(values.postgres ? ['--postgres'] : []),
       ...(values.sqlite ? ['--sqlite'] : []),
-      ...(Object.keys(report.plan) as (keyof Plan)[])
-        .filter((name) => values[name] !== null)
-        .map((name) => `--${name} ${[values[name]].flat().join() || 'none'}`),
+      ...PLAN_FLAGS.filter((name) => values[name] !== null).map(
+        (name) => `--${name} ${[values[name]].flat().join() || 'none'}`,
+      ),
     ];
     writeFileSync(values.page, pageOf(report, again.join(' ')));
   },
 });
 
 function planOf(flags: PlanFlags): Plan {
-  const { workloads, replicas, turns, seconds, units, batches, callers } = flags;
+  const { workloads, turns, seconds, batches, callers } = flags;
+  const layouts = flags.units.map((units) => layoutOf(units, flags.accounts, flags.crossings));
   return {
     workloads,
-    replicas,
+    replicas: flags.replicas ?? (flags.sqlite ? [3, 1] : [3]),
     turns,
     seconds,
-    units,
-    accounts: Math.ceil(flags.accounts / units) * units,
-    crossings: units === 1 ? 0 : flags.crossings,
+    ...layouts[0]!,
+    otherLayouts: layouts.slice(1),
+    batch: BATCH,
     batches,
     callers,
     clients: flags.clients ?? undefined,
     rates: workloads.includes('callers') ? [...new Set(flags.rates)] : [],
   };
+}
+
+function parseUnits(name: string, text: string): number[] {
+  return [...new Set(text.split(',').map((units) => parseWhole(name, units.trim(), UNITS_MAX, 1)))];
 }
 
 function parseRates(name: string, text: string): number[] {

@@ -1,27 +1,37 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BATCH_MAX } from '../../bench/runner/load.ts';
-import { benchVersus, type VersusReport } from '../../bench/versus.ts';
+import { benchVersus, type Ratio, type VersusReport } from '../../bench/versus.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { CROSSINGS, flag, LOAD, whole } from './flags.ts';
-import { preset } from './preset.ts';
+import { BANK_ACCOUNTS, BUNDLES, CROSSINGS, flag, UNITS, whole } from './flags.ts';
+import { count, preset } from './preset.ts';
 
 export const versus = preset({
   name: 'versus',
-  description: "the servers' CPU time a transfer, against that of another checkout",
+  description: "transfers a second and the servers' CPU time for each, against another checkout",
   flags: {
     otherMain: flag('--checkout <dir>', 'the other checkout, with its packages', '.', mainIn),
-    batch: whole('--batch', 'transfers a request; 1 = single transfers on streams', BATCH_MAX, [
-      1,
-      BATCH_MAX,
-    ]),
-    ...LOAD,
+    batch: whole(
+      '--batch',
+      'transfers a request; 1 = single transfers on streams (default: 8190, or 1 with --no-bundles)',
+      null,
+      [1, BATCH_MAX],
+    ),
+    bundles: BUNDLES,
+    units: UNITS,
+    accounts: BANK_ACCOUNTS,
     crossings: CROSSINGS,
-    rounds: whole('--rounds', 'how often both are measured in turn', 10, [2, 1_000]),
-    seconds: whole('--seconds', 'how long each measurement takes', 3, [1, 3_600]),
+    rounds: whole('--rounds', 'how often both are measured in turn', 4, [2, 1_000]),
+    seconds: whole('--seconds', 'how long each measurement takes', 30, [1, 3_600]),
   },
-  run: benchVersus,
+  run: (options) => {
+    const batch = options.batch ?? (options.bundles ? BATCH_MAX : 1);
+    if (batch > 1 && !options.bundles) {
+      throw new MisuseError('--no-bundles is about single transfers: leave out --batch');
+    }
+    return benchVersus({ ...options, batch });
+  },
   describe,
 });
 
@@ -32,9 +42,21 @@ function mainIn(name: string, folder: string): string {
 }
 
 function describe(report: VersusReport): string {
+  const row = (name: string, ours: number, other: number, ratio: Ratio): string[] => [
+    name,
+    count(ours),
+    count(other),
+    `${ratio.mean} ± ${ratio.standard_error}`,
+  ];
   return table([
-    ['this checkout', `${report.this_us_per_transfer} us a transfer`],
-    ['the other', `${report.other_us_per_transfer} us a transfer`],
-    ['ratio', `${report.ratio.mean} ± ${report.ratio.standard_error}`],
+    ['', 'this checkout', 'the other', 'ratio'],
+    row('us a transfer', report.this_us_per_transfer, report.other_us_per_transfer, report.ratio),
+    row('transfers/s', report.this_per_second, report.other_per_second, report.rate_ratio),
+    row(
+      'settled/s',
+      report.this_settled_per_second,
+      report.other_settled_per_second,
+      report.settled_ratio,
+    ),
   ]);
 }

@@ -58,6 +58,8 @@ export interface LocalClusterPlanOptions {
   readonly tls?: boolean;
   /** Whether each server serves a console to browsers. @default false */
   readonly consoles?: boolean;
+  /** Whether servers on free ports serve metrics, as those on fixed ports do. @default false */
+  readonly metrics?: boolean;
   /** These common names get certificates and administer. A new cluster then has rights in force. */
   readonly administrators?: readonly string[];
   /**
@@ -108,7 +110,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   const plans = rows.map(({ id, zone, address }, i): ServerPlan => {
     const folder = serverFolderOf(root, zone, id);
     const controlPort = ports.control[i]!;
-    const metricsPort = ports.metrics[i];
+    const metricsPort = firstPort !== undefined || options.metrics ? ports.metrics[i] : undefined;
     const consolePort = options.consoles ? ports.console[i] : undefined;
     const config: ConfigInput = {
       clusterId: cluster.clusterId,
@@ -190,7 +192,6 @@ interface Ports {
   readonly peer: readonly number[];
   readonly control: readonly number[];
   readonly console: readonly number[];
-  /** Servers on free ports have none: nobody scrapes what is somewhere else each time. */
   readonly metrics: readonly number[];
 }
 
@@ -207,13 +208,13 @@ async function portsFor(count: number, firstPort: number | undefined): Promise<P
       metrics: from(metrics),
     };
   }
-  const free = await freePorts(4 * count);
+  const free = await freePorts(5 * count);
   return {
     client: free.slice(0, count),
     peer: free.slice(count, 2 * count),
     control: free.slice(2 * count, 3 * count),
-    console: free.slice(3 * count),
-    metrics: [],
+    console: free.slice(3 * count, 4 * count),
+    metrics: free.slice(4 * count),
   };
 }
 

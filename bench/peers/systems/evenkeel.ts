@@ -10,27 +10,43 @@ import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/lo
 import { until } from '../../../live/until.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { LEDGER, refuseNone } from '../../accounts.ts';
+import { NO_TIMED_SEALS, settle } from '../../settle.ts';
+import { threadUsageOf } from '../../threads.ts';
 import { diskBytes } from '../../usage.ts';
 import { drawMany, type Shape } from '../workload.ts';
 import { type Session, type Site, type System, WAIT_MS_MAX } from './system.ts';
 
-const shape: Shape<NewTransfer> = (id, debitAccountId, creditAccountId, amount) => ({
+const shape: Shape<NewTransfer> = (id, debitAccountId, creditAccountId, amount, userData64) => ({
   id,
   debitAccountId,
   creditAccountId,
   amount,
+  userData64,
   ledger: LEDGER,
   code: 1,
 });
 
+export interface EvenkeelOptions extends Pick<LocalClusterOptions, 'units' | 'command'> {
+  readonly name: string;
+  /** Single transfers may share a message. */
+  readonly bundles: boolean;
+}
+
 /** Starts servers as `up` does, but without the emulated distance between zones. */
 export async function startEvenkeel(
   site: Site,
-  { units, command }: Pick<LocalClusterOptions, 'units' | 'command'>,
+  { name, units, command, bundles }: EvenkeelOptions,
 ): Promise<System & { readonly topology: Topology }> {
   const { folder: dataDir, replicas: zones } = site;
-  const overrides = { links: [] };
-  const cluster = await LocalCluster.create({ dataDir, zones, units, command, overrides });
+  const overrides = { links: [], audit: NO_TIMED_SEALS };
+  const cluster = await LocalCluster.create({
+    dataDir,
+    zones,
+    units,
+    command,
+    overrides,
+    metrics: true,
+  });
   site.defer(() => cluster.stop());
   cluster.on('exit', ({ id }) => site.fail(new Error(`Evenkeel's server ${id} has ended`)));
   site.signal.throwIfAborted();
@@ -41,14 +57,17 @@ export async function startEvenkeel(
     .filter(({ zone }) => topology.zones.some((of) => of.name === zone && of.leaderWeight > 0))
     .map(({ id }) => id);
   const lines = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
+  const pids = cluster.servers.map(({ pid }) => pid!);
   return {
-    name: 'Evenkeel',
+    name,
     version: manifest.version,
     durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
     deferred:
-      'Settled when every server has written its books, and sealed and signed its audit log.',
+      'Settled when every server has written its books, and has a signed checkpoint of them. A seal counts at its share.',
     topology,
-    pids: cluster.servers.map(({ pid }) => pid!),
+    pids,
+    seal: () => cluster.seal(WAIT_MS_MAX),
+    threadUsage: () => threadUsageOf(pids),
     diskBytes: () => diskBytes(dataDir),
     async connect() {
       await until("Evenkeel's leaders", WAIT_MS_MAX, () =>
@@ -56,12 +75,9 @@ export async function startEvenkeel(
       );
       const clients = Array.from({ length: site.clients ?? leaderIds.length }, (_, i) => {
         const addresses = addressesFrom(cluster, leaderIds[i % leaderIds.length]!);
-        return new EvenkeelClient({ addresses });
+        return new EvenkeelClient({ addresses, bundles });
       });
-      return sessionOf(clients, async () => {
-        await views.untilLevel(WAIT_MS_MAX);
-        await cluster.seal(WAIT_MS_MAX);
-      });
+      return sessionOf(clients, () => settle(cluster, views));
     },
   };
 }
@@ -80,7 +96,7 @@ async function areLeadersSpread(
   return areWell && areLed && Math.max(...led) - Math.min(...led) <= 1;
 }
 
-function sessionOf(clients: readonly EvenkeelClient[], settle: Session['settle']): Session {
+function sessionOf(clients: readonly EvenkeelClient[], untilSettled: Session['settle']): Session {
   const first = clients[0]!;
   return {
     async createAccounts(ids, hasLimit) {
@@ -97,7 +113,7 @@ function sessionOf(clients: readonly EvenkeelClient[], settle: Session['settle']
     async bookOne(draw, caller) {
       return Number((await clients[caller % clients.length]!.transfer(draw(shape))).ok);
     },
-    settle,
+    settle: untilSettled,
     async sums(ids) {
       const accounts = await first.lookupAccounts(ids);
       return accounts.map((of) => ({

@@ -18,16 +18,19 @@ CREATE TABLE transfers (
   debit_id bigint NOT NULL,
   credit_id bigint NOT NULL CHECK (credit_id <> debit_id),
   amount bigint NOT NULL CHECK (amount > 0),
+  reference bigint NOT NULL,
   booked_at timestamptz NOT NULL DEFAULT now()
 );
 CREATE INDEX ON transfers (debit_id);
 CREATE INDEX ON transfers (credit_id);
+CREATE INDEX ON transfers (reference) WHERE reference <> 0;
 
-CREATE FUNCTION book_row(in_ledger integer, new_id uuid, debit bigint, credit bigint, amount bigint)
-RETURNS integer LANGUAGE plpgsql AS $$
+CREATE FUNCTION book_row(
+  in_ledger integer, new_id uuid, debit bigint, credit bigint, amount bigint, reference bigint
+) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE account bigint;
 BEGIN
-  INSERT INTO transfers VALUES (new_id, debit, credit, amount) ON CONFLICT DO NOTHING;
+  INSERT INTO transfers VALUES (new_id, debit, credit, amount, reference) ON CONFLICT DO NOTHING;
   IF NOT FOUND THEN RETURN 0; END IF;
   FOREACH account IN ARRAY ARRAY[greatest(debit, credit), least(debit, credit)] LOOP
     UPDATE accounts
@@ -40,12 +43,13 @@ BEGIN
 END $$;
 
 CREATE FUNCTION book_set(
-  in_ledger integer, ids uuid[], debit_ids bigint[], credit_ids bigint[], amounts bigint[]
+  in_ledger integer, ids uuid[], debit_ids bigint[], credit_ids bigint[], amounts bigint[],
+  refs bigint[]
 ) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE booked integer; missing integer;
 BEGIN
   WITH fresh AS (
-    INSERT INTO transfers SELECT * FROM unnest(ids, debit_ids, credit_ids, amounts)
+    INSERT INTO transfers SELECT * FROM unnest(ids, debit_ids, credit_ids, amounts, refs)
     ON CONFLICT DO NOTHING RETURNING debit_id, credit_id, amount
   )
   SELECT count(*), array_agg(debit_id), array_agg(credit_id), array_agg(amount)

@@ -57,7 +57,7 @@ export async function findPostgres(): Promise<Start[]> {
 
 function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session {
   const bookSet = (rows: readonly Row[]) => {
-    const columns = [0, 1, 2, 3].map((i) => `{${rows.map((row) => row[i]).join()}}`);
+    const columns = [0, 1, 2, 3, 4].map((i) => `{${rows.map((row) => row[i]).join()}}`);
     return book(primary, 'book_set', columns);
   };
   const bookRow =
@@ -107,7 +107,7 @@ function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session 
 
 /** Calls a function of the schema by a prepared statement: one transaction in one round trip. */
 async function book(pool: Pool, name: string, values: unknown[]): Promise<number> {
-  const text = `SELECT ${name}(${LEDGER}, $1, $2, $3, $4) AS booked`;
+  const text = `SELECT ${name}(${LEDGER}, $1, $2, $3, $4, $5) AS booked`;
   try {
     return (await pool.query<{ booked: number }>({ name, text, values })).rows[0]!.booked;
   } catch (error) {

@@ -2,13 +2,20 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BATCH, type Shape } from '../workload.ts';
 
 /** SQL takes a transfer in this form. */
-export type Row = readonly [idHex: string, debitId: bigint, creditId: bigint, amount: bigint];
+export type Row = readonly [
+  idHex: string,
+  debitId: bigint,
+  creditId: bigint,
+  amount: bigint,
+  reference: bigint,
+];
 
-export const rowOf: Shape<Row> = (id, debitId, creditId, amount) => [
+export const rowOf: Shape<Row> = (id, debitId, creditId, amount, reference) => [
   id.toString(16).padStart(32, '0'),
   debitId,
   creditId,
   amount,
+  reference,
 ];
 
 /**

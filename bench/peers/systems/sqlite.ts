@@ -27,10 +27,12 @@ CREATE TABLE transfers (
   debit_id INTEGER NOT NULL,
   credit_id INTEGER NOT NULL CHECK (credit_id <> debit_id),
   amount INTEGER NOT NULL CHECK (amount > 0),
+  reference INTEGER NOT NULL,
   booked_ms INTEGER NOT NULL
 ) STRICT;
 CREATE INDEX by_debit ON transfers (debit_id);
-CREATE INDEX by_credit ON transfers (credit_id);`;
+CREATE INDEX by_credit ON transfers (credit_id);
+CREATE INDEX by_reference ON transfers (reference) WHERE reference <> 0;`;
 
 /** Opens SQLite as a library of the bench's own process. */
 export const startSqlite: Start = (site) => {
@@ -85,7 +87,7 @@ function sessionOf(db: Database.Database): Session {
 /** Prepares the transaction that books rows, and tells how many of them were new. */
 function bookingIn(db: Database.Database): (rows: readonly Row[]) => number {
   const insert = db.prepare(
-    'INSERT INTO transfers VALUES (NULL, unhex(?), ?, ?, ?, ?) ON CONFLICT DO NOTHING',
+    'INSERT INTO transfers VALUES (NULL, unhex(?), ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING',
   );
   const add = (side: string) =>
     db.prepare(`UPDATE accounts SET ${side} = ${side} + ? WHERE id = ? AND ledger = ${LEDGER}`);
@@ -93,8 +95,8 @@ function bookingIn(db: Database.Database): (rows: readonly Row[]) => number {
   const book = db.transaction((rows: readonly Row[]) => {
     const nowMs = Date.now();
     let booked = 0;
-    for (const [id, debitId, creditId, amount] of rows) {
-      if (insert.run(id, debitId, creditId, amount, nowMs).changes === 0) continue;
+    for (const [id, debitId, creditId, amount, reference] of rows) {
+      if (insert.run(id, debitId, creditId, amount, reference, nowMs).changes === 0) continue;
       const found = debit.run(amount, debitId).changes + credit.run(amount, creditId).changes;
       if (found !== 2) throw new Error(`an account of transfer ${id} is not in the ledger`);
       booked += 1;

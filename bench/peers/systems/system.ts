@@ -1,3 +1,4 @@
+import type { ThreadUsage } from '../../threads.ts';
 import type { Draw, Sums, Workload } from '../workload.ts';
 
 /** Describes a ledger whose servers run. */
@@ -12,6 +13,9 @@ export interface System {
   readonly inFlightMax?: Partial<Record<Workload, number>>;
   /** The servers' processes without their children. A library has none. */
   readonly pids: readonly number[];
+  /** Takes a seal, which Evenkeel alone has. */
+  seal?(): Promise<void>;
+  threadUsage?(): ThreadUsage;
   /** Gives the bytes of all replicas. Only their growth counts. */
   diskBytes(): number;
   /** Clients live for one turn, so that their timers and threads cost the others nothing. */

@@ -4,7 +4,7 @@ import type * as TigerBeetle from 'tigerbeetle-node';
 import { id as newId } from '../../../client/index.ts';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { until } from '../../../live/until.ts';
-import { LEDGER, TREASURY_ID } from '../../accounts.ts';
+import { FIRST_ID, LEDGER } from '../../accounts.ts';
 import { diskBytes } from '../../usage.ts';
 import { BATCH, drawMany, type Shape } from '../workload.ts';
 import { clientPackage, logFileOf, outputOf, serve } from './programs.ts';
@@ -33,14 +33,14 @@ const NEW_ACCOUNT = {
   timestamp: 0n,
 };
 
-const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount) => ({
+const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount, reference) => ({
   id,
   debit_account_id: debitId,
   credit_account_id: creditId,
   amount,
   pending_id: 0n,
   user_data_128: 0n,
-  user_data_64: 0n,
+  user_data_64: reference,
   user_data_32: 0,
   timeout: 0,
   ledger: LEDGER,
@@ -103,7 +103,7 @@ export async function findTigerBeetle(
         const settle = async () => {
           if (areRunsAlike) return;
           for (let i = 0; i < SETTLING_REQUESTS; i += 1)
-            await clients[0]!.lookupAccounts([TREASURY_ID]);
+            await clients[0]!.lookupAccounts([FIRST_ID]);
         };
         return Promise.resolve(sessionOf(api, clients, site.clients ?? CALLER_CLIENTS, settle));
       },

@@ -35,7 +35,11 @@ export class AuditThread {
 
   constructor(task: AuditTask, log: LogLine, onProgress: () => void) {
     this.#onProgress = onProgress;
-    this.#worker = new Worker(AUDIT_WORKER, { workerData: task, transferList: [task.feed.port] });
+    this.#worker = new Worker(AUDIT_WORKER, {
+      name: 'audit',
+      workerData: task,
+      transferList: [task.feed.port],
+    });
     this.#worker.on('message', (message: FromAudit) => this.#receive(message, log));
     this.#worker.on('error', (error) => {
       log('error', 'the audit log has stopped, until this server starts again', {

@@ -83,6 +83,7 @@ export class StorageThread {
     this.#log = log;
     this.#takenIn = new Set(takenIn);
     this.#worker = new Worker(script, {
+      name: 'books',
       workerData: { throttle, feed } satisfies StorageTask,
       transferList: feed === null ? [] : [feed.port],
     });
