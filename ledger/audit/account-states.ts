@@ -1,6 +1,5 @@
 import { STATE_WORDS, StateWord } from '../audit-layout.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
-import { invariant } from '../invariant.ts';
 import { AccountWord } from '../layout.ts';
 import { isHighHalfMax } from '../u128.ts';
 import { copyWords } from '../words.ts';
@@ -10,17 +9,16 @@ const PAGE_STATES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_STATES - 1;
 const UNIT_SHIFT = 16;
 
-/** The lowest bit of an account's mark tells that it has changed. The others number its chain. */
-const CHANGED = 1;
-const CHAIN_SHIFT = 1;
-
 /** A unit's accounts are numbered, and each has a state. */
 export class AccountStates {
   readonly #index: IdIndex;
   readonly #pages: Uint32Array[] = [];
-  readonly #marks: Uint16Array[] = [];
+  /** Each account has a bit here, which is set if it has changed since `takeChanged`. */
+  #changed = new Int32Array(PAGE_STATES / 32);
   #changedCount = 0;
   #count = 0;
+  /** The compiler would drop reads that only fill the cache, so their result goes here. */
+  touched = 0;
 
   /** Ids are hashed with the seed: who doesn't know it can't choose ids that collide. */
   constructor(hashSeed: number) {
@@ -35,23 +33,34 @@ export class AccountStates {
     return this.#index.hashOf(id, at);
   }
 
-  /** Reads where the hash belongs, so that it is in the cache when it is needed. */
-  touchSlot(hash: number): number {
-    return this.#index.touch(hash);
-  }
-
   /**
-   * Returns the number of an account whose id has this hash, nearly always the one that is meant,
-   * or -1.
+   * Replaces each of the first `count` hashes by the number of an account whose id has it, nearly
+   * always the one that is meant, or by -1, and brings these states into the cache. Memory is slow
+   * to answer, but answers many reads at once, so each step is a short loop over all hashes.
    */
-  candidate(hash: number): number {
-    const slot = this.#index.first(hash);
-    return slot === NONE ? -1 : this.#index.valueAt(slot) - 1;
+  lookAhead(hashes: Int32Array, count: number): void {
+    const index = this.#index;
+    const pages = this.#pages;
+    let touched = 0;
+    for (let i = 0; i < count; i += 1) touched ^= index.touch(hashes[i]!);
+    for (let i = 0; i < count; i += 1) {
+      const slot = index.first(hashes[i]!);
+      hashes[i] = slot === NONE ? -1 : index.valueAt(slot) - 1;
+    }
+    for (let i = 0; i < count; i += 1) {
+      const account = hashes[i]!;
+      if (account < 0) continue;
+      const page = pages[account >>> PAGE_SHIFT]!;
+      const at = (account & PAGE_MASK) * STATE_WORDS;
+      // Pages are not aligned, so a state lies in three lines of the cache.
+      touched ^= page[at]! ^ page[at + STATE_WORDS / 2]! ^ page[at + STATE_WORDS - 1]!;
+    }
+    this.touched = touched;
   }
 
   get bytes(): number {
-    const pageBytes = PAGE_STATES * (STATE_WORDS * 4 + 2);
-    return this.#index.bytes + this.#pages.length * pageBytes;
+    const pageBytes = PAGE_STATES * STATE_WORDS * 4;
+    return this.#index.bytes + this.#pages.length * pageBytes + this.#changed.byteLength;
   }
 
   /** Returns the number of the account, or -1. */
@@ -73,28 +82,10 @@ export class AccountStates {
     return (account & PAGE_MASK) * STATE_WORDS;
   }
 
-  /** Reads the state, so that it is in the cache when it is needed. */
-  touch(account: number): number {
-    const page = this.#pages[account >>> PAGE_SHIFT]!;
-    const at = (account & PAGE_MASK) * STATE_WORDS;
-    return page[at]! ^ page[at + StateWord.head]!;
-  }
-
-  /** The account has new postings, which its head does not know of yet. `chain` is 1 to 32,767. */
-  markPosted(account: number, chain: number): void {
-    const marks = this.#marks[account >>> PAGE_SHIFT]!;
-    const at = account & PAGE_MASK;
-    if ((marks[at]! & CHANGED) === 0) this.#changedCount += 1;
-    marks[at] = CHANGED | (chain << CHAIN_SHIFT);
-  }
-
-  /** Returns the chain that `markPosted` was given, or 0 if the head knows of all postings. */
-  chainOf(account: number): number {
-    return this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK]! >>> CHAIN_SHIFT;
-  }
-
-  markChained(account: number): void {
-    this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK] = CHANGED;
+  markChanged(account: number): void {
+    const bits = this.#changed[account >>> 5]!;
+    this.#changedCount += (~bits >>> account) & 1;
+    this.#changed[account >>> 5] = bits | (1 << account);
   }
 
   /**
@@ -103,15 +94,13 @@ export class AccountStates {
    */
   takeChanged(): Uint32Array {
     const changed = new Uint32Array(this.#changedCount);
-    let length = 0;
-    for (const [i, marks] of this.#marks.entries()) {
-      for (let at = marks.indexOf(CHANGED); at >= 0; at = marks.indexOf(CHANGED, at + 1)) {
-        changed[length] = i * PAGE_STATES + at;
+    for (let word = 0, length = 0; length < changed.length; word += 1) {
+      for (let bits = this.#changed[word]!; bits !== 0; bits &= bits - 1) {
+        changed[length] = word * 32 + 31 - Math.clz32(bits & -bits);
         length += 1;
-        marks[at] = 0;
       }
     }
-    invariant(length === this.#changedCount, 'changes of accounts were counted wrongly');
+    this.#changed.fill(0);
     this.#changedCount = 0;
     return changed;
   }
@@ -149,11 +138,14 @@ export class AccountStates {
     const account = this.#count;
     if (account >>> PAGE_SHIFT === this.#pages.length) {
       this.#pages.push(new Uint32Array(PAGE_STATES * STATE_WORDS));
-      this.#marks.push(new Uint16Array(PAGE_STATES));
+    }
+    if (account >>> 5 === this.#changed.length) {
+      const grown = new Int32Array(this.#changed.length * 2);
+      grown.set(this.#changed);
+      this.#changed = grown;
     }
     this.#index.add(this.#index.hashOf(id, at), account + 1);
-    this.#marks[account >>> PAGE_SHIFT]![account & PAGE_MASK] = CHANGED;
-    this.#changedCount += 1;
+    this.markChanged(account);
     this.#count += 1;
     return account;
   }

@@ -24,7 +24,9 @@ describe.each([4, 8] as const)('in %i lanes', (lanes) => {
     const states = new AccountStates(1);
     const heads = Array.from({ length: ACCOUNTS }, (_, i): Uint8Array => {
       states.create(new Uint32Array(RECORD_WORDS).fill(i + 1), 0);
-      return new Uint8Array(32);
+      // A head may begin with the number of another account's chain.
+      states.pageOf(i)[states.offsetOf(i) + StateWord.head] = i % 5;
+      return bytesOf(Uint32Array.of(i % 5, 0, 0, 0, 0, 0, 0, 0));
     });
     // Other users of the hasher leave anything in its memory.
     hasher.bytes.fill(0xa5, HASHER_START);

@@ -70,7 +70,18 @@ export class PostingChains {
 
   add(account: number, leaf: number): void {
     const words = this.#words;
-    const chain = this.#states.chainOf(account) || this.#takeUp(account);
+    const page = this.#states.pageOf(account);
+    const head = this.#states.offsetOf(account) + StateWord.head;
+    // While a head is in the hasher's memory, its first word in the state numbers its chain. A hash
+    // may begin with such a number too, but that chain is then another account's.
+    let chain = page[head]! | 0;
+    if (chain <= 0 || chain > this.#chains || words[ACCOUNTS + chain] !== account) {
+      chain = ++this.#chains;
+      copyHash(page, head, this.#hasher.words, HEADS + chain * HASH_WORDS);
+      page[head] = chain;
+      words[ACCOUNTS + chain] = account;
+      words[NEXT_STEPS + chain] = 0;
+    }
     const step = Math.max(this.#openStep, words[NEXT_STEPS + chain]!);
     let lane = 0;
     if (step === this.#steps) this.#steps += 1;
@@ -93,24 +104,12 @@ export class PostingChains {
     for (let chain = 1; chain <= this.#chains; chain += 1) {
       const account = words[ACCOUNTS + chain]!;
       this.#setHead(account, HEADS + chain * HASH_WORDS);
-      this.#states.markChained(account);
+      this.#states.markChanged(account);
     }
     this.#leaves = 0;
     this.#chains = 0;
     this.#steps = 0;
     this.#openStep = 0;
-  }
-
-  /** Brings the account's head into the hasher's memory, and returns the number of its chain. */
-  #takeUp(account: number): number {
-    const states = this.#states;
-    const chain = ++this.#chains;
-    const head = states.offsetOf(account) + StateWord.head;
-    copyHash(states.pageOf(account), head, this.#hasher.words, HEADS + chain * HASH_WORDS);
-    this.#words[ACCOUNTS + chain] = account;
-    this.#words[NEXT_STEPS + chain] = 0;
-    states.markPosted(account, chain);
-    return chain;
   }
 
   #setLink(step: number, lane: number, chain: number, leaf: number): void {

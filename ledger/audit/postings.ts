@@ -1,7 +1,7 @@
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND, StateWord } from '../audit-layout.ts';
 import { writeClearingId } from '../clearing-id.ts';
 import { TransferWord } from '../layout.ts';
-import { add, copy, subtract } from '../u128.ts';
+import { add, subtract } from '../u128.ts';
 import type { AccountStates } from './account-states.ts';
 import { Effect, effectOf } from './effect.ts';
 import { AuditError } from './error.ts';
@@ -12,8 +12,8 @@ import { PostingChains } from './posting-chains.ts';
 const BODY = AuditRecordWord.body;
 const CREDITS = 8;
 const POSTED = 4;
-const ID_WORDS = 4;
-const POSTINGS_MAX = 2 * TILE_HASHES;
+const DEBIT_ID = BODY + TransferWord.debitAccountId;
+const CREDIT_ID = BODY + TransferWord.creditAccountId;
 
 /**
  * Records are booked on the states of their accounts: on the balances, and on the chains over their
@@ -22,16 +22,13 @@ const POSTINGS_MAX = 2 * TILE_HASHES;
 export class Postings {
   readonly #states: AccountStates;
   readonly #chains: PostingChains;
-  // These arrays tell what the records in hand do, and on which accounts.
+  /** Each record in hand has its Effect here. */
   readonly #effects = new Uint8Array(TILE_HASHES);
-  readonly #ids = new Uint32Array(POSTINGS_MAX * ID_WORDS);
-  readonly #idHashes = new Int32Array(POSTINGS_MAX);
-  readonly #accounts = new Int32Array(POSTINGS_MAX);
-  /**
-   * Reads that are made only to bring a line into the cache must have a use, or the compiler drops
-   * them.
-   */
-  touched = 0;
+  /** Each of their postings that is not on a clearing account has its likely account here. */
+  readonly #likely = new Int32Array(2 * TILE_HASHES);
+  readonly #clearingId = new Uint32Array(4);
+  /** Records come in runs on one clearing account, so the last one is the likely one. */
+  #clearing = -1;
 
   constructor(states: AccountStates, hasher: Hasher) {
     this.#states = states;
@@ -45,12 +42,20 @@ export class Postings {
   add(records: Uint32Array, first: number, count: number, hashes: Uint32Array): void {
     const leaf = this.#chains.addLeaves(hashes);
     this.#lookAhead(records, first, count);
-    for (let i = 0; i < count; i += 1) {
+    for (let i = 0, next = 0; i < count; i += 1) {
       const at = (first + i) * AUDIT_RECORD_WORDS;
       const effect = this.#effects[i]!;
       if (effect !== 0) {
-        this.#post(2 * i, effect, records, at, 0, leaf + i);
-        this.#post(2 * i + 1, effect, records, at, CREDITS, leaf + i);
+        const debit =
+          (effect & Effect.clearsDebit) === 0
+            ? this.#accountOf(records, at + DEBIT_ID, this.#likely[next++]!)
+            : this.#clearingOf(records, at);
+        const credit =
+          (effect & Effect.clearsCredit) === 0
+            ? this.#accountOf(records, at + CREDIT_ID, this.#likely[next++]!)
+            : this.#clearingOf(records, at);
+        this.#post(debit, effect, records, at, 0, leaf + i);
+        this.#post(credit, effect, records, at, CREDITS, leaf + i);
       } else if (((records[at + AuditRecordWord.head]! >>> 8) & 0xff) === RECORD_KIND.account) {
         this.#chains.begin(this.#states.create(records, at + BODY), leaf + i);
       }
@@ -61,55 +66,26 @@ export class Postings {
     this.#chains.finish();
   }
 
-  /**
-   * Memory is slow to answer, but answers many at once. So each step is a short loop over all
-   * records.
-   */
   #lookAhead(records: Uint32Array, first: number, count: number): void {
+    const states = this.#states;
+    const hashes = this.#likely;
+    let next = 0;
     for (let i = 0; i < count; i += 1) {
       const at = (first + i) * AUDIT_RECORD_WORDS;
       const effect = effectOf(records, at);
       this.#effects[i] = effect;
-      const debit = 2 * i;
-      const clearsDebit = (effect & Effect.clearsDebit) !== 0;
-      this.#readId(records, at, TransferWord.debitAccountId, clearsDebit, debit);
-      const clearsCredit = (effect & Effect.clearsCredit) !== 0;
-      this.#readId(records, at, TransferWord.creditAccountId, clearsCredit, debit + 1);
+      if (effect === 0) continue;
+      if ((effect & Effect.clearsDebit) === 0)
+        hashes[next++] = states.hashOf(records, at + DEBIT_ID);
+      if ((effect & Effect.clearsCredit) === 0)
+        hashes[next++] = states.hashOf(records, at + CREDIT_ID);
     }
-    this.#touchSlots(2 * count);
-    for (let posting = 0; posting < 2 * count; posting += 1) {
-      this.#accounts[posting] = this.#states.candidate(this.#idHashes[posting]!);
-    }
-    this.#touchAccounts(2 * count);
-  }
-
-  #readId(records: Uint32Array, at: number, word: number, clears: boolean, posting: number): void {
-    const id = posting * ID_WORDS;
-    if (clears) {
-      const ledger = records[at + BODY + TransferWord.ledger]!;
-      writeClearingId(records[at + AuditRecordWord.leg]!, ledger, this.#ids, id);
-    } else copy(records, at + BODY + word, this.#ids, id);
-    this.#idHashes[posting] = this.#states.hashOf(this.#ids, id);
-  }
-
-  #touchSlots(postings: number): void {
-    let touched = 0;
-    for (let i = 0; i < postings; i += 1) touched ^= this.#states.touchSlot(this.#idHashes[i]!);
-    this.touched = touched;
-  }
-
-  #touchAccounts(postings: number): void {
-    let touched = 0;
-    for (let i = 0; i < postings; i += 1) {
-      const account = this.#accounts[i]!;
-      if (account >= 0) touched ^= this.#states.touch(account);
-    }
-    this.touched = touched;
+    states.lookAhead(hashes, next);
   }
 
   /** `column` is 0 or CREDITS. */
   #post(
-    posting: number,
+    account: number,
     effect: number,
     records: Uint32Array,
     at: number,
@@ -117,7 +93,6 @@ export class Postings {
     leaf: number,
   ): void {
     const states = this.#states;
-    const account = this.#accountOf(posting);
     const page = states.pageOf(account);
     const state = states.offsetOf(account);
     const pending = state + StateWord.balances + column;
@@ -131,11 +106,16 @@ export class Postings {
     this.#chains.add(account, leaf);
   }
 
-  #accountOf(posting: number): number {
-    const id = posting * ID_WORDS;
-    const likely = this.#accounts[posting]!;
-    if (likely >= 0 && this.#states.hasId(likely, this.#ids, id)) return likely;
-    const account = this.#states.find(this.#ids, id);
+  #clearingOf(records: Uint32Array, at: number): number {
+    const ledger = records[at + BODY + TransferWord.ledger]!;
+    writeClearingId(records[at + AuditRecordWord.leg]!, ledger, this.#clearingId, 0);
+    this.#clearing = this.#accountOf(this.#clearingId, 0, this.#clearing);
+    return this.#clearing;
+  }
+
+  #accountOf(id: Uint32Array, at: number, likely: number): number {
+    if (likely >= 0 && this.#states.hasId(likely, id, at)) return likely;
+    const account = this.#states.find(id, at);
     if (account >= 0) return account;
     throw new AuditError('audit_differs', 'a record moves an account that no record has created');
   }
