@@ -219,6 +219,12 @@ export function takeFromSum(
 }
 
 function takeBorrow(words: Uint32Array, at: number, taken: Uint32Array, takenAt: number): number {
+  // Most amounts are one word long, and few of them borrow.
+  const above = taken[takenAt + 1]! | taken[takenAt + 2]! | taken[takenAt + 3]!;
+  if (above === 0 && words[at]! >= taken[takenAt]!) {
+    words[at]! -= taken[takenAt]!;
+    return 0;
+  }
   let borrow = 0;
   for (let limb = 0; limb < 4; limb += 1) {
     const difference = words[at + limb]! - taken[takenAt + limb]! - borrow;

@@ -179,11 +179,11 @@ describe('a crossing', () => {
   it('is found by channel and sequence while it is open', () => {
     const { home } = pair();
     home.apply(transfers(VALID));
-    expect(home.plain.openCrossing(2, 1, 0)!.slice(0, OPEN_ROW_WORDS)).toEqual(
-      home.plain.openCrossings(),
-    );
-    expect(home.plain.openCrossing(2, 2, 0)).toBeNull();
-    expect(home.plain.openCrossing(3, 1, 0)).toBeNull();
+    const { plain } = home;
+    const place = plain.findOpen(2, 1);
+    const row = plain.openRows.pageOf(place).subarray(plain.openRows.offsetOf(place));
+    expect(row.slice(0, OPEN_ROW_WORDS)).toEqual(plain.openCrossings());
+    expect([plain.findOpen(2, 2), plain.findOpen(3, 1)]).toEqual([-1, -1]);
   });
 
   it('is never completed with an answer that decides nothing', () => {

@@ -91,6 +91,12 @@ export class IdIndex {
     return slot;
   }
 
+  replaceAt(slot: number, value: number): void {
+    invariant(slot !== NONE, 'an id to replace is not known');
+    if (slot >= 0) this.#slots[slot * SLOT_WORDS + 1] = value;
+    else this.#old![(OLD_SLOTS - slot) * SLOT_WORDS + 1] = value;
+  }
+
   removeAt(slot: number): void {
     invariant(slot !== NONE, 'an id to remove is not known');
     if (slot >= 0) closeHole(this.#slots, this.#mask, slot);

@@ -207,8 +207,16 @@ export class KnownIds {
     this.#index.add(this.#index.hashOf(id, at), indexValue(Known.burnt, serial));
   }
 
-  addOpen(record: Uint32Array, at: number, place: OpenPlace): void {
-    this.#index.add(this.#index.hashOf(record, at), indexValue(Known.open, place));
+  addOpen(hash: number, place: OpenPlace): void {
+    this.#index.add(hash, indexValue(Known.open, place));
+  }
+
+  /** Does `removeOpen` and `addRow` at once. */
+  addRowOfOpen(hash: number, place: OpenPlace): number {
+    const serial = this.rows.append();
+    const slot = this.#index.slotWith(hash, indexValue(Known.open, place));
+    this.#index.replaceAt(slot, indexValue(Known.row, serial));
+    return serial;
   }
 
   /**

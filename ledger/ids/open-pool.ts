@@ -1,6 +1,6 @@
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
-import { OPEN_NOTED_WORDS } from '../layout.ts';
-import { copyWords } from '../words.ts';
+import { OPEN_NOTED_WORDS, OPEN_ROW_WORDS, RECORD_WORDS } from '../layout.ts';
+import { copyRecord, copyWords } from '../words.ts';
 
 const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
@@ -46,9 +46,19 @@ export class OpenPool {
     return (place & PAGE_MASK) * PLACE_WORDS;
   }
 
-  /** Copies so many words from the start of the row. */
-  copy(place: OpenPlace, to: Uint32Array, at: number, words: number): void {
-    copyWords(this.pageOf(place), this.offsetOf(place), to, at, words);
+  /** Copies the row without its notes. */
+  copyRow(place: OpenPlace, to: Uint32Array, at: number): void {
+    const page = this.pageOf(place);
+    const row = this.offsetOf(place);
+    copyRecord(page, row, to, at);
+    copyWords(page, row + RECORD_WORDS, to, at + RECORD_WORDS, OPEN_ROW_WORDS - RECORD_WORDS);
+  }
+
+  /** Only reads, so that the row is in the cache when it is needed. */
+  touch(place: OpenPlace): number {
+    const page = this.pageOf(place);
+    const row = this.offsetOf(place);
+    return page[row]! ^ page[row + 16]! ^ page[row + 32]! ^ page[row + PLACE_WORDS - 1]!;
   }
 
   /** Returns the account on which that side is earmarked, or NO_ACCOUNT (transfers/earmark.ts). */

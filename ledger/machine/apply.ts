@@ -3,12 +3,14 @@ import { isMember } from '../crossing-kind.ts';
 import { complete } from '../crossings/complete.ts';
 import { decide } from '../crossings/decide.ts';
 import { askedMembers, requestedMembers } from '../crossings/members.ts';
+import { completeIfPlain, decideIfPlain, openIfPlain } from '../crossings/plain-crossing.ts';
 import { type Entry, kindOfItem, notesOf, type SubBatch, slotsAt } from '../entry.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   COMPLETE_EPOCH_WORD,
   COMPLETE_ITEM_WORDS,
+  CrossingKind,
   DECIDE_EPOCH_WORD,
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
@@ -166,7 +168,7 @@ function createAll(
   for (let i = 0, at = bodyAt; i < count; i += 1, at += RECORD_WORDS) {
     const inBlock = i % LOOK_AHEAD_EVENTS;
     if (isTransfers && inBlock === 0)
-      lookAhead.fill(state, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i));
+      lookAhead.fill(state, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i), RECORD_WORDS);
     beginEvent(state);
     const isLinked = (words[at + CODE_AND_FLAGS]! & LINKED) !== 0;
     if (!chain.open) chainAt = at;
@@ -184,6 +186,9 @@ function createAll(
       // Within a chain accounts must be saved before they change, which bookIfPlain does not do.
       const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;
       if (isOrdinary && bookIfPlain(state, words, at, event, debit, credit, hash)) status = CREATED;
+      else if (isOrdinary && credit < 0 && openIfPlain(state, words, at, event, debit, hash)) {
+        status = InternalStatus.crossing_opened;
+      }
       // Rows ascend in time, so no import may overtake another one.
       else if (state.isImport && !deferred.isEmpty) status = InternalStatus.in_flight;
       else status = createTransfer(state, words, at, event, debit, credit, hash);
@@ -232,7 +237,8 @@ function decideAll(
   const channel = state.channels.get(unit);
   state.seals.reach(words[bodyAt + DECIDE_EPOCH_WORD]!, state);
   state.channels.forgetThrough(channel, readSafeU64(words, bodyAt));
-  for (let i = 0, touched = 0; i < count; i += 1) {
+  const { lookAhead } = state;
+  for (let i = 0, block = -LOOK_AHEAD_EVENTS; i < count; i += 1) {
     const at = bodyAt + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
     const kind = kindOfItem(words, at);
     const record = at + DecideItemWord.record;
@@ -242,15 +248,23 @@ function decideAll(
       i += members.count - 1;
       continue;
     }
-    if (i >= touched) {
-      touched = Math.min(count, i + LOOK_AHEAD_EVENTS);
-      state.lookAhead.touch(state, words, record, touched - i, DECIDE_ITEM_WORDS);
+    if (i >= block + LOOK_AHEAD_EVENTS) {
+      block = i;
+      const ahead = Math.min(LOOK_AHEAD_EVENTS, count - i);
+      lookAhead.fill(state, words, record, ahead, DECIDE_ITEM_WORDS);
     }
     beginEvent(state);
     state.ticket = words[at + DecideItemWord.kind]! >>> 16;
     state.earlier = words[at + DecideItemWord.earlier]! | 0;
     const sequence = readSafeU64(words, at + DecideItemWord.sequence);
-    const status = decide(state, channel, sequence, kind, words, record, event + i);
+    const credit = lookAhead.handles[2 * (i - block) + 1]! as AccountHandle;
+    const hash = lookAhead.hashes[i - block]!;
+    const isDone =
+      kind === CrossingKind.earmarked &&
+      decideIfPlain(state, channel, sequence, words, record, event + i, credit, hash);
+    const status = isDone
+      ? CREATED
+      : decide(state, channel, sequence, kind, words, record, event + i);
     endEvent(state, status, results);
   }
 }
@@ -279,7 +293,12 @@ function completeAll(
     beginEvent(state);
     const amount = tellsAmounts ? words.subarray(amountsAt + i * 4, amountsAt + i * 4 + 4) : null;
     const sequence = readSafeU64(words, at);
-    const status = complete(state, channel, sequence, words[at + 2]!, amount, event + i);
+    const decided = words[at + 2]!;
+    const hash = state.lookAhead.hashes[i % LOOK_AHEAD_EVENTS]!;
+    const isDone = decided === CREATED && completeIfPlain(state, channel, sequence, hash);
+    const status = isDone
+      ? CREATED
+      : complete(state, channel, sequence, decided, amount, event + i);
     endEvent(state, status, results);
   }
 }

@@ -40,17 +40,13 @@ import {
 import type { Mark } from '../comparison.ts';
 import { type Entry, readEntry } from '../entry.ts';
 import type { BooksImage, Fold } from '../fold.ts';
-import type { AccountHandle } from '../handle.ts';
+import type { AccountHandle, OpenPlace } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import type { LookUpResult, Missing } from '../ids/look-up.ts';
+import type { OpenPool } from '../ids/open-pool.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
-import {
-  OPEN_NOTED_WORDS,
-  type PendingState,
-  TRANSFER_ROW_WORDS,
-  TransferRowWord,
-} from '../layout.ts';
+import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
@@ -347,20 +343,16 @@ export class Machine {
     return this.#state.channels.copyOpen(false, max);
   }
 
-  /** Copies the OPEN row with its notes into `row` and returns that; null: it is not open. */
-  openCrossing(
-    farUnit: number,
-    sequenceLo: number,
-    sequenceHi: number,
-    row: Uint32Array = new Uint32Array(OPEN_NOTED_WORDS),
-  ): Uint32Array | null {
+  /** Open rows lie here with their notes (OPEN_NOTED_WORDS), until their crossings are complete. */
+  get openRows(): Pick<OpenPool, 'pageOf' | 'offsetOf'> {
+    return this.#state.channels.pool;
+  }
+
+  /** Returns the place of a crossing in `openRows`, or -1 if it is not open. */
+  findOpen(farUnit: number, sequence: number): OpenPlace {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
-    if (channel === undefined) return null;
-    const place = channels.findOpen(channel, sequenceHi * 2 ** 32 + sequenceLo);
-    if (place < 0) return null;
-    channels.pool.copy(place, row, 0, OPEN_NOTED_WORDS);
-    return row;
+    return channel === undefined ? (-1 as OpenPlace) : channels.findOpen(channel, sequence);
   }
 
   /** An open crossing touches the account. */

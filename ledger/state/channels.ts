@@ -1,7 +1,7 @@
 import { isMember, openFlagsOf } from '../crossing-kind.ts';
 import { EARLIER_UNKNOWN } from '../earlier.ts';
 import { CLOSED_ROW_WORDS } from '../fold.ts';
-import type { OpenPlace } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { OpenPool } from '../ids/open-pool.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -61,6 +61,8 @@ export interface Channel {
    * sequence, and only looked up by key.
    */
   readonly amounts: Map<number, Uint32Array>;
+  /** The last plain crossing used this clearing account, so the next one need not search. */
+  clearing: AccountHandle;
   changed: boolean;
   /** This was the last sequence opened when the changes were taken last. */
   takenThrough: number;
@@ -206,7 +208,11 @@ export class Channels {
    * of each channel at most `max`.
    */
   copyOpen(sinceTaken: boolean, max = Number.POSITIVE_INFINITY): Uint32Array {
-    const rows = new WordBuffer();
+    const countMax = Math.min(this.pool.count, max * this.#all.length || 0);
+    const rows = new Uint32Array(
+      Math.min(countMax, sinceTaken ? this.#openedSinceTaken : countMax) * OPEN_ROW_WORDS,
+    );
+    let at = 0;
     for (const channel of this.#all) {
       const { open, takenThrough } = channel;
       const from = sinceTaken ? Math.max(open.first, takenThrough + 1) : open.first;
@@ -215,11 +221,11 @@ export class Channels {
         const place = this.findOpen(channel, sequence);
         if (place < 0) continue;
         left -= 1;
-        const at = rows.addRow(OPEN_ROW_WORDS);
-        this.pool.copy(place, rows.words, at, OPEN_ROW_WORDS);
+        this.pool.copyRow(place, rows, at);
+        at += OPEN_ROW_WORDS;
       }
     }
-    return rows.take();
+    return rows.subarray(0, at);
   }
 
   /** Copies everything, but for the kinds of decisions, which memory does not keep. */
@@ -328,6 +334,7 @@ export class Channels {
       forgottenThrough: forgotten,
       decided: new SequenceWindow(DECIDED_WORDS, forgotten + 1),
       amounts: new Map(),
+      clearing: NO_ACCOUNT,
       changed: false,
       takenThrough: last,
     };

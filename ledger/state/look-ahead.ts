@@ -1,5 +1,5 @@
-import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { COMPLETE_ITEM_WORDS, OpenRowWord, RECORD_WORDS, TransferWord } from '../layout.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { COMPLETE_ITEM_WORDS, OpenRowWord, TransferWord } from '../layout.ts';
 import { readSafeU64 } from '../words.ts';
 import type { Channel } from './channels.ts';
 import type { LedgerState } from './state.ts';
@@ -23,27 +23,23 @@ export class LookAhead {
   /** These are the hashes of the transfers' ids. */
   readonly hashes = new Int32Array(LOOK_AHEAD_EVENTS);
   readonly #accountHashes = new Int32Array(2 * LOOK_AHEAD_EVENTS);
+  readonly #places = new Int32Array(LOOK_AHEAD_EVENTS);
   /**
    * Reads that are made only to bring a line into the cache must have a use, or the compiler drops
    * them.
    */
   touched = 0;
 
-  /** Looks at `count` events, from the record at `from` on. */
-  fill(state: LedgerState, words: Uint32Array, from: number, count: number): void {
-    this.touch(state, words, from, count, RECORD_WORDS);
-    this.#checkIds(state, words, from, count);
-  }
-
-  /** Only brings into the cache what these records need, which lie `stride` words apart. */
-  touch(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
+  /** Looks at `count` records, which lie `stride` words apart from the one at `from` on. */
+  fill(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
     this.#hash(state, words, from, count, stride);
     this.#touchSlots(state, count);
     this.#findCandidates(state, count);
     this.#touchAccounts(state, count);
+    this.#checkIds(state, words, from, count, stride);
   }
 
-  /** Only brings into the cache what the items of a Complete need, from the one at `from` on. */
+  /** Looks at the open crossings that the items of a Complete name, from the one at `from` on. */
   touchOpen(
     state: LedgerState,
     channel: Channel,
@@ -54,34 +50,35 @@ export class LookAhead {
     const { channels, ids } = state;
     const { pool } = channels;
     const { handles, hashes } = this;
+    const places = this.#places;
+    let touched = 0;
     handles.fill(NO_ACCOUNT, 0, 2 * count);
     for (let i = 0, at = from; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
-      const place = channels.findOpen(channel, readSafeU64(words, at));
+      places[i] = channels.findOpen(channel, readSafeU64(words, at));
+    }
+    for (let i = 0; i < count; i += 1) {
+      if (places[i]! >= 0) touched ^= pool.touch(places[i]! as OpenPlace);
+    }
+    for (let i = 0; i < count; i += 1) {
+      const place = places[i]! as OpenPlace;
       if (place < 0) continue;
       const id = pool.offsetOf(place) + OpenRowWord.record + TransferWord.id;
       hashes[i] = ids.hashOf(pool.pageOf(place), id);
       handles[2 * i] = pool.accountOf(place, true);
       handles[2 * i + 1] = pool.accountOf(place, false);
     }
-    let touched = 0;
     for (let i = 0; i < count; i += 1) touched ^= ids.touchSlot(hashes[i]!);
     this.touched = touched;
     this.#touchAccounts(state, count);
   }
 
-  #hash(
-    { accounts, ids }: LedgerState,
-    words: Uint32Array,
-    from: number,
-    count: number,
-    stride: number,
-  ): void {
+  #hash(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
     const { hashes } = this;
     const accountHashes = this.#accountHashes;
     for (let i = 0, at = from; i < count; i += 1, at += stride) {
-      accountHashes[2 * i] = accounts.hashOf(words, at + TransferWord.debitAccountId);
-      accountHashes[2 * i + 1] = accounts.hashOf(words, at + TransferWord.creditAccountId);
-      hashes[i] = ids.hashOf(words, at + TransferWord.id);
+      accountHashes[2 * i] = hashIfHere(state, words, at + TransferWord.debitAccountId);
+      accountHashes[2 * i + 1] = hashIfHere(state, words, at + TransferWord.creditAccountId);
+      hashes[i] = state.ids.hashOf(words, at + TransferWord.id);
     }
   }
 
@@ -118,9 +115,15 @@ export class LookAhead {
     this.touched = touched;
   }
 
-  #checkIds({ accounts }: LedgerState, words: Uint32Array, from: number, count: number): void {
+  #checkIds(
+    { accounts }: LedgerState,
+    words: Uint32Array,
+    from: number,
+    count: number,
+    stride: number,
+  ): void {
     const { handles } = this;
-    for (let i = 0, at = from; i < count; i += 1, at += RECORD_WORDS) {
+    for (let i = 0, at = from; i < count; i += 1, at += stride) {
       const debitAt = at + TransferWord.debitAccountId;
       const creditAt = at + TransferWord.creditAccountId;
       const debit = handles[2 * i]! as AccountHandle;
@@ -133,4 +136,13 @@ export class LookAhead {
       }
     }
   }
+}
+
+/**
+ * All ids of other units get the hash 0, so that looking for them costs no miss of the cache. Every
+ * unit has clearing and spread accounts, whatever their slots.
+ */
+function hashIfHere(state: LedgerState, words: Uint32Array, at: number): number {
+  const mayBeHere = Number(state.owns(words, at)) | Number(words[at + 3] === 0xffff_ffff);
+  return state.accounts.hashOf(words, at) & (0 - mayBeHere);
 }

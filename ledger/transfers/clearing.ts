@@ -88,6 +88,11 @@ export function clearingAt({ accounts }: LedgerState, handle: AccountHandle): nu
   return (accounts.pageOf(handle)[accounts.offsetOf(handle) + HotWord.id]! & 0xffff) - 1;
 }
 
+/** The first clearing account of its ledger and other unit has no successor. */
+export function isOnlyClearing(state: LedgerState, first: AccountHandle): boolean {
+  return countFrom(state, first) === 1;
+}
+
 /** Counts the clearing accounts of the first one's ledger and other unit: they are in one total. */
 function countFrom({ accounts }: LedgerState, first: AccountHandle): number {
   const total = accounts.pageOf(first)[accounts.offsetOf(first) + HotWord.total]!;

@@ -90,7 +90,7 @@ function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
   const kind = kindOf(words, row);
   const hasId = isNewTransfer(kind) || kind === CrossingKind.chain;
   if (hasId && !(openFlagsOf(words, row) & OpenFlag.noId)) {
-    if (sign === 1) ids.addOpen(words, record + W.id, place);
+    if (sign === 1) ids.addOpen(ids.hashOf(words, record + W.id), place);
     else ids.removeOpen(words, record + W.id);
     if (isUnnamed(words, record)) ids.searched[sign === 1 ? 'add' : 'remove'](place);
   }

@@ -16,8 +16,24 @@ import { creditLimitStatus, debitLimitStatus, OK } from './amount-rules.ts';
 import { addHistory } from './posting.ts';
 import { mustWait } from './undecided.ts';
 
+const W = TransferWord;
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
 const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed) << 16;
+
+/** The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. */
+export function isPlain(words: Uint32Array, at: number): boolean {
+  const codeAndFlags = words[at + W.codeAndFlags]!;
+  const others =
+    words[at + W.pendingId]! |
+    words[at + W.pendingId + 1]! |
+    words[at + W.pendingId + 2]! |
+    words[at + W.pendingId + 3]! |
+    (words[at + W.timeout]! | words[at + W.timestamp]! | words[at + W.timestamp + 1]!);
+  if (codeAndFlags >>> 16 !== 0 || codeAndFlags === 0 || others !== 0) return false;
+  const idAny = words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!;
+  const idAll = words[at]! & words[at + 1]! & words[at + 2]! & words[at + 3]!;
+  return idAny !== 0 && idAll !== -1;
+}
 
 /**
  * Books the event if there is nothing special about it: no flag, a new id, two accounts of its
@@ -35,18 +51,7 @@ export function bookIfPlain(
   credit: AccountHandle,
   hash: number,
 ): boolean {
-  const W = TransferWord;
-  const codeAndFlags = words[at + W.codeAndFlags]!;
-  const others =
-    words[at + W.pendingId]! |
-    words[at + W.pendingId + 1]! |
-    words[at + W.pendingId + 2]! |
-    words[at + W.pendingId + 3]! |
-    (words[at + W.timeout]! | words[at + W.timestamp]! | words[at + W.timestamp + 1]!);
-  // The event has a code and no flag, no pending transfer, timeout or timestamp, and both accounts
-  // are here.
-  if (codeAndFlags >>> 16 !== 0 || codeAndFlags === 0 || others !== 0) return false;
-  if (debit < 0 || credit < 0 || debit === credit) return false;
+  if (debit < 0 || credit < 0 || debit === credit || !isPlain(words, at)) return false;
   // The accounts are no clearing accounts, whose ids' high halves are all ones, and not two spread
   // ones (-2), which have a home of their own.
   const debitParty = words[at + W.debitAccountId + 2]! & words[at + W.debitAccountId + 3]!;
@@ -79,9 +84,6 @@ export function bookIfPlain(
   if (high >>> 30 !== 0) return false;
   if (debitLimitStatus(debitPage, d, words, at + W.amount) !== OK) return false;
   if (creditLimitStatus(creditPage, c, words, at + W.amount) !== OK) return false;
-  const idAny = words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!;
-  const idAll = words[at]! & words[at + 1]! & words[at + 2]! & words[at + 3]!;
-  if (idAny === 0 || idAll === -1) return false;
   if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
 
   const sums = accounts.totals.words;

@@ -91,7 +91,7 @@ export function bookTransfer(
   time: EventTime,
 ): void {
   const serial = state.ids.addRow(hash);
-  book(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
+  bookRow(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
 }
 
 /**
@@ -109,7 +109,7 @@ export function bookMovement(
   time = state.time,
 ): number {
   const serial = state.ids.rows.append();
-  book(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
+  bookRow(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
   return serial;
 }
 
@@ -130,7 +130,8 @@ export function rowTime(state: LedgerState, isImport: boolean): EventTime {
   return time.isAfter(importTime.lo, importTime.hi) ? importTime : time;
 }
 
-function book(
+/** Writes the row with that serial, which the caller has added, as `bookTransfer` does. */
+export function bookRow(
   state: LedgerState,
   serial: number,
   record: Uint32Array,

@@ -233,7 +233,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'answer-without-epoch',
       fault: 'A home unit posts what a far unit of a later epoch has booked, and seals later.',
-      in: 'Crossings.#decided',
+      in: 'completeOf',
       find: 'results[at + ResultWord.epoch]!',
       replace: '0',
     },

@@ -1,29 +1,24 @@
 import { isMember, kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
-import { type CompleteItem, completeSubBatch } from '../../../ledger/entry-builder.ts';
 import {
   CrossingKind,
-  OPEN_NOTED_WORDS,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
   ResultFlag,
   ResultWord,
-  SubBatchFlag,
   SubBatchKind,
-  SubBatchWord,
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/leg.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
-import { WordBuffer } from '../../../ledger/words.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
 import { safeIntegerAt } from '../words.ts';
-import { decideOf } from './decide-sub-batch.ts';
-import { crossingKey, type Proposals } from './proposals.ts';
+import { completeOf, decideOf } from './crossing-sub-batches.ts';
+import type { Proposals } from './proposals.ts';
 
 const CODE_AND_FLAGS = OpenRowWord.record + TransferWord.codeAndFlags;
 const LINKED = TransferFlag.linked << 16;
@@ -35,10 +30,12 @@ interface Channel {
   /** The highest sequence that was queued so far: a repeated question must not queue it again. */
   openedThrough: number;
   /**
-   * Unsent rows by sequence, grouped into the sub-batches that they will travel in. Each chain goes
+   * Unsent sequences, grouped into the sub-batches that they will travel in. Each chain goes
    * alone, for it may wait for further units, and nobody else with it.
    */
-  toSend: WordBuffer[];
+  readonly toSend: number[][];
+  /** The last of them is linked to the next member of its chain. */
+  isLinked: boolean;
   /** Decide sub-batches that are sent and unanswered. */
   readonly sent: Set<SentRequest>;
 }
@@ -59,15 +56,13 @@ export class Crossings {
   #channels: Channel[] = [];
   /**
    * These results of decisions, which are yet to be completed, tell the client more than the log
-   * does: the credit account's balances, or a chain's next guess. The map is only looked up by key.
+   * does: the credit account's balances, or a chain's next guess. The key is far unit and sequence.
    */
-  #farResults = new Map<number, Uint32Array>();
+  #farResults = new Map<string, Uint32Array>();
   #driving = false;
   /** The far unit itself waits for an answer of ours before it can decide these. */
-  #askAgain: Uint32Array[] = [];
+  #askAgain: [farUnit: number, sequence: number][] = [];
   #askAgainMs = 0;
-  /** Each new row passes through here. */
-  readonly #row = new Uint32Array(OPEN_NOTED_WORDS);
   readonly #onDecided: () => void;
 
   /** `onDecided` says that the unit has something to propose, or to send. */
@@ -88,11 +83,9 @@ export class Crossings {
   /** This server leads the unit now, and drives on whatever is open. */
   start(): void {
     this.#driving = true;
-    const { machine } = this.#state;
-    const open = machine.openCrossings();
+    const open = this.#state.machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
-      const [farUnit, sequence] = [open[at + OpenRowWord.farUnit]!, at + OpenRowWord.sequence];
-      this.#queue(machine.openCrossing(farUnit, open[sequence]!, open[sequence + 1]!)!);
+      this.#queue(open[at + OpenRowWord.farUnit]!, safeIntegerAt(open, at + OpenRowWord.sequence));
     }
   }
 
@@ -113,7 +106,9 @@ export class Crossings {
   tick(nowMs: number): void {
     if (this.#askAgain.length === 0 || nowMs < this.#askAgainMs) return;
     this.#askAgainMs = nowMs + IN_FLIGHT_MS_MAX;
-    for (const row of this.#askAgain.splice(0)) this.#queue(row);
+    for (const [farUnit, sequence] of this.#askAgain.splice(0)) {
+      if (this.#state.machine.findOpen(farUnit, sequence) >= 0) this.#queue(farUnit, sequence);
+    }
   }
 
   /** Looks through an applied entry's results for crossings that it opened or completed. */
@@ -135,7 +130,7 @@ export class Crossings {
   /** Sends what has come together, in whole sub-batches. */
   flush(): void {
     for (const channel of this.#channels) {
-      while (maySend(channel)) this.#send(channel, channel.toSend.shift()!.take());
+      while (maySend(channel)) this.#send(channel, channel.toSend.shift()!);
     }
   }
 
@@ -143,14 +138,7 @@ export class Crossings {
   #opened(words: Uint32Array, at: number): void {
     const farUnit = words[at + ResultWord.unit]!;
     if (farUnit === 0 || (words[at + ResultWord.flags]! & ResultFlag.amount) !== 0) return;
-    const row = this.#state.machine.openCrossing(
-      farUnit,
-      words[at + ResultWord.sequence]!,
-      words[at + ResultWord.sequence + 1]!,
-      this.#row,
-    );
-    if (row === null) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
-    this.#queue(row);
+    this.#queue(farUnit, safeIntegerAt(words, at + ResultWord.sequence));
   }
 
   /**
@@ -166,95 +154,85 @@ export class Crossings {
 
   #completed(words: Uint32Array, at: number, stride: number): void {
     if (words[at + ResultWord.status] === InternalStatus.already_complete) return;
-    const farUnit = words[at + ResultWord.unit]!;
-    const sequence = safeIntegerAt(words, at + ResultWord.sequence);
-    const key = crossingKey(farUnit, sequence);
-    const far = this.#farResults.size === 0 ? null : (this.#farResults.get(key) ?? null);
-    if (far !== null) this.#farResults.delete(key);
-    this.#proposals.crossingDone(farUnit, sequence, words.subarray(at, at + stride), far);
+    let far: Uint32Array | null = null;
+    if (this.#farResults.size > 0) {
+      const key = `${words[at + ResultWord.unit]} ${safeIntegerAt(words, at + ResultWord.sequence)}`;
+      far = this.#farResults.get(key) ?? null;
+      this.#farResults.delete(key);
+    }
+    this.#proposals.crossings.complete(words, at, stride, far);
   }
 
-  #queue(row: Uint32Array): void {
-    const isChains = isMember(kindOf(row)) && !this.#isLoneResolution(row);
-    const channel = this.#channelOf(row[OpenRowWord.farUnit]!, isChains);
-    let rows = channel.toSend.at(-1);
-    if (rows === undefined || !goesWith(rows, isChains)) {
-      rows = new WordBuffer();
-      channel.toSend.push(rows);
-    }
-    const at = rows.addRow(OPEN_NOTED_WORDS);
-    rows.words.set(row, at);
-    channel.openedThrough = Math.max(
-      channel.openedThrough,
-      safeIntegerAt(row, OpenRowWord.sequence),
-    );
+  #queue(farUnit: number, sequence: number): void {
+    const { machine } = this.#state;
+    const place = machine.findOpen(farUnit, sequence);
+    if (place < 0) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
+    const rows = machine.openRows.pageOf(place);
+    const row = machine.openRows.offsetOf(place);
+    const isChains = isMember(kindOf(rows, row)) && !this.#isLoneResolution(rows, row);
+    const channel = this.#channelOf(farUnit, isChains);
+    const last = channel.toSend.at(-1);
+    if (last !== undefined && (isChains ? channel.isLinked : last.length < DECIDE_ITEMS_MAX)) {
+      last.push(sequence);
+    } else channel.toSend.push([sequence]);
+    channel.isLinked = isChains && (rows[row + CODE_AND_FLAGS]! & LINKED) !== 0;
+    channel.openedThrough = Math.max(channel.openedThrough, sequence);
   }
 
   /** A post or void by itself is decided by the next unit at once, so it need not travel alone. */
-  #isLoneResolution(row: Uint32Array): boolean {
-    const isLast = kindOf(row) === CrossingKind.chain && (row[CODE_AND_FLAGS]! & LINKED) === 0;
-    if (!isLast || !resolves(row, OpenRowWord.record)) return false;
-    if ((openFlagsOf(row) & OpenFlag.doomed) !== 0) return false;
-    const before = this.#channelOf(row[OpenRowWord.farUnit]!, true).toSend.at(-1);
-    return before === undefined || !goesWith(before, true);
+  #isLoneResolution(rows: Uint32Array, row: number): boolean {
+    const isChain = kindOf(rows, row) === CrossingKind.chain;
+    const isLast = isChain && (rows[row + CODE_AND_FLAGS]! & LINKED) === 0;
+    if (!isLast || !resolves(rows, row + OpenRowWord.record)) return false;
+    if ((openFlagsOf(rows, row) & OpenFlag.doomed) !== 0) return false;
+    return !this.#channelOf(rows[row + OpenRowWord.farUnit]!, true).isLinked;
   }
 
   #channelOf(farUnit: number, isChains: boolean): Channel {
-    let channel = this.#channels.find(
-      (candidate) => candidate.farUnit === farUnit && candidate.isChains === isChains,
-    );
-    if (channel === undefined) {
-      channel = { farUnit, isChains, openedThrough: 0, toSend: [], sent: new Set() };
-      this.#channels.push(channel);
-      this.#channels.sort(
-        (a, b) => a.farUnit - b.farUnit || Number(a.isChains) - Number(b.isChains),
-      );
+    for (const channel of this.#channels) {
+      if (channel.farUnit === farUnit && channel.isChains === isChains) return channel;
     }
+    const sent = new Set<SentRequest>();
+    const channel = { farUnit, isChains, openedThrough: 0, toSend: [], isLinked: false, sent };
+    this.#channels.push(channel);
+    this.#channels.sort((a, b) => a.farUnit - b.farUnit || Number(a.isChains) - Number(b.isChains));
     return channel;
   }
 
-  #send(channel: Channel, rows: Uint32Array): void {
-    const words = decideOf(this.#state.machine, channel.farUnit, rows);
-    const flags = (words[SubBatchWord.kindAndFlags]! >>> 16) & SubBatchFlag.balances;
-    const sent = this.#router.propose(channel.farUnit, words, (outcome, results) => {
+  #send(channel: Channel, queued: readonly number[]): void {
+    const { farUnit } = channel;
+    const { machine } = this.#state;
+    // An entry of an earlier leader may have completed some meanwhile.
+    const sequences = queued.filter((sequence) => machine.findOpen(farUnit, sequence) >= 0);
+    if (sequences.length === 0) return;
+    const words = decideOf(machine, farUnit, sequences);
+    const sent = this.#router.propose(farUnit, words, (outcome, results) => {
       channel.sent.delete(sent);
       if (outcome !== ReplyOutcome.done) {
         throw new Error(`a decide without a deadline ended with outcome ${outcome}`);
       }
-      this.#decided(channel.farUnit, rows, results, flags);
+      this.#decided(farUnit, sequences, results);
       this.#onDecided();
     });
     channel.sent.add(sent);
   }
 
   /** The far unit's answers go into our own log. */
-  #decided(farUnit: number, rows: Uint32Array, results: Uint32Array, flags: number): void {
-    const items: CompleteItem[] = [];
-    const stride = results.length / (rows.length / OPEN_NOTED_WORDS);
-    for (let row = 0, at = 0; row < rows.length; row += OPEN_NOTED_WORDS, at += stride) {
+  #decided(farUnit: number, sequences: readonly number[], results: Uint32Array): void {
+    const stride = results.length / sequences.length;
+    for (let i = 0, at = 0; i < sequences.length; i += 1, at += stride) {
       const status = results[at + ResultWord.status]!;
-      // Forgotten means that we have completed it before: nothing is left to do.
-      if (status === InternalStatus.decision_forgotten) continue;
-      if (status === InternalStatus.in_flight) {
-        this.#askAgain.push(rows.slice(row, row + OPEN_NOTED_WORDS));
-        continue;
+      if (status === InternalStatus.in_flight) this.#askAgain.push([farUnit, sequences[i]!]);
+      else if (status !== InternalStatus.decision_forgotten) {
+        const told = results[at + ResultWord.flags]!;
+        const isGuess = (told & ResultFlag.amount) !== 0 && status !== CREATED;
+        if ((told & ResultFlag.creditBalances) === 0 && !isGuess) continue;
+        this.#farResults.set(`${farUnit} ${sequences[i]}`, results.slice(at, at + stride));
       }
-      // The result has another sequence if a chain went on: that of the far unit's own crossing.
-      const sequenceLo = rows[row + OpenRowWord.sequence]!;
-      const sequenceHi = rows[row + OpenRowWord.sequence + 1]!;
-      const epoch = results[at + ResultWord.epoch]!;
-      const item = { sequenceLo, sequenceHi, status, epoch };
-      const told = results[at + ResultWord.flags]!;
-      const tellsAmount = (told & ResultFlag.amount) !== 0;
-      const amountAt = at + ResultWord.amount;
-      const isBooked = tellsAmount && status === CREATED;
-      items.push(isBooked ? { ...item, amount: results.subarray(amountAt, amountAt + 4) } : item);
-      if ((told & ResultFlag.creditBalances) === 0 && tellsAmount === isBooked) continue;
-      const key = crossingKey(farUnit, safeIntegerAt(rows, row + OpenRowWord.sequence));
-      this.#farResults.set(key, results.slice(at, at + stride));
     }
-    if (items.length === 0) return;
-    this.#proposals.add(completeSubBatch(farUnit, items, flags), () => {
+    const complete = completeOf(farUnit, sequences, results);
+    if (complete === null) return;
+    this.#proposals.add(complete, () => {
       // The crossing is complete, or leadership was lost and the next leader drives on. Nobody
       // waits for this one.
     });
@@ -264,10 +242,4 @@ export class Crossings {
 /** There is no limit for chains: any that may go on would wait for those that may not. */
 function maySend({ toSend, sent, isChains }: Channel): boolean {
   return toSend.length > 0 && (isChains || sent.size < DECIDES_IN_FLIGHT_MAX);
-}
-
-/** Tells whether the next row goes with these. */
-function goesWith({ words, length }: WordBuffer, isChains: boolean): boolean {
-  if (!isChains) return length < DECIDE_ITEMS_MAX * OPEN_NOTED_WORDS;
-  return (words[length - OPEN_NOTED_WORDS + CODE_AND_FLAGS]! & LINKED) !== 0;
 }

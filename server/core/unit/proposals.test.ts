@@ -8,7 +8,10 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
+import { Random } from '../../../ledger/testing/random.ts';
+import { writeSafeU64 } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
+import { concat } from '../words.ts';
 import { Proposals } from './proposals.ts';
 
 const FAR_UNIT = 2;
@@ -21,6 +24,43 @@ function subBatch(kind: number, mark = 0): Uint32Array {
   words[SUB_BATCH_HEADER_WORDS] = mark;
   return words;
 }
+
+function completed(sequence: number, status = CREATED, unit = FAR_UNIT): Uint32Array {
+  const words = new Uint32Array(RESULT_WORDS);
+  words[ResultWord.status] = status;
+  words[ResultWord.unit] = unit;
+  writeSafeU64(words, ResultWord.sequence, sequence);
+  return words;
+}
+
+it('gives each crossing its own outcome, in whatever order they end', () => {
+  const random = new Random(1);
+  const { crossings } = new Proposals();
+  // The sequences pass 2^32, and 2^53 divided by the number of units that there may be.
+  const last = [0, 2 ** 32 - 50, 2 ** 40, 0];
+  const open: Uint32Array[] = [];
+  let unanswered = 0;
+  const end = () => {
+    const [outcome] = open.splice(random.oneIn(3) ? random.below(open.length) : 0, 1);
+    crossings.complete(outcome!, 0, RESULT_WORDS, null);
+  };
+  for (let i = 0; i < 200; i += 1) {
+    const units = Array.from({ length: 1 + random.below(9) }, () => random.below(4));
+    const outcomes = units.map((unit) => completed(unit && ++last[unit]!, random.below(99), unit));
+    const opened = outcomes.map((one, k) =>
+      units[k] === 0 ? one : one.with(ResultWord.status, InternalStatus.crossing_opened),
+    );
+    open.push(...outcomes.filter((_, k) => units[k] !== 0));
+    unanswered += 1;
+    crossings.add(concat(opened), RESULT_WORDS, (_, results) => {
+      expect(results).toEqual(concat(outcomes));
+      unanswered -= 1;
+    });
+    for (let ended = random.below(7); ended > 0 && open.length > 0; ended -= 1) end();
+  }
+  while (open.length > 0) end();
+  expect([unanswered, crossings.takeAll()]).toEqual([0, []]);
+});
 
 it('goes on with what has begun between units before it begins anything', () => {
   const { createTransfers, decide, complete } = SubBatchKind;
@@ -81,9 +121,7 @@ it('answers once the far unit has, and keeps no results of others meanwhile', ()
   }));
   proposals.applied(1, 1, { words, subBatches });
   expect(answers).toHaveLength(count - 1);
-  const complete = new Uint32Array(RESULT_WORDS);
-  complete[ResultWord.status] = CREATED;
-  proposals.crossingDone(FAR_UNIT, 7, complete, null);
+  proposals.crossings.complete(completed(7), 0, RESULT_WORDS, null);
   const [outcome, results] = answers.at(-1)!;
   expect([outcome, results[ResultWord.status]]).toEqual([ReplyOutcome.done, CREATED]);
   expect(results.buffer.byteLength).toBe(RESULT_WORDS * WORD_BYTES);
@@ -108,7 +146,7 @@ function askedTwice(): { proposals: Proposals; outcomes: number[][] } {
 
 it('answers everybody who has asked for the same chain', () => {
   const { proposals, outcomes } = askedTwice();
-  proposals.crossingDone(FAR_UNIT, 7, new Uint32Array(RESULT_WORDS), null);
+  proposals.crossings.complete(completed(7), 0, RESULT_WORDS, null);
   expect(outcomes).toEqual([[ReplyOutcome.done], [ReplyOutcome.done]]);
 });
 

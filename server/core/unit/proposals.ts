@@ -1,25 +1,14 @@
 import {
-  BALANCES_WORDS,
   ENTRY_BYTES_FULL,
   ENTRY_HEADER_WORDS,
-  RESULT_WITH_BALANCES_WORDS,
-  RESULT_WORDS,
-  ResultFlag,
-  ResultWord,
   SubBatchKind,
   SubBatchWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import type { Results } from '../../../ledger/machine/machine.ts';
-import { CREATED, InternalStatus } from '../../../ledger/status.ts';
-import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
-import { renewed } from '../renewed.ts';
-import { safeIntegerAt } from '../words.ts';
+import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
-
-/** Whoever proposed a sub-batch is told once, either its results, or why there are none. */
-export type ProposalDone = (outcome: number, results: Uint32Array) => void;
 
 /** A sub-batch on its way through the unit's log. */
 interface Proposal {
@@ -35,29 +24,6 @@ interface ProposedEntry {
   readonly proposals: readonly Proposal[];
 }
 
-/** The results of an applied sub-batch some of whose transfers wait for the far unit. */
-interface PartialResults {
-  words: Uint32Array;
-  readonly stride: number;
-  readonly done: ProposalDone;
-  missing: number;
-}
-
-/** One event of a sub-batch waits for the outcome of a crossing. */
-interface Waiter {
-  readonly partial: PartialResults;
-  readonly event: number;
-  /**
-   * A chain that goes on from this unit is asked for by each leader of the unit before it. The
-   * question of a former leader may come last, so all of them are answered.
-   */
-  readonly earlier: Waiter | null;
-}
-
-const NO_RESULTS = new Uint32Array(0);
-/** A busy leader applies so many entries several times a second. */
-const RENEW_EVERY = 32;
-
 /**
  * Holds all that a leader was asked to propose: what waits, what is in the log, and what waits for
  * crossings. All of it is lost with leadership, and everybody who waits is told.
@@ -71,11 +37,7 @@ export class Proposals {
   #waiting: Proposal[] = [];
   #waitingBytes = 0;
   #entries: ProposedEntry[] = [];
-  /**
-   * Crossings by far unit and sequence. The map is only looked up by key, and walked just once,
-   * when leadership is lost.
-   */
-  #crossings = new Map<number, Waiter>();
+  readonly crossings = new AwaitedCrossings();
 
   get waitingBytes(): number {
     return this.#waitingBytes;
@@ -178,7 +140,6 @@ export class Proposals {
       );
     }
     this.#entries.shift();
-    if (index % RENEW_EVERY === 0) this.#crossings = renewed(this.#crossings);
     if (results.subBatches.length !== entry.proposals.length) {
       throw new Error(
         `entry ${index}: ${entry.proposals.length} sub-batches proposed, ${results.subBatches.length} applied`,
@@ -189,27 +150,8 @@ export class Proposals {
     const words = results.words.slice(0, endOf(results));
     entry.proposals.forEach((proposal, i) => {
       const { offset, count, stride } = results.subBatches[i]!;
-      this.#answerOrWait(proposal, words.subarray(offset, offset + count * stride), stride);
+      this.crossings.add(words.subarray(offset, offset + count * stride), stride, proposal.done);
     });
-  }
-
-  /**
-   * A crossing has its outcome. `complete` is the result of the Complete; `far` is the far
-   * unit's result if it tells more, or null.
-   */
-  crossingDone(
-    farUnit: number,
-    sequence: number,
-    complete: Uint32Array,
-    far: Uint32Array | null,
-  ): void {
-    const key = crossingKey(farUnit, sequence);
-    // A crossing that an earlier leader opened has nobody waiting here: they were told `unknown`.
-    const latest = this.#crossings.get(key) ?? null;
-    this.#crossings.delete(key);
-    for (let waiter = latest; waiter !== null; waiter = waiter.earlier) {
-      tellOutcome(waiter, complete, far);
-    }
   }
 
   /**
@@ -219,73 +161,21 @@ export class Proposals {
   fail(): void {
     const waiting = [...this.#continuing, ...this.#waiting];
     const entries = this.#entries;
-    const partials = new Set<PartialResults>();
-    for (const latest of this.#crossings.values()) {
-      for (let waiter: Waiter | null = latest; waiter !== null; waiter = waiter.earlier) {
-        partials.add(waiter.partial);
-      }
-    }
+    const crossing = this.crossings.takeAll();
     this.#continuing = [];
     this.#waiting = [];
     this.#waitingBytes = 0;
     this.#entries = [];
-    this.#crossings = new Map();
     for (const proposal of waiting) proposal.done(ReplyOutcome.notLeader, NO_RESULTS);
     for (const entry of entries) {
       for (const proposal of entry.proposals) proposal.done(ReplyOutcome.unknown, NO_RESULTS);
     }
-    for (const partial of partials) partial.done(ReplyOutcome.unknown, NO_RESULTS);
+    for (const done of crossing) done(ReplyOutcome.unknown, NO_RESULTS);
   }
-
-  #answerOrWait(proposal: Proposal, words: Uint32Array, stride: number): void {
-    const partial: PartialResults = { words, stride, done: proposal.done, missing: 0 };
-    for (let at = 0, event = 0; at < words.length; at += stride, event += 1) {
-      if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) continue;
-      partial.missing += 1;
-      const sequence = safeIntegerAt(words, at + ResultWord.sequence);
-      const key = crossingKey(words[at + ResultWord.unit]!, sequence);
-      this.#crossings.set(key, { partial, event, earlier: this.#crossings.get(key) ?? null });
-    }
-    if (partial.missing === 0) proposal.done(ReplyOutcome.done, words);
-    // The results may wait for hours, and must not keep the whole entry's results in memory.
-    else partial.words = words.slice();
-  }
-}
-
-function tellOutcome(
-  { partial, event }: Waiter,
-  complete: Uint32Array,
-  far: Uint32Array | null,
-): void {
-  const at = event * partial.stride;
-  copyWords(complete, 0, partial.words, at, RESULT_WORDS);
-  if (partial.stride === RESULT_WITH_BALANCES_WORDS) {
-    partial.words.set(
-      complete.subarray(RESULT_WORDS, RESULT_WITH_BALANCES_WORDS),
-      at + RESULT_WORDS,
-    );
-    if (far !== null && (far[ResultWord.flags]! & ResultFlag.creditBalances) !== 0) {
-      const credit = RESULT_WORDS + BALANCES_WORDS;
-      copyWords(far, credit, partial.words, at + credit, BALANCES_WORDS);
-      partial.words[at + ResultWord.flags]! |= ResultFlag.creditBalances;
-    }
-  }
-  const isGuess = far !== null && (far[ResultWord.flags]! & ResultFlag.amount) !== 0;
-  if (isGuess && complete[ResultWord.status] !== CREATED) {
-    copyWords(far, ResultWord.amount, partial.words, at + ResultWord.amount, 4);
-    partial.words[at + ResultWord.flags] = far[ResultWord.flags]!;
-  }
-  partial.missing -= 1;
-  if (partial.missing === 0) partial.done(ReplyOutcome.done, partial.words);
 }
 
 /** The sub-batches lie one after the other, so the last one's end is the end of all. */
 function endOf({ subBatches }: Results): number {
   const last = subBatches.at(-1);
   return last === undefined ? 0 : last.offset + last.count * last.stride;
-}
-
-/** A sequence stays far below 2^37 and a unit below 2^16, so both fit into one safe integer. */
-export function crossingKey(farUnit: number, sequence: number): number {
-  return sequence * 0x1_0000 + farUnit;
 }

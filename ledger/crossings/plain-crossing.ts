@@ -1,0 +1,215 @@
+/**
+ * The three steps of a crossing (reserve.ts) for a transfer without flags, of an amount that can
+ * overflow nothing, between two ordinary accounts. Nearly all crossings are of this kind. Each
+ * function either does exactly what the general path would, or does nothing and returns false.
+ */
+import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
+import { Known } from '../ids/known.ts';
+import {
+  AccountFlag,
+  CrossingKind,
+  Leg,
+  LegFlag,
+  OpenFlag,
+  OpenRowWord,
+  TransferWord,
+} from '../layout.ts';
+import { legOn } from '../leg.ts';
+import { HotWord } from '../state/account-store.ts';
+import type { Channel } from '../state/channels.ts';
+import { EarmarkWord } from '../state/earmarks.ts';
+import { mayOpen, openCrossing } from '../state/open-crossing.ts';
+import type { LedgerState } from '../state/state.ts';
+import { CREATED } from '../status.ts';
+import { creditLimitStatus, debitLimitStatus, OK } from '../transfers/amount-rules.ts';
+import { findClearing, isOnlyClearing } from '../transfers/clearing.ts';
+import { isPlain } from '../transfers/plain-transfer.ts';
+import { addToColumn, bookRow } from '../transfers/posting.ts';
+import { mustWait } from '../transfers/undecided.ts';
+import { copy, isZero } from '../u128.ts';
+
+const W = TransferWord;
+const E = EarmarkWord;
+const CLOSED = AccountFlag.closed << 16;
+const FOLLOWS = OpenFlag.follows << 16;
+/** The ids of clearing and spread accounts have this in their highest word. */
+const SPECIAL_ID = 0xffff_ffff;
+
+/** Opens the crossing of an event whose credit account is not here. `hash` is that of its id. */
+export function openIfPlain(
+  state: LedgerState,
+  words: Uint32Array,
+  at: number,
+  event: number,
+  debit: AccountHandle,
+  hash: number,
+): boolean {
+  if (!state.isSerializable || debit < 0 || !isPlain(words, at)) return false;
+  const { accounts, channels, ids } = state;
+  const farUnit = state.ownerOf(words, at + W.creditAccountId);
+  const channel = channels.find(farUnit);
+  if (channel === undefined || isZero(words, at + W.creditAccountId)) return false;
+  const clearing = plainClearing(state, channel, words, at, debit);
+  if (clearing === NO_ACCOUNT || !mayOpen(state, farUnit)) return false;
+  if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
+  const amount = at + W.amount;
+  const page = accounts.pageOf(debit);
+  const row = accounts.offsetOf(debit);
+  if (debitLimitStatus(page, row, words, amount) !== OK) return false;
+  state.prepares = true;
+  const isBusy = (page[row + HotWord.earmarks]! | state.earlier) !== 0;
+  if (isBusy && mustWait(state, 0, debit, NO_ACCOUNT, words, amount)) return false;
+
+  const asks = state.wantsBalances ? OpenFlag.balances : 0;
+  const place = openCrossing(state, farUnit, CrossingKind.earmarked, asks, words, at, 0);
+  const { pool } = channels;
+  copy(words, amount, pool.pageOf(place), pool.offsetOf(place) + OpenRowWord.requested);
+  pool.setAccounts(place, debit, clearing);
+  ids.addOpen(hash, place);
+  changeEarmarks(state, debit, clearing, 1, words, amount);
+  state.outcome.debit = debit;
+  return true;
+}
+
+/** Books the far side of the transfer record at `at`, which has the timestamp of its home unit. */
+export function decideIfPlain(
+  state: LedgerState,
+  channel: Channel,
+  sequence: number,
+  words: Uint32Array,
+  at: number,
+  event: number,
+  credit: AccountHandle,
+  hash: number,
+): boolean {
+  const { accounts, ids, outcome, time } = state;
+  if (!state.isSerializable || credit < 0) return false;
+  if (((words[at + W.codeAndFlags]! >>> 16) | words[at + W.timeout]!) !== 0) return false;
+  if (sequence <= channel.forgottenThrough || channel.decided.find(sequence) >= 0) return false;
+  const clearing = plainClearing(state, channel, words, at, credit);
+  if (clearing === NO_ACCOUNT) return false;
+  if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
+  const amount = at + W.amount;
+  const page = accounts.pageOf(credit);
+  const row = accounts.offsetOf(credit);
+  if (creditLimitStatus(page, row, words, amount) !== OK) return false;
+  state.prepares = false;
+  const isBusy = (page[row + HotWord.earmarks]! | state.earlier) !== 0;
+  if (isBusy && mustWait(state, 0, NO_ACCOUNT, credit, words, amount)) return false;
+
+  addToColumn(state, clearing, HotWord.debitsPosted, words, amount);
+  addToColumn(state, credit, HotWord.creditsPosted, words, amount);
+  outcome.takeTimestamp(words, at + W.timestamp);
+  bookRow(state, ids.addRow(hash), words, at, clearing, credit, Leg.far, channel.otherUnit, time);
+  outcome.reset(time.lo, time.hi);
+  outcome.crossing(channel.otherUnit, sequence);
+  outcome.credit = credit;
+  const kind = CrossingKind.earmarked;
+  state.channels.decide(channel, sequence, kind, CREATED, time.lo, time.hi, null);
+  return true;
+}
+
+/** Books the home side of a crossing that the far unit has booked. `hash` is that of its id. */
+export function completeIfPlain(
+  state: LedgerState,
+  channel: Channel,
+  sequence: number,
+  hash: number,
+): boolean {
+  const { channels, outcome } = state;
+  const { pool } = channels;
+  const place = channels.findOpen(channel, sequence);
+  if (place < 0) return false;
+  const words = pool.pageOf(place);
+  const row = pool.offsetOf(place);
+  const record = row + OpenRowWord.record;
+  if ((words[row + OpenRowWord.kindAndFlags]! & ~FOLLOWS) !== CrossingKind.earmarked) return false;
+  if (words[record + W.codeAndFlags]! >>> 16 !== 0) return false;
+
+  const debit = pool.accountOf(place, true);
+  const clearing = pool.accountOf(place, false);
+  const amount = record + W.amount;
+  changeEarmarks(state, debit, clearing, -1, words, amount);
+  addToColumn(state, debit, HotWord.debitsPosted, words, amount);
+  addToColumn(state, clearing, HotWord.creditsPosted, words, amount);
+  outcome.crossing(channel.otherUnit, sequence);
+  outcome.takeTimestamp(words, record + W.timestamp);
+  const serial = state.ids.addRowOfOpen(hash, place);
+  const leg = legOn(Leg.home, words[row + OpenRowWord.clearing]!) | LegFlag.chained;
+  bookRow(state, serial, words, record, debit, clearing, leg, channel.otherUnit, state.time);
+  channels.close(channel, sequence, place);
+  return true;
+}
+
+/**
+ * Returns the channel's only clearing account for the record's ledger, if `own` is an open, ordinary
+ * account of that ledger and all numbers are below 2^96. Else it returns NO_ACCOUNT.
+ */
+function plainClearing(
+  state: LedgerState,
+  channel: Channel,
+  words: Uint32Array,
+  at: number,
+  own: AccountHandle,
+): AccountHandle {
+  const { accounts } = state;
+  const ledger = words[at + W.ledger]!;
+  const page = accounts.pageOf(own);
+  const row = accounts.offsetOf(own);
+  const isOrdinary =
+    page[row + HotWord.ledger] === ledger &&
+    (page[row + HotWord.codeAndFlags]! & CLOSED) === 0 &&
+    words[at + W.debitAccountId + 3] !== SPECIAL_ID &&
+    words[at + W.creditAccountId + 3] !== SPECIAL_ID;
+  if (!isOrdinary) return NO_ACCOUNT;
+  if (channel.clearing < 0 || accounts.wordOf(channel.clearing, HotWord.ledger) !== ledger) {
+    channel.clearing = findClearing(state, ledger, channel.otherUnit, 0);
+  }
+  const { clearing } = channel;
+  if (clearing < 0 || !isOnlyClearing(state, clearing)) return NO_ACCOUNT;
+  const clearingPage = accounts.pageOf(clearing);
+  const clearingRow = accounts.offsetOf(clearing);
+  const sums = state.earmarks.words;
+  const place = clearingPage[clearingRow + HotWord.earmarks]!;
+  const high =
+    words[at + W.amount + 3]! |
+    highWords(page, row) |
+    highWords(clearingPage, clearingRow) |
+    (sums[place + E.lowersDebitRoom + 3]! | sums[place + E.lowersDebitRoom + 4]!) |
+    (sums[place + E.lowersCreditRoom + 3]! | sums[place + E.lowersCreditRoom + 4]!);
+  return high === 0 ? clearing : NO_ACCOUNT;
+}
+
+function highWords(page: Uint32Array, row: number): number {
+  return (
+    page[row + HotWord.debitsPending + 3]! |
+    page[row + HotWord.debitsPosted + 3]! |
+    page[row + HotWord.creditsPending + 3]! |
+    page[row + HotWord.creditsPosted + 3]!
+  );
+}
+
+/** Adds or removes the earmarks that transfers/earmark.ts gives such a crossing. */
+function changeEarmarks(
+  { earmarks, timeouts }: LedgerState,
+  debit: AccountHandle,
+  clearing: AccountHandle,
+  sign: 1 | -1,
+  words: Uint32Array,
+  amount: number,
+): void {
+  const own = earmarks.take(debit);
+  const other = earmarks.take(clearing);
+  const counts = earmarks.words;
+  counts[own + E.sides]! += sign;
+  counts[own + E.newSides]! += sign;
+  counts[other + E.sides]! += sign;
+  counts[other + E.newSides]! += sign;
+  earmarks.move(own + E.lowersDebitRoom, sign, words, amount);
+  earmarks.move(own + E.raisesCreditRoom, sign, words, amount);
+  earmarks.move(other + E.lowersCreditRoom, sign, words, amount);
+  if (sign === 1) return;
+  earmarks.release(debit);
+  earmarks.release(clearing);
+  timeouts.resumeOn(debit);
+}

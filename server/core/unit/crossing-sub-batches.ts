@@ -1,0 +1,121 @@
+import { kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
+import {
+  COMPLETE_EPOCH_WORD,
+  COMPLETE_ITEM_WORDS,
+  CrossingKind,
+  DECIDE_DOUBT_WORD,
+  DECIDE_EPOCH_WORD,
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  DecideItemWord,
+  NoteWord,
+  OPEN_ROW_WORDS,
+  OpenFlag,
+  OpenRowWord,
+  RESULT_WORDS,
+  ResultFlag,
+  ResultWord,
+  RuleVersion,
+  SUB_BATCH_HEADER_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  SubBatchWord,
+} from '../../../ledger/layout.ts';
+import { balances } from '../../../ledger/leg.ts';
+import type { Machine } from '../../../ledger/machine/machine.ts';
+import { CREATED, InternalStatus } from '../../../ledger/status.ts';
+import { copy } from '../../../ledger/u128.ts';
+import { copyRecord, writeSafeU64 } from '../../../ledger/words.ts';
+
+/** Makes the sub-batch that asks the far unit to decide these crossings, which must be open. */
+export function decideOf(
+  machine: Machine,
+  farUnit: number,
+  sequences: readonly number[],
+): Uint32Array {
+  const { openRows } = machine;
+  const hasNotes = machine.ruleVersion >= RuleVersion.serializable;
+  const count = sequences.length;
+  let flags = hasNotes ? SubBatchFlag.notes : 0;
+  const items = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS;
+  const amounts = items + count * DECIDE_ITEM_WORDS;
+  const all = new Uint32Array(amounts + count * 4);
+  for (let i = 0, at = items; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
+    const place = machine.findOpen(farUnit, sequences[i]!);
+    const rows = openRows.pageOf(place);
+    const row = openRows.offsetOf(place);
+    const notes = row + OPEN_ROW_WORDS;
+    const kind = kindOf(rows, row);
+    const openFlags = openFlagsOf(rows, row);
+    if ((openFlags & OpenFlag.balances) !== 0) flags |= SubBatchFlag.balances;
+    if (hasNotes && kind === CrossingKind.chain) {
+      if (balances(rows, row + OpenRowWord.record)) flags |= SubBatchFlag.amounts;
+      copy(rows, row + OpenRowWord.requested, all, amounts + i * 4);
+    }
+    if (i === 0) all[SUB_BATCH_HEADER_WORDS + DECIDE_DOUBT_WORD] = rows[notes + NoteWord.doubt]!;
+    all[at + DecideItemWord.sequence] = rows[row + OpenRowWord.sequence]!;
+    all[at + DecideItemWord.sequence + 1] = rows[row + OpenRowWord.sequence + 1]!;
+    const noted = hasNotes ? (openFlags << 8) | (rows[notes + NoteWord.ticket]! << 16) : 0;
+    all[at + DecideItemWord.kind] = kind | noted;
+    all[at + DecideItemWord.earlier] = rows[notes + NoteWord.earlier]!;
+    copyRecord(rows, row + OpenRowWord.record, all, at + DecideItemWord.record);
+  }
+  all.set(machine.finishedThrough(farUnit), SUB_BATCH_HEADER_WORDS);
+  all[SUB_BATCH_HEADER_WORDS + DECIDE_EPOCH_WORD] = machine.epoch;
+  return withHeader(all, amounts, SubBatchKind.decide, flags, count, machine.unit);
+}
+
+/**
+ * Makes the sub-batch that completes those crossings which the far unit has decided, or returns null
+ * if there are none. `results` are its answer to the Decide of these sequences.
+ */
+export function completeOf(
+  farUnit: number,
+  sequences: readonly number[],
+  results: Uint32Array,
+): Uint32Array | null {
+  const stride = results.length / sequences.length;
+  let count = 0;
+  for (let at = 0; at < results.length; at += stride) count += Number(isDecision(results[at]!));
+  if (count === 0) return null;
+  const amounts = SUB_BATCH_HEADER_WORDS + count * COMPLETE_ITEM_WORDS;
+  const all = new Uint32Array(amounts + count * 4);
+  let flags = stride === RESULT_WORDS ? 0 : SubBatchFlag.balances;
+  for (let i = 0, item = 0, at = 0; i < sequences.length; i += 1, at += stride) {
+    const status = results[at + ResultWord.status]!;
+    if (!isDecision(status)) continue;
+    const to = SUB_BATCH_HEADER_WORDS + item * COMPLETE_ITEM_WORDS;
+    // The result has another sequence if a chain went on: that of the far unit's own crossing.
+    writeSafeU64(all, to, sequences[i]!);
+    all[to + 2] = status;
+    all[to + COMPLETE_EPOCH_WORD] = results[at + ResultWord.epoch]!;
+    if (status === CREATED && (results[at + ResultWord.flags]! & ResultFlag.amount) !== 0) {
+      flags |= SubBatchFlag.amounts;
+      copy(results, at + ResultWord.amount, all, amounts + item * 4);
+    }
+    item += 1;
+  }
+  return withHeader(all, amounts, SubBatchKind.complete, flags, count, farUnit);
+}
+
+/** A crossing that the far unit has forgotten was completed here before. */
+function isDecision(status: number): boolean {
+  return status !== InternalStatus.decision_forgotten && status !== InternalStatus.in_flight;
+}
+
+/** The words from `amounts` on belong to the sub-batch only if its flags say so. */
+function withHeader(
+  all: Uint32Array,
+  amounts: number,
+  kind: number,
+  flags: number,
+  count: number,
+  unit: number,
+): Uint32Array {
+  const words = (flags & SubBatchFlag.amounts) === 0 ? all.subarray(0, amounts) : all;
+  words[SubBatchWord.kindAndFlags] = (flags << 16) | kind;
+  words[SubBatchWord.count] = count;
+  words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;
+  words[SubBatchWord.unit] = unit;
+  return words;
+}
