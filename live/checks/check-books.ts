@@ -2,13 +2,15 @@ import { createHash } from 'node:crypto';
 import {
   ACCOUNT_ROW_WORDS,
   AccountWord,
+  DECISION_ROW_WORDS,
   Leg,
+  OPEN_ROW_WORDS,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   WORD_BYTES,
 } from '../../ledger/layout.ts';
 import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
-import { readAccounts } from '../../server/node/books/read/image-reader.ts';
+import { readAccounts, readSealed } from '../../server/node/books/read/image-reader.ts';
 import { rowChunks } from '../../server/node/books/verify/chunk.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
@@ -33,8 +35,6 @@ const TABLES = [
   'SELECT timestamp, amount FROM requested_row ORDER BY timestamp',
   'SELECT bits, value, timestamp FROM user_data ORDER BY bits, value, timestamp',
   'SELECT account, timestamp, balances FROM history ORDER BY account, timestamp',
-  'SELECT far_unit, sequence, row FROM opened ORDER BY far_unit, sequence',
-  'SELECT home_unit, sequence, row FROM decision ORDER BY home_unit, sequence',
   'SELECT other_unit, row FROM channel ORDER BY other_unit',
   'SELECT epoch, part, row FROM seal ORDER BY epoch, part',
   'SELECT sequence, row FROM event ORDER BY sequence',
@@ -78,6 +78,8 @@ function readCopy(files: readonly string[]): CopyOfBooks {
     const opened = new CheckedFile(file, { numbers: false });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
+    digest.update(readSealed(opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS));
+    digest.update(readSealed(opened, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS));
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)

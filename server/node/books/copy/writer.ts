@@ -145,10 +145,10 @@ export class CopyWriter {
         this.#ids.insertBurnt(rows, this.#format);
         break;
       case CopyTable.opened:
-        this.#crossings.insertOpened(rows);
+        this.#crossings.insertOpened(rows, this.#format);
         break;
       case CopyTable.decisions:
-        this.#crossings.insertDecisions(rows);
+        this.#crossings.insertDecisions(rows, this.#format);
         break;
       case CopyTable.channels:
         this.#insertSealed('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);

@@ -9,11 +9,13 @@ import {
   SealRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
+import { joinRows } from '../../../../ledger/state/seals.ts';
 import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
+import { unpackDeltas } from '../file/delta-block.ts';
 import { hasAccountChanges, readMeta } from '../file/schema.ts';
-import { unsealRow, wordsOf } from '../file/sealed.ts';
+import { wordsOf } from '../file/sealed.ts';
 import { IdReader } from './id-reader.ts';
 import type { PendingReader } from './pending-reader.ts';
 
@@ -110,13 +112,12 @@ export function readSealed(
 ): Uint32Array {
   const sql = `SELECT row FROM ${table} ORDER BY ${key}`;
   const blobs = file.reading(table, () => file.database.prepare(sql).pluck().all());
-  const rows = new Uint32Array(blobs.length * rowWords);
-  for (const [position, blob] of blobs.entries()) {
-    const row = unsealRow(blob as Uint8Array, rowWords);
-    if (row === null) throw file.damage(table, `row ${position + 1} by key fails its CRC-32`);
-    rows.set(row, position * rowWords);
-  }
-  return rows;
+  const blocks = blobs.map((blob, position) => {
+    const rows = unpackDeltas(blob as Uint8Array, rowWords);
+    if (rows === null) throw file.damage(table, `row ${position + 1} by key fails its CRC-32`);
+    return rows;
+  });
+  return joinRows(blocks);
 }
 
 /**

@@ -16,7 +16,7 @@ import { hadHold, isChained, otherUnitOf } from '../../../../ledger/leg.ts';
 import { isTransfer, legOf, resolvesPending } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { unsealRow } from '../file/sealed.ts';
+import { unpackDeltas } from '../file/delta-block.ts';
 import { RowReader } from '../read/row-reader.ts';
 import { recordOf, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -179,16 +179,17 @@ export class CrossingCheck {
     const sql = `SELECT ${columns}, row FROM ${table} ORDER BY ${columns}`;
     const all = this.#file.database.prepare(sql).raw().safeIntegers();
     const stored = this.#file.reading(table, () => all.all()) as (bigint | Uint8Array)[][];
-    return stored.map((values) => {
-      const key = values.slice(0, -1).join(', ');
-      const row = unsealRow(values.at(-1) as Uint8Array, rowWords);
-      if (row !== null) return { key, row };
-      return differ(
-        table,
-        `(${columns}) ${key}`,
-        'a row that fits its CRC-32',
-        'one that fails it',
-      );
+    return stored.flatMap((values) => {
+      const key = values.slice(0, -1) as bigint[];
+      const rows = unpackDeltas(values.at(-1) as Uint8Array, rowWords);
+      const name = `(${columns}) ${key.join(', ')}`;
+      if (rows === null) differ(table, name, 'a row that fits its CRC-32', 'one that fails it');
+      // A block has the key of its last row, and the sequences before that count up to it.
+      const count = rows.length / rowWords;
+      return Array.from({ length: count }, (_, i) => ({
+        key: key.with(-1, BigInt(key.at(-1)!) - BigInt(count - 1 - i)).join(', '),
+        row: rows.subarray(i * rowWords, (i + 1) * rowWords),
+      }));
     });
   }
 }

@@ -53,7 +53,6 @@ export class BooksWriter {
   readonly #pending: BulkPending;
   readonly #userData: BulkUserData;
   readonly #accountCount: Statement;
-  readonly #dropDecisions: Statement;
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
   readonly #dropSeals: Statement;
@@ -82,9 +81,6 @@ export class BooksWriter {
     this.#accountCount = database
       .prepare('SELECT coalesce(max(rowid), 0) FROM account_row')
       .pluck();
-    this.#dropDecisions = database.prepare(
-      'DELETE FROM decision WHERE home_unit = ? AND sequence <= ?',
-    );
     this.#putChannel = database.prepare('INSERT OR REPLACE INTO channel VALUES (?, ?)');
     this.#putSeal = database.prepare('INSERT INTO seal VALUES (?, ?, ?)');
     this.#dropSeals = database.prepare(`DELETE FROM seal WHERE epoch <=
@@ -138,7 +134,7 @@ export class BooksWriter {
     this.#pending.insertRequested(fold.requested);
     this.#ids.insertBurnt(fold.burnt, formatVersion);
     this.#bulk.insertHistory(fold.history);
-    const decisions = this.#writeCrossings(fold);
+    const decisions = this.#writeCrossings(fold, formatVersion);
     const { seals, slots } = fold;
     if (seals.length > 0) this.#writeSeals(seals);
     assertDenseEvents(fold, meta.eventCount);
@@ -180,19 +176,19 @@ export class BooksWriter {
   }
 
   /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
-  #writeCrossings({ opened, closed, decisions, channels }: Fold): number {
+  #writeCrossings({ opened, closed, decisions, channels }: Fold, format: number): number {
     let added = decisions.length / DECISION_ROW_WORDS;
     this.#crossings.dropClosed(closed);
-    this.#crossings.insertOpened(opened);
-    this.#crossings.insertDecisions(decisions);
+    this.#crossings.insertOpened(opened, format);
+    this.#crossings.insertDecisions(decisions, format);
     for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
-      const otherUnit = channels[at + ChannelRowWord.otherUnit];
+      const otherUnit = channels[at + ChannelRowWord.otherUnit]!;
       this.#putChannel.run(
         otherUnit,
         sealRows(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS),
       );
       const forgotten = u64At(channels, at + ChannelRowWord.forgottenThrough);
-      added -= this.#dropDecisions.run(otherUnit, forgotten).changes;
+      added -= this.#crossings.dropDecisions(otherUnit, forgotten);
     }
     return added;
   }
