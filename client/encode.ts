@@ -155,8 +155,10 @@ class Encoder {
 
   /** Writes nothing for 0. */
   u128(tag: number, value: bigint | undefined, path: string, name?: string): void {
-    if (value === undefined || value === 0n) return;
+    if (value === undefined) return;
+    const { pos } = this;
     this.element(tag, value, path, name);
+    if (this.pos === pos + 10 && this.#endsWithZero()) this.pos = pos;
   }
 
   /**
@@ -165,8 +167,12 @@ class Encoder {
    */
   element(tag: number, value: bigint, path: string, name?: string): void {
     const { pos } = this;
-    const isNarrow = typeof value === 'bigint' && value >= 0n && value <= U64_MAX;
-    if (!isNarrow) this.#view.setBigUint64(pos + 2, bigintOf(value, 128, path, name) >> 64n);
+    const isNarrow = isU64(value);
+    if (!isNarrow) {
+      const high = typeof value === 'bigint' ? value >> 64n : -1n;
+      if (!isU64(high)) bigintOf(value, 128, path, name);
+      this.#view.setBigUint64(pos + 2, high);
+    }
     const length = isNarrow ? 8 : 16;
     this.#bytes[pos] = tag;
     this.#bytes[pos + 1] = length;
@@ -176,10 +182,17 @@ class Encoder {
 
   /** Writes nothing for 0. */
   u64(tag: number, value: bigint | undefined, path: string, name: string): void {
-    if (value === undefined || value === 0n) return;
+    if (value === undefined) return;
+    if (!isU64(value)) bigintOf(value, 64, path, name);
     this.#bytes[this.pos] = tag;
-    this.#view.setBigUint64(this.pos + 1, bigintOf(value, 64, path, name), true);
+    this.#view.setBigUint64(this.pos + 1, value, true);
     this.pos += 9;
+    if (this.#endsWithZero()) this.pos -= 9;
+  }
+
+  /** Reading the last 8 bytes back is faster than comparing a bigint with 0. */
+  #endsWithZero(): boolean {
+    return (this.#view.getInt32(this.pos - 8) | this.#view.getInt32(this.pos - 4)) === 0;
   }
 
   /** Writes nothing for 0. */
@@ -224,6 +237,11 @@ class Encoder {
     bytes[start] = length >>> 7;
     this.pos += 1;
   }
+}
+
+/** Each comparison of bigints is a call out of compiled code, and this needs only one. */
+function isU64(value: unknown): boolean {
+  return typeof value === 'bigint' && BigInt.asUintN(64, value) === value;
 }
 
 function checkObject(value: unknown, path: string): void {

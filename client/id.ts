@@ -21,6 +21,8 @@ export class IdSource {
   #poolAt = this.#pool.length;
   #lastMs = 0;
   #last = 0n;
+  /** After so many more ids the random bits overflow. It is exact wherever it can reach 0. */
+  #room = 0;
 
   constructor(nowMs: () => number = Date.now) {
     this.#nowMs = nowMs;
@@ -30,11 +32,14 @@ export class IdSource {
     const nowMs = this.#nowMs();
     if (nowMs > this.#lastMs) {
       this.#lastMs = nowMs;
-      this.#last = (BigInt(nowMs) << RANDOM_BITS) | this.#random();
+      const random = this.#random();
+      this.#last = (BigInt(nowMs) << RANDOM_BITS) | random;
+      this.#room = Number(RANDOM_MAX - random) + 1;
     } else {
       // If all random bits overflow, the milliseconds go up by one. The ids still ascend.
       this.#last += 1n;
-      if ((this.#last & RANDOM_MAX) === 0n) this.#lastMs += 1;
+      this.#room -= 1;
+      if (this.#room === 0) this.#lastMs += 1;
     }
     return this.#last;
   }
