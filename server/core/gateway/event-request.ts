@@ -148,7 +148,7 @@ export class EventRequest implements RequestHandle {
     const span = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
     const isOrdered = size > 1 && this.#context.units().length > 1;
     const order = isOrdered
-      ? new RequestOrder(this.#context, this.#kind, this.#records, span)
+      ? new RequestOrder(this.#context, this.#kind, this.#records, this.#open[0]!, span)
       : null;
     this.#attempts.beginRound(order);
     const groups = new Map<number, Group>();
@@ -156,9 +156,10 @@ export class EventRequest implements RequestHandle {
     for (let i = 0; i < size; i += 1) {
       const first = this.#open[i]!;
       const end = this.#endOf(first);
-      const unit = this.#routing.unitOf(first, end, this.#attempts.of(first));
+      const found = this.#attempts.of(first);
+      const unit = this.#routing.unitOf(first, end, found);
       const { isOverUnits } = this.#routing;
-      const hasPlace = unit !== NO_UNIT && (this.#attempts.of(first)?.doubt ?? 0) === 0;
+      const hasPlace = unit !== NO_UNIT && (found?.doubt ?? 0) === 0;
       if (order?.add(first, end, hasPlace ? unit : NO_UNIT, isOverUnits) === false) continue;
       if (unit === NO_UNIT) lost.push(first);
       else this.#join(groups, first, unit, isOverUnits);

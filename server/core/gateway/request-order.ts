@@ -12,6 +12,7 @@ import { balances, isImported, resolves } from '../../../ledger/leg.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
+import { markRelated } from './related-events.ts';
 import { type EventKind, NO_UNIT } from './routing.ts';
 
 const W = TransferWord;
@@ -47,10 +48,19 @@ export class RequestOrder {
   /** These have a word for each event from the first one of the round on. */
   readonly #earlier: Int32Array;
   readonly #places: Int32Array;
-  #first = -1;
+  /** An event with 0 here shares neither an id nor an account, and stays out of the tables. */
+  readonly #related: Int32Array;
+  readonly #first: number;
 
-  /** The round's events lie within `span` records. */
-  constructor(context: GatewayContext, kind: EventKind, records: Uint32Array, span: number) {
+  /** The round's events lie within `span` records from `first` on. */
+  constructor(
+    context: GatewayContext,
+    kind: EventKind,
+    records: Uint32Array,
+    first: number,
+    span: number,
+  ) {
+    this.#first = first;
     this.#context = context;
     this.#records = records;
     this.#isTransfers = kind === 'transfers';
@@ -61,10 +71,15 @@ export class RequestOrder {
       return new Int32Array(words.buffer, words.byteOffset, count);
     };
     const seed = context.random();
-    this.#accounts = new IdTable(records, 2 * span, seed, ints);
-    this.#ids = new IdTable(records, 2 * span, seed, ints);
-    this.#tallies = ints(2 * span * ACCOUNT_WORDS);
-    this.#users = ints(2 * span);
+    this.#related = ints(span);
+    const related = this.#isTransfers
+      ? markRelated(records, first, this.#related, ints)
+      : this.#related.fill(1).length;
+    const most = 2 * Math.max(1, related);
+    this.#accounts = new IdTable(records, most, seed, ints);
+    this.#ids = new IdTable(records, most, seed, ints);
+    this.#tallies = ints(most * ACCOUNT_WORDS);
+    this.#users = ints(most);
     this.#earlier = ints(span);
     this.#places = ints(2 * span);
   }
@@ -79,19 +94,20 @@ export class RequestOrder {
    * NO_UNIT in a sub-batch of its own kind. Returns false if it must wait for a later round.
    */
   add(first: number, end: number, unit: number, isOverUnits: boolean): boolean {
-    if (this.#first < 0) this.#first = first;
+    if (end === first + 1 && !this.#isRelated(first)) return true;
     const way = isOverUnits ? Way.overUnits : Way.plain;
     // Two chains may meet an id in a later unit, where they come in any order.
     let user = unit === NO_UNIT || isOverUnits ? -1 : unit;
     let goes = true;
     let isGuessed = false;
     for (let event = first; event < end; event += 1) {
+      const at = event * RECORD_WORDS;
+      isGuessed ||= isOverUnits && balances(this.#records, at);
+      if (!this.#isRelated(event)) continue;
       const debit = this.#takesNotes ? this.#noteFor(event, 0, unit, way) : 0;
       const credit = this.#takesNotes ? this.#noteFor(event, 1, unit, way) : 0;
       this.#earlier[event - this.#first] = debit | (credit << 16);
       goes &&= Math.max(kindIn(debit), kindIn(credit)) !== Earlier.exclusive;
-      const at = event * RECORD_WORDS;
-      isGuessed ||= isOverUnits && balances(this.#records, at);
       goes &&= this.#mayUse(at + W.id, user);
       if (this.#isTransfers && resolves(this.#records, at))
         goes &&= this.#mayUse(at + W.pendingId, user);
@@ -100,6 +116,7 @@ export class RequestOrder {
     // What a unit earmarks for a guessed amount does not bound what the chain will move.
     const seenBy = goes && !isGuessed ? unit : NO_UNIT;
     for (let event = first; event < end; event += 1) {
+      if (!this.#isRelated(event)) continue;
       const at = event * RECORD_WORDS;
       this.#use(at + W.id, user);
       if (this.#isTransfers && resolves(this.#records, at)) this.#use(at + W.pendingId, user);
@@ -108,6 +125,10 @@ export class RequestOrder {
       this.#count(event, 1, seenBy, way);
     }
     return goes;
+  }
+
+  #isRelated(event: number): boolean {
+    return this.#related[event - this.#first] !== 0;
   }
 
   #mayUse(id: number, user: number): boolean {

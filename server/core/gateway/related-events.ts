@@ -1,0 +1,61 @@
+import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { resolves } from '../../../ledger/leg.ts';
+
+const W = TransferWord;
+/** A transfer has three ids. With this many counters about one in ten is wrongly marked. */
+const COUNTERS_PER_TRANSFER = 64;
+/** A counter has two bits, which say that it was hit once, and more than once. */
+const COUNTERS_PER_WORD = 16;
+
+/**
+ * Sets the word in `marks` to 1 for each transfer from `first` on that may share its id or an
+ * account with another one, and returns their number. In a bank's batch they are few, and a counting
+ * filter finds them for a part of the cost of tables of all ids. A post or void may leave its
+ * accounts out, so with one of them all are marked. `ints` gives zeroed memory.
+ */
+export function markRelated(
+  records: Uint32Array,
+  first: number,
+  marks: Int32Array,
+  ints: (count: number) => Int32Array,
+): number {
+  const span = marks.length;
+  const shift = Math.clz32(span * COUNTERS_PER_TRANSFER - 1);
+  const counters = ints((1 << (32 - shift)) / COUNTERS_PER_WORD);
+  for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
+    if (resolves(records, at)) return marks.fill(1).length;
+    hit(counters, hash(records, at + W.id) >>> shift);
+    hit(counters, hash(records, at + W.debitAccountId) >>> shift);
+    hit(counters, hash(records, at + W.creditAccountId) >>> shift);
+  }
+  let marked = 0;
+  for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
+    const mark =
+      twice(counters, hash(records, at + W.id) >>> shift) |
+      twice(counters, hash(records, at + W.debitAccountId) >>> shift) |
+      twice(counters, hash(records, at + W.creditAccountId) >>> shift);
+    marks[i] = mark;
+    marked += mark;
+  }
+  return marked;
+}
+
+function hit(counters: Int32Array, counter: number): void {
+  const word = counters[counter >>> 4]!;
+  const once = 1 << ((counter & 15) * 2);
+  counters[counter >>> 4] = word | once | ((word & once) << 1);
+}
+
+function twice(counters: Int32Array, counter: number): number {
+  return (counters[counter >>> 4]! >>> ((counter & 15) * 2 + 1)) & 1;
+}
+
+/** This needs no seed, because ids that are made to collide only get marked. */
+function hash(words: Uint32Array, at: number): number {
+  return (
+    Math.imul(words[at]!, 0x9e37_79b1) ^
+    Math.imul(words[at + 1]!, 0x85eb_ca6b) ^
+    Math.imul(words[at + 2]!, 0xc2b2_ae35) ^
+    Math.imul(words[at + 3]!, 0x27d4_eb2f)
+  );
+}
