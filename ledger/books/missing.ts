@@ -56,6 +56,7 @@ function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, firs
       break;
     }
     case SubBatchKind.complete:
+      if (state.resolving.isEmpty) break;
       for (let i = 0; i < count; i += 1) {
         askForMember(state, first + i, subBatch.unit, words, bodyAt + i * COMPLETE_ITEM_WORDS);
       }

@@ -15,6 +15,10 @@ export class OpenById {
     this.#open = open;
   }
 
+  get isEmpty(): boolean {
+    return this.#index.size === 0;
+  }
+
   add(place: OpenPlace): void {
     this.#index.add(this.#hashOf(place), place + 1);
   }
@@ -24,7 +28,7 @@ export class OpenById {
   }
 
   has(id: Uint32Array, at: number): boolean {
-    return this.#index.size > 0 && this.#slotOf(id, at) !== NONE;
+    return !this.isEmpty && this.#slotOf(id, at) !== NONE;
   }
 
   #hashOf(place: OpenPlace): number {
