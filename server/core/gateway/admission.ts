@@ -21,7 +21,7 @@ export interface AdmissionOptions {
    */
   readonly small: { readonly each: number; readonly reserve: number };
   /** Is told how long each answered request has taken, its wait for a turn included. */
-  readonly onAnswered?: ((tookMs: number) => void) | undefined;
+  readonly onAnswered?: ((tookMs: number, messages: number) => void) | undefined;
 }
 
 /** Room is shared among callers, and a caller's share among its connections. */
@@ -34,9 +34,9 @@ export interface Asker {
 export interface AdmissionTicket {
   /**
    * Call this when the request has ended, or nobody waits for it any more. `answered` says that its
-   * duration counts as an answer time.
+   * duration counts as an answer time, for each of the `messages` that were bundled in it.
    */
-  leave(answered: boolean): void;
+  leave(answered: boolean, messages?: number): void;
 }
 
 interface Entry extends AdmissionTicket {
@@ -130,7 +130,7 @@ export class Admission {
       queue: null,
       state: 'waiting',
       begunMs: 0,
-      leave: (answered) => this.#leave(entry, answered),
+      leave: (answered, messages = 1) => this.#leave(entry, answered, messages),
     };
     if (this.#needsNoTurn(entry)) this.#begin(entry, 'underWay', nowMs);
     else if (this.#fitsReserve(entry)) this.#begin(entry, 'inReserve', nowMs);
@@ -308,11 +308,11 @@ export class Admission {
     }
   }
 
-  #leave(entry: Entry, answered: boolean): void {
+  #leave(entry: Entry, answered: boolean, messages: number): void {
     const { state, queue, cost } = entry;
     if (state === 'left') return;
     entry.share.cost -= cost;
-    if (answered) this.#options.onAnswered?.(this.#options.nowMs() - entry.enteredMs);
+    if (answered) this.#options.onAnswered?.(this.#options.nowMs() - entry.enteredMs, messages);
     if (state === 'waiting') {
       queue!.entries = queue!.entries.filter((other) => other !== entry);
       this.#countWaiting(entry, -1);

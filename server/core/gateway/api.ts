@@ -16,7 +16,8 @@ export interface Gateway {
   /**
    * The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The
    * transfers of a bundle have different callers, so none waits for another's result: those that
-   * still wait when others are finished have the status 0, and must be sent again.
+   * would have to wait have the status 0, and must be sent again one by one. If each has come in a
+   * message of its own, `messages` is their count, by which the request is counted and limited.
    */
   createTransfers(
     records: Uint32Array,
@@ -24,6 +25,7 @@ export interface Gateway {
     balances: boolean,
     done: GatewayDone,
     isBundle?: boolean,
+    messages?: number,
   ): RequestHandle;
   /**
    * `ids` has four words for each account. The result has the records of those found, in the order

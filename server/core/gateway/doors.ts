@@ -13,7 +13,13 @@ import {
   WRITES_SMALL_BYTES,
   WRITES_UNDER_WAY_BYTES,
 } from '../limits.ts';
-import { Admission, type AdmissionTicket, type Asker, overloaded } from './admission.ts';
+import {
+  Admission,
+  type AdmissionOptions,
+  type AdmissionTicket,
+  type Asker,
+  overloaded,
+} from './admission.ts';
 import type { Gateway } from './api.ts';
 
 export type GatewayRoom = Pick<Gateway, 'hasRoom' | 'onRoom' | 'limitParts'>;
@@ -106,7 +112,11 @@ export class Doors {
   readonly #gateway: GatewayRoom;
 
   /** `onWritten` is told how long each answered write has taken. */
-  constructor(gateway: GatewayRoom, nowMs: () => number, onWritten?: (tookMs: number) => void) {
+  constructor(
+    gateway: GatewayRoom,
+    nowMs: () => number,
+    onWritten?: AdmissionOptions['onAnswered'],
+  ) {
     this.#gateway = gateway;
     const writes = new Admission({
       nowMs,

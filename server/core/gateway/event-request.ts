@@ -335,7 +335,7 @@ export class EventRequest implements RequestHandle {
     const isProgress = settled > 0 || hasAdvanced;
     if (isProgress) this.#progressMs = nowMs;
     if (isProgress || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
-    else if (this.#isBundle && this.#unsettled < this.#count) this.#finish();
+    else if (this.#isBundle) this.#finish();
     else if (metUndecided && nowMs - this.#progressMs >= UNDECIDED_MS_MAX) this.#fail(undecided());
     else this.#context.later(nowMs + this.#pauseMs(nowMs), () => this.#beginRound());
   }

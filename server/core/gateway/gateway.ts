@@ -55,6 +55,7 @@ import type {
   StatementsDone,
   TrialBalanceDone,
 } from './api.ts';
+import { countEnded } from './bundle.ts';
 import { ConsistentRead, type PlainRead } from './consistent-read.ts';
 import type { GatewayContext, ReadContext } from './context.ts';
 import { EventRequest } from './event-request.ts';
@@ -174,8 +175,9 @@ export class UnitGateway implements Gateway {
     balances: boolean,
     done: GatewayDone,
     isBundle = false,
+    messages = 1,
   ): RequestHandle {
-    return this.#create('transfers', records, count, balances, done, isBundle);
+    return this.#create('transfers', records, count, balances, done, isBundle, messages);
   }
 
   lookupAccounts(
@@ -322,28 +324,30 @@ export class UnitGateway implements Gateway {
     bytes: number,
     done: GatewayDone,
     begin: (finish: GatewayDone) => RequestHandle | undefined,
+    messages = 1,
   ): RequestHandle {
     let ended = false;
     let inner: RequestHandle | undefined;
     this.#bytes += bytes;
-    this.#requests += 1;
+    this.#requests += messages;
     const fail = (error: EvenkeelError) => {
       cancel('sentAway');
       done(error, NO_WORDS);
     };
     this.#open.add(fail);
-    const end = (how: keyof RequestEnds) => {
+    const end = (how: keyof RequestEnds, count = messages) => {
       ended = true;
-      this.#ends[how] += 1;
+      this.#ends[how] += count;
       this.#open.delete(fail);
       this.#bytes -= bytes;
-      this.#requests -= 1;
+      this.#requests -= messages;
       invariant(this.#requests > 0 || this.#bytes === 0, 'the gateway holds bytes of no request');
       this.#callRoom();
     };
     const finish: GatewayDone = (error, words) => {
       if (ended) return;
-      end(error === null ? 'answered' : (ENDS[error.code] ?? 'refused'));
+      const count = messages > 1 ? countEnded(messages, error, words) : 1;
+      end(error === null ? 'answered' : (ENDS[error.code] ?? 'refused'), count);
       done(error, words);
     };
     const start = () => {
@@ -405,11 +409,12 @@ export class UnitGateway implements Gateway {
     balances: boolean,
     done: GatewayDone,
     isBundle = false,
+    messages = 1,
   ): RequestHandle {
     // The codec has checked what the client sent.
     invariant(count > 0, 'a request has no events');
     invariant(records.length >= count * RECORD_WORDS, 'a request has fewer records than events');
-    return this.#start(records.byteLength, done, (finish) => {
+    const check = (finish: GatewayDone) => {
       const begin = () => {
         const request = new EventRequest(this.#context, kind, records, count, balances, finish);
         request.start(isBundle);
@@ -417,7 +422,8 @@ export class UnitGateway implements Gateway {
       };
       const unknown = (knows: KnowsLedger) => unknownLedger(kind, records, count, knows);
       return this.#ledgerCheck.beginIfKnown(unknown, begin, (error) => finish(error, NO_WORDS));
-    });
+    };
+    return this.#start(records.byteLength, done, check, messages);
   }
 
   #query(

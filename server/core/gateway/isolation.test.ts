@@ -141,6 +141,15 @@ describe('no result rests on undecided money', () => {
     expect(cluster.finish(bundle).map(({ status }) => status)).toEqual([0, TransferStatus.created]);
   });
 
+  it('a bundle ends without results if all its transfers wait, so that each can be sent alone', () => {
+    const { cluster, stall } = setUp();
+    stall(pay(a, nobody, 100n));
+    const [first, second] = [pay(a, c, 100n), pay(c, bank, 150n)];
+    const bundle = cluster.send([first, second], false, true);
+    expect(cluster.finish(bundle).map(({ status }) => status)).toEqual([0, 0]);
+    expect(names(cluster.finish(cluster.send([second])))).toEqual(['exceeds_credits']);
+  });
+
   it('a transfer waits for an account that a chain is creating', () => {
     const { cluster } = setUp();
     const [here, there] = [accountIn(1, 3), accountIn(2, 3)];

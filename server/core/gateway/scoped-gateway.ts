@@ -67,18 +67,18 @@ export class ScopedGateway implements LedgerGateway {
     balances: boolean,
     done: GatewayDone,
     isBundle = false,
+    messages = 1,
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
       return refused(done, this.#denied('balances', 'is no reader'));
     }
-    if (this.#firstOutside(records, count, balances, this.#isInside) < 0) {
-      return this.#gateway.createTransfers(records, count, balances, done, isBundle);
-    }
+    const create = () =>
+      this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);
+    if (this.#firstOutside(records, count, balances, this.#isInside) < 0) return create();
     const search = this.#search(done);
     search.find(records, sidesOf(count, RECORD_WORDS), () => {
       const at = this.#firstOutside(records, count, balances, search.isInside);
-      if (at < 0)
-        search.add(this.#gateway.createTransfers(records, count, balances, done, isBundle));
+      if (at < 0) search.add(create());
       else done(this.#sideDenied(records, at, search.isInside), NO_WORDS);
     });
     return search;

@@ -1,3 +1,4 @@
+import { create, toBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
@@ -6,6 +7,8 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
+import { UnitGateway } from '../../core/gateway/gateway.ts';
+import { framed, RawClient } from '../services/testing/raw-client.ts';
 import { Use } from '../tls/certificate.ts';
 import { issue, issueClient, type Subject, validFor } from '../tls/issue.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
@@ -100,6 +103,42 @@ it.each([
     expect(stream.answers.length).toBeGreaterThan(0);
   },
 );
+
+it('counts each bundled message as a request, and lets one with an unknown ledger fail alone', async () => {
+  const creating = vi.spyOn(UnitGateway.prototype, 'createTransfers');
+  onTestFinished(() => creating.mockRestore());
+  await bank.call(method.createTransfers, { transfers: [payment(100)] });
+  const gateway = creating.mock.contexts[0] as UnitGateway;
+  const before = { ...gateway.ends };
+  await cluster.grant('local', 'writer', { codes: [{ first: 1, last: 1 }] });
+  const call = new RawClient(cluster.addresses[0]!).call('SubmitTransfers');
+  const frames = (...transfers: ReturnType<typeof payment>[]) =>
+    Buffer.concat(
+      transfers.map((one) => {
+        const { input } = method.submitTransfers;
+        return framed(Buffer.from(toBinary(input, create(input, { transfers: [one] }))));
+      }),
+    );
+  call.stream.write(frames(payment(101), payment(102), payment(103)));
+  await until(() => call.answers.length === 3);
+  call.stream.write(frames(payment(104), payment(105), { ...payment(106), ledger: 5 }));
+  expect([await call.end, call.answers.length]).toEqual([status.INVALID_ARGUMENT, 5]);
+  expect(call.details).toMatch(/^message 5: unknown_ledger: transfers\[0\]/);
+  expect(creating.mock.calls.map(([, count]) => count)).toEqual([1, 3, 3, 1, 1, 1]);
+  expect(gateway.ends).toEqual({
+    ...before,
+    answered: before.answered + 5,
+    refused: before.refused + 1,
+  });
+  expect(gateway.load.requests).toBe(0);
+});
+
+it('ends an empty stream that had ended before its token was checked', async () => {
+  await cluster.grant('token:idle', 'writer');
+  const stream = (await cluster.as('token:idle')).open(method.submitTransfers);
+  stream.call.end();
+  expect((await stream.ended).code).toBe(status.OK);
+});
 
 it('refuses a call whose request was held back until after a revoke', async () => {
   await cluster.grant('cert:ops', 'operator');

@@ -4,7 +4,7 @@ import { BUCKETS, bucketOf } from '../../console/wire/buckets.ts';
 export class WriteTimes {
   readonly counts = new Array<number>(BUCKETS).fill(0);
 
-  readonly add = (tookMs: number): void => {
-    this.counts[bucketOf(tookMs)]! += 1;
+  readonly add = (tookMs: number, writes = 1): void => {
+    this.counts[bucketOf(tookMs)]! += writes;
   };
 }

@@ -1,14 +1,14 @@
 import { performance } from 'node:perf_hooks';
 import { LOCAL } from '../../core/access/grant.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
-import type { Asker } from '../../core/gateway/admission.ts';
+import type { AdmissionOptions, Asker } from '../../core/gateway/admission.ts';
 import { Doors, type GatewayRoom } from '../../core/gateway/doors.ts';
 import { LATE_LOOK_MS } from '../../core/limits.ts';
 import type { Caller } from '../access/caller.ts';
 
 export type { Door, Doors } from '../../core/gateway/doors.ts';
 
-export function openDoors(gateway: GatewayRoom, onWritten?: (tookMs: number) => void): Doors {
+export function openDoors(gateway: GatewayRoom, onWritten?: AdmissionOptions['onAnswered']): Doors {
   const doors = new Doors(gateway, () => performance.now(), onWritten);
   setInterval(() => doors.step(), LATE_LOOK_MS).unref();
   return doors;

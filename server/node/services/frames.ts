@@ -1,4 +1,5 @@
-const HEADER_BYTES = 5;
+/** A gRPC message begins with a flag, and its length in four bytes. */
+export const HEADER_BYTES = 5;
 
 /**
  * Makes several gRPC messages pass for one, since an HTTP/2 write costs more than all the rest of

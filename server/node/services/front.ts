@@ -1,6 +1,7 @@
 import {
   constants,
   type Http2Server,
+  type Http2Stream,
   type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
@@ -68,6 +69,13 @@ interface Connection {
   looks: number;
 }
 
+/** What HTTP/2 knows of a call, and grpc-js shows nobody. */
+export interface Arrival {
+  readonly line: Line;
+  readonly stream: Http2Stream;
+  readonly headers: IncomingHttpHeaders;
+}
+
 /** grpc-js and HTTP/2 each have an object for a call. This is that of grpc-js. */
 interface Taken {
   readonly call: ServerInterceptingCallInterface;
@@ -101,7 +109,7 @@ export class Front {
   #taken: Taken | null = null;
   /** HTTP/2 tells of a socket, and next of its session, which shows nobody that socket. */
   #accepted: Socket | null = null;
-  #arrivingLine: Line | null = null;
+  #arriving: Arrival | null = null;
   #lookTimer: NodeJS.Timeout | undefined;
 
   /** `rules` is null on a server without TLS. */
@@ -112,10 +120,10 @@ export class Front {
     this.#unfinished = new Unfinished(this.#limits);
   }
 
-  /** Gives the line of the call that is being set up. Only an interceptor may ask, and at once. */
-  get arrivingLine(): Line {
-    if (this.#arrivingLine === null) throw new Error('no call is being set up');
-    return this.#arrivingLine;
+  /** Gives the call that is being set up. Only an interceptor may ask, and at once. */
+  get arriving(): Arrival {
+    if (this.#arriving === null) throw new Error('no call is being set up');
+    return this.#arriving;
   }
 
   readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
@@ -182,8 +190,8 @@ export class Front {
   #connected(session: ServerHttp2Session, socket: Socket): void {
     const line = lineOf(socket, this.#rules);
     const connection: Connection = { session, socket, line, calls: 0, refusedLooks: 0, looks: 0 };
-    session.prependListener('stream', () => {
-      this.#arrivingLine = line;
+    session.prependListener('stream', (stream: Http2Stream, headers: IncomingHttpHeaders) => {
+      this.#arriving = { line, stream, headers };
     });
     this.#connections.set(session, connection);
     this.#idle.add(connection);
@@ -227,7 +235,7 @@ export class Front {
   #called(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const taken = this.#taken;
     this.#taken = null;
-    this.#arrivingLine = null;
+    this.#arriving = null;
     const connection = this.#connections.get(stream.session as ServerHttp2Session);
     if (connection === undefined || stream.destroyed) return;
     if (hasLapsed(connection.line)) connection.session.close();

@@ -69,8 +69,8 @@ export class Gate {
   readonly intercept: ServerInterceptor = (method, call) => {
     const rule = ruleOf(method.path);
     if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
-    const { arrivingLine, welcome } = this.front;
-    const open: Open = (refuse) => this.#open(arrivingLine, rule, refuse);
+    const { arriving, welcome } = this.front;
+    const open: Open = (refuse) => this.#open(arriving.line, rule, refuse);
     return gatedCall(method, call, open, welcome);
   };
 

@@ -17,6 +17,8 @@ export const STREAM_RECORD_BYTES_MAX = 8 << 20;
 
 /** The server reads no further message of a stream while so many of its messages have not begun. */
 export const STREAM_WAITING_MAX = 256;
+/** The server bundles at most so many messages of one read before it asks for their admission. */
+export const STREAM_BUNDLED_MAX = 1_024;
 
 /** A client may send so much ahead of the server's reading, on a stream and on a connection. */
 export const WINDOW_BYTES = 4 << 20;

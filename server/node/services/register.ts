@@ -40,6 +40,7 @@ import {
 } from './limits.ts';
 import { fileDescriptors } from './reflection.ts';
 import type { AskTopology } from './room.ts';
+import { takeSubmitBodies } from './stream-input.ts';
 import { SubmitStream } from './submit.ts';
 import { type Report, unaryHandlers } from './unary.ts';
 import { type Feeds, WatchStreams } from './watch.ts';
@@ -57,7 +58,12 @@ export const SERVER_OPTIONS: ServerOptions = {
 
 /** Makes the server of the users' port. It must be bound with `front.guard`. */
 export function createUserServer(gate: Gate, options = SERVER_OPTIONS): Server {
-  const interceptors = [...(options.interceptors ?? []), gate.intercept, knownHealthNames];
+  const interceptors = [
+    ...(options.interceptors ?? []),
+    gate.intercept,
+    knownHealthNames,
+    takeSubmitBodies(gate.front),
+  ];
   return new Server(gate.front.options({ ...options, interceptors }));
 }
 
@@ -74,7 +80,7 @@ export interface ServiceDeps {
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
   /** Is told how long each answered write has taken. */
-  readonly onWritten?: ((tookMs: number) => void) | undefined;
+  readonly onWritten?: ((tookMs: number, messages: number) => void) | undefined;
 }
 
 export interface ServicesHandle {

@@ -110,6 +110,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'overloaded':
       return { code: status.RESOURCE_EXHAUSTED, details, metadata: RETRY_LATER };
     case 'disk_full':
+    case 'message_too_large':
       return { code: status.RESOURCE_EXHAUSTED, details };
     case 'unavailable':
     case 'rights_unknown':

@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { TransferFlag } from '../../../ledger/layout.ts';
 import { until, useTurnClock } from '../../../proto/testing/clock.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { STREAM_REQUESTS_MAX } from './limits.ts';
@@ -23,9 +24,12 @@ function timestamps(responses: readonly Record<string, unknown>[]): number[] {
   return responses.map((response) => (response.results as { timestamp: number }[])[0]!.timestamp);
 }
 
-/** Gives a message that may be answered before others. */
-const anyOrder = (id: number) =>
-  server.encode('CreateTransfersRequest', { transfers: [transfer(id)], anyOrder: true });
+/** A linked transfer shares its request with no other message, so that it can be answered by itself. */
+const alone = (id: number, anyOrder = false) =>
+  server.encode('CreateTransfersRequest', {
+    transfers: [{ ...transfer(id), flags: TransferFlag.linked }],
+    anyOrder,
+  });
 
 describe('SubmitTransfers', () => {
   it('answers every message in order and ends with the client', async () => {
@@ -40,7 +44,7 @@ describe('SubmitTransfers', () => {
 
   it('keeps the order of the messages when the gateway does not', async () => {
     server.gateway.holding = true;
-    const stream = server.submit().send(...[1, 2, 3, 4].map((id) => server.transfers(id)));
+    const stream = server.submit().send(...[1, 2, 3, 4].map((id) => alone(id)));
     await until(() => server.gateway.held.length === 4);
     server.gateway.release(3, 1);
     server.gateway.release(0);
@@ -53,7 +57,7 @@ describe('SubmitTransfers', () => {
   it('answers those that may come in any order as soon as it can, and says which they are', async () => {
     server.gateway.holding = true;
     const inOrder = server.transfers(5);
-    const messages = [1, 2, 3, 4].map((id) => anyOrder(id));
+    const messages = [1, 2, 3, 4].map((id) => alone(id, true));
     const stream = server.submit().send(...messages, inOrder);
     await until(() => server.gateway.held.length === 5);
     server.gateway.release(3, 4);
@@ -68,7 +72,7 @@ describe('SubmitTransfers', () => {
 
   it('ends at the refusal of one that may come in any order, whatever is under way before it', async () => {
     server.gateway.holding = true;
-    const messages = [1, 2, 3].map((id) => anyOrder(id));
+    const messages = [1, 2, 3].map((id) => alone(id, true));
     const stream = server.submit().send(...messages);
     await until(() => server.gateway.held.length === 3);
     server.gateway.release(1);
@@ -82,7 +86,7 @@ describe('SubmitTransfers', () => {
     server.gateway.holding = true;
     const bad = Buffer.concat([server.transfers(3), Buffer.of(0x0a, 0x03, 0x58, 0xff)]);
     const stream = server.submit();
-    stream.send(server.transfers(1), server.transfers(2), bad, server.transfers(4));
+    stream.send(alone(1), server.transfers(2), bad, server.transfers(4));
     await until(() => server.gateway.held.length === 2);
     await new Promise((resolve) => setTimeout(resolve, 30));
     expect(stream.responses).toHaveLength(0);
@@ -97,7 +101,7 @@ describe('SubmitTransfers', () => {
 
   it("ends with the gateway's error after the answers of all before it", async () => {
     server.gateway.holding = true;
-    const stream = server.submit().send(...[1, 2, 3].map((id) => server.transfers(id)));
+    const stream = server.submit().send(...[1, 2, 3].map((id) => alone(id)));
     await until(() => server.gateway.held.length === 3);
     server.gateway.fail(1, new EvenkeelError('unavailable', 'no quorum'));
     server.gateway.release(0);
@@ -110,7 +114,7 @@ describe('SubmitTransfers', () => {
 
   it('cancels at the gateway what a client that hangs up has under way', async () => {
     server.gateway.holding = true;
-    const stream = server.submit().send(...[1, 2, 3].map((id) => server.transfers(id)));
+    const stream = server.submit().send(...[1, 2, 3].map((id) => alone(id)));
     await until(() => server.gateway.held.length === 3);
     server.gateway.release(1);
     stream.call.cancel();
@@ -139,9 +143,9 @@ describe('back-pressure', () => {
     const stream = server.submit();
     const total = STREAM_REQUESTS_MAX + 200;
     for (let id = 1; id <= total; id += 1) stream.send(server.transfers(id));
-    await until(() => server.gateway.held.length >= STREAM_REQUESTS_MAX);
+    await until(() => server.gateway.started >= STREAM_REQUESTS_MAX);
     await new Promise((resolve) => setTimeout(resolve, 50));
-    expect(server.gateway.held.length).toBe(STREAM_REQUESTS_MAX);
+    expect(server.gateway.started).toBe(STREAM_REQUESTS_MAX);
     server.gateway.holding = false;
     server.gateway.release(...server.gateway.held.keys());
     await stream.finish();

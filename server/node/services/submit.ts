@@ -1,12 +1,13 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
-import { RECORD_WORDS, ResultWord } from '../../../ledger/layout.ts';
+import { RECORD_WORDS } from '../../../ledger/layout.ts';
+import { copyRecord } from '../../../ledger/words.ts';
 import { BUNDLES_HEADER, Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
-import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
-import { type BundlePart, splitBundle } from '../../core/gateway/bundle.ts';
+import type { GatewayDone, LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
+import { type BundlePart, hasResult, routeOf, splitBundle } from '../../core/gateway/bundle.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { renewed } from '../../core/renewed.ts';
 import { concat } from '../../core/words.ts';
@@ -16,8 +17,14 @@ import { isRefusal } from '../access/refusals.ts';
 import { askerOf, type Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
 import { callerOf } from './gate.ts';
-import { STREAM_RECORD_BYTES_MAX, STREAM_REQUESTS_MAX, STREAM_WAITING_MAX } from './limits.ts';
+import {
+  STREAM_BUNDLED_MAX,
+  STREAM_RECORD_BYTES_MAX,
+  STREAM_REQUESTS_MAX,
+  STREAM_WAITING_MAX,
+} from './limits.ts';
 import { toCallStatus, withTrailer } from './status.ts';
+import { readInput, type StreamInput } from './stream-input.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -28,16 +35,31 @@ const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
 TAKES_BUNDLES.set(BUNDLES_HEADER, '1');
 
-/** A whole message has one number, however many transfers it has. */
+/**
+ * What gets one answer: a message, which has one number however many transfers it has, or a part of
+ * a client's bundle.
+ */
 interface Pending extends BundlePart {
-  /** The request has taken this many bytes on the wire. */
+  /** It has taken this many bytes on the wire. */
   readonly cost: number;
   readonly balances: boolean;
   readonly anyOrder: boolean;
-  handle: RequestHandle | null;
-  place: AdmissionTicket | null;
+  request: Request | null;
+  /**
+   * A shared request has left it without a result. It may have reached the books, so it is sent again
+   * through this gateway, whatever has become of the caller's rights.
+   */
+  begunBy: LedgerGateway | null;
   response: Buffer | null;
   error: unknown;
+}
+
+/** One request to the gateway. If it has several members, each is a message of one transfer. */
+interface Request {
+  members: Pending[];
+  place: AdmissionTicket | null;
+  /** This is set while the request is under way. */
+  handle: RequestHandle | null;
 }
 
 export interface SubmitDeps {
@@ -49,20 +71,34 @@ export interface SubmitDeps {
 }
 
 /**
- * Serves one SubmitTransfers stream. Messages go to the gateway as they come. Answers go back in
- * the order of the messages, but for those that may come in any, and the first error ends the
- * stream in its turn. All answers that are ready when a write has left share the next.
+ * Serves one SubmitTransfers stream. Messages of one transfer that are read in one turn of the
+ * event loop share a request to the gateway if they have the same route (bundle.ts). Every other
+ * message is a request of its own. If a shared request is refused for its content, or some of its
+ * transfers have to wait, those without a result are sent again one by one.
  *
- * A refusal for the caller's rights waits until all that was begun is answered, and nothing more
+ * Answers go back in the order of the messages, but for those that may come in any, and the first
+ * error ends the stream in its turn. All answers that are ready when a write has left share the next.
+ *
+ * A refusal for the caller's rights waits until all that was begun is answered, and no later message
  * begins. Such a caller can't ask again, so no outcome may be left unknown.
  */
 export class SubmitStream {
   readonly #call: Call;
+  readonly #input: StreamInput;
   readonly #deps: SubmitDeps;
   readonly #asker: Asker;
   readonly #caller: Caller;
   /** Messages wait here in order of arrival, until their answers are written. */
   #waiting = new Set<Pending>();
+  /** The pieces of a part that was split stand at the end, until the next flush sorts them in. */
+  #hasSplit = false;
+  /** The messages that were read in this turn, grouped into requests, and how many they are. */
+  #bundled: Pending[][] = [];
+  #bundledMessages = 0;
+  /** The newest of these groups for each route. */
+  #byRoute = new Map<number, Pending[]>();
+  /** The door counts the requests that wait for admission. They hold so many more messages. */
+  #moreWaiting = 0;
   /** Messages that are done, and whose answers may overtake others. */
   #ahead: Pending[] = [];
   /** The write under way answers these messages. */
@@ -77,6 +113,8 @@ export class SubmitStream {
   #inputEnded = false;
   #closed = false;
   #refusal: EvenkeelError | null = null;
+  /** No message begins from this number on. */
+  #refusedFrom = Number.POSITIVE_INFINITY;
   /** While a message waits for the caller's allowance, this gives up its turn. */
   #leaveAllowance: (() => void) | null = null;
 
@@ -86,43 +124,57 @@ export class SubmitStream {
     this.#caller = callerOf(call);
     this.#asker = askerOf(this.#caller);
     this.#caller.onRefused = (error) => this.#refuse(error);
-    call.on('data', (bytes: Buffer) => this.#receive(bytes));
-    call.on('end', () => this.#finishInput());
+    this.#input = readInput(call, {
+      onMessage: (bytes) => this.#receive(bytes),
+      onEnd: (error) => (error === null ? this.#finishInput() : this.#failInput(error)),
+    });
     call.on('cancelled', () => this.#abandon());
   }
 
   #receive(bytes: Buffer): void {
     if (this.#inputEnded || this.#closed) return;
-    const number = this.#received;
     try {
-      this.#submit(number, bytes);
+      this.#submit(bytes);
     } catch (error) {
-      if (isRefusal(error)) {
-        this.#refuse(error);
-        return;
-      }
-      this.#add({ records: NO_WORDS, numbers: [number] }, false, false, 0).error = error;
-      this.#finishInput();
+      if (isRefusal(error)) this.#refuse(error);
+      else this.#failInput(error);
     }
     this.#regulate();
   }
 
-  #submit(number: number, bytes: Buffer): void {
+  /** The next message can't be read. It ends the stream after the answers of all before it. */
+  #failInput(error: unknown): void {
+    if (this.#inputEnded || this.#closed) return;
+    this.#add({ records: NO_WORDS, numbers: [this.#received] }, false, false, 0).error = error;
+    this.#finishInput();
+  }
+
+  #submit(bytes: Buffer): void {
     const { slab, allowances, slotOwners } = this.#deps;
     const allowance = allowances.of(this.#caller);
     const { records, count, balances, anyOrder, isBundle } = decodeCreateTransfers(bytes, slab);
+    const number = this.#received;
     this.#received += isBundle ? count : 1;
     // A limited rate is met more evenly one by one.
     this.#offersBundles = allowance === null;
+    const route = count === 1 && allowance === null ? routeOf(records, 0, slotOwners) : null;
+    if (route !== null) {
+      const message = { records, numbers: [number] };
+      this.#bundle(this.#add(message, balances, anyOrder || isBundle, bytes.length), route);
+      return;
+    }
     const parts = isBundle
       ? splitBundle(records, number, slotOwners, slab)
       : [{ records, numbers: [number] }];
-    const requests = parts.map((part) => {
+    // This message overtakes none that was read before it, and none overtakes it.
+    this.#enterBundled();
+    const added = parts.map((part) => {
       const cost = Math.ceil((bytes.length * part.records.length) / records.length);
       return this.#add(part, balances, anyOrder || isBundle, cost);
     });
-    if (allowance === null) this.#enter(requests);
-    else this.#whenAllowed(allowance, count, () => this.#enter(requests));
+    if (allowance === null) this.#enterEach(added);
+    else if (this.#refusal === null)
+      this.#whenAllowed(allowance, count, () => this.#enterEach(added));
   }
 
   #add(
@@ -137,8 +189,8 @@ export class SubmitStream {
       balances,
       anyOrder,
       cost,
-      handle: null,
-      place: null,
+      request: null,
+      begunBy: null,
       response: null,
       error: null,
     };
@@ -147,46 +199,121 @@ export class SubmitStream {
     return pending;
   }
 
-  #enter(requests: readonly Pending[]): void {
-    for (const pending of requests) {
-      if (this.#refusal !== null) return;
-      const begin = (place: AdmissionTicket) => this.#begin(pending, place);
-      pending.place = this.#deps.door.enter(this.#asker, pending.cost, begin, null);
+  #bundle(message: Pending, route: number): void {
+    // Most clients send a frame for each message, and Node runs `nextTick` after each frame.
+    if (this.#bundledMessages === 0) setImmediate(this.#enterBundled);
+    const members = this.#byRoute.get(route);
+    if (members?.[0]?.balances === message.balances) members.push(message);
+    else {
+      const first = [message];
+      this.#byRoute.set(route, first);
+      this.#bundled.push(first);
     }
+    this.#bundledMessages += 1;
+    if (this.#bundledMessages >= STREAM_BUNDLED_MAX) this.#enterBundled();
   }
 
-  #begin(pending: Pending, place: AdmissionTicket): void {
-    pending.place = place;
-    if (this.#refusal !== null) return;
-    const { records, balances } = pending;
+  readonly #enterBundled = (): void => {
+    if (this.#bundledMessages === 0) return;
+    const bundled = this.#bundled;
+    this.#bundled = [];
+    this.#bundledMessages = 0;
+    this.#byRoute = new Map();
+    for (const members of bundled) this.#enter(members);
+    this.#regulate();
+  };
+
+  #enterEach(all: readonly Pending[]): void {
+    for (const pending of all) this.#enter([pending]);
+  }
+
+  #enter(members: Pending[]): void {
+    if (this.#closed || !this.#mayBegin(members[0]!)) return;
+    const request: Request = { members, place: null, handle: null };
+    let cost = 0;
+    for (const member of members) {
+      member.request = request;
+      cost += member.cost;
+    }
+    this.#moreWaiting += members.length - 1;
+    const begin = (place: AdmissionTicket) => this.#begin(request, place);
+    request.place = this.#deps.door.enter(this.#asker, cost, begin, null);
+  }
+
+  #mayBegin({ numbers, begunBy }: Pending): boolean {
+    return begunBy !== null || numbers[0]! < this.#refusedFrom;
+  }
+
+  #begin(request: Request, place: AdmissionTicket): void {
+    request.place = place;
+    this.#moreWaiting -= request.members.length - 1;
+    if (this.#refusal !== null) {
+      for (const member of request.members) if (!this.#mayBegin(member)) member.request = null;
+      request.members = request.members.filter((member) => member.request !== null);
+    }
+    const { members } = request;
+    if (members.length === 0 || this.#closed) {
+      place.leave(false);
+      return;
+    }
+    const records = recordsOf(members, this.#deps.slab);
     const count = records.length / RECORD_WORDS;
-    const answered: GatewayDone = (error, words) => this.#answered(pending, error, words);
+    const { balances, begunBy } = members[0]!;
     try {
-      const isBundle = pending.numbers.length > 1;
-      const gateway = this.#caller.gateway();
-      pending.handle = gateway.createTransfers(records, count, balances, answered, isBundle);
+      const gateway = begunBy ?? this.#caller.gateway();
+      const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
+      const isBundle = isShared(request);
+      request.handle = gateway.createTransfers(
+        records,
+        count,
+        balances,
+        done,
+        isBundle,
+        members.length,
+      );
     } catch (error) {
       if (!isRefusal(error)) throw error;
       this.#refuse(error);
     }
-    if (this.#call.isPaused()) this.#regulate();
+    if (this.#input.isPaused()) this.#regulate();
   }
 
-  #answered(pending: Pending, error: EvenkeelError | null, words: Uint32Array): void {
+  #answered(
+    request: Request,
+    gateway: LedgerGateway,
+    error: EvenkeelError | null,
+    words: Uint32Array,
+  ): void {
     if (this.#closed) return;
-    const { numbers, balances, anyOrder } = pending;
-    pending.handle = null;
+    request.handle = null;
     this.#scheduleFlush();
-    if (numbers.length > 1 && (error?.code === 'unknown_ledger' || isRefusal(error))) {
-      this.#tryOneByOne(pending);
-      return;
+    const { members, place } = request;
+    const first = members[0]!;
+    if (isShared(request) && (error?.code === 'unknown_ledger' || isRefusal(error))) {
+      // Nothing was begun, for the sake of one transfer that must fail alone.
+      const singles = members.length > 1 ? members : this.#split(first, NO_WORDS);
+      for (const single of singles) single.request = null;
+      place!.leave(false);
+      this.#enterEach(singles);
+    } else if (isRefusal(error)) {
+      first.error = error;
+      this.#refuse(error, first.numbers[0]!);
+    } else if (error !== null || !isShared(request)) {
+      for (const member of members) this.#settle(member, error, words);
+      place!.leave(true, members.length);
+    } else {
+      const open =
+        members.length > 1 ? this.#settleEach(members, words) : this.#split(first, words);
+      for (const single of open) single.begunBy = gateway;
+      place!.leave(true, members.length > 1 ? members.length - open.length : 1);
+      this.#enterEach(open);
     }
-    if (numbers.length > 1 && error === null && this.#answerSome(pending, words)) return;
-    pending.error = error;
-    if (isRefusal(error)) {
-      this.#refuse(error);
-      return;
-    }
+  }
+
+  #settle(pending: Pending, error: EvenkeelError | null, words: Uint32Array): void {
+    const { numbers, balances, anyOrder, begunBy } = pending;
+    const mayBeDone = error?.nothingDone === true && begunBy !== null;
+    pending.error = mayBeDone ? new EvenkeelError(error.code, error.message) : error;
     try {
       if (error === null)
         pending.response = encodeTransferResults(words, balances, anyOrder ? numbers : []);
@@ -194,53 +321,44 @@ export class SubmitStream {
       pending.error = cause;
     }
     if (anyOrder) this.#ahead.push(pending);
-    pending.place?.leave(true);
+  }
+
+  /** Answers each message that has a result, and returns the others. */
+  #settleEach(members: readonly Pending[], words: Uint32Array): Pending[] {
+    const stride = words.length / members.length;
+    return members.filter((member, i) => {
+      if (!hasResult(words, members.length, i)) return true;
+      this.#settle(member, null, words.subarray(i * stride, (i + 1) * stride));
+      return false;
+    });
   }
 
   /**
-   * Returns false if all transfers of a bundle's part have results. Otherwise those that have are
-   * answered, and the others begin again as a part of their own.
+   * Answers together those transfers of a part of a client's bundle that have a result in `words`,
+   * and returns each of the others as a message of its own.
    */
-  #answerSome(pending: Pending, words: Uint32Array): boolean {
-    const { records, numbers, balances, cost } = pending;
-    const stride = words.length / numbers.length;
-    const isOpen = (i: number) => words[i * stride + ResultWord.status] === 0;
-    if (!numbers.some((_, i) => isOpen(i))) return false;
-    this.#waiting.delete(pending);
+  #split(part: Pending, words: Uint32Array): Pending[] {
+    const { records, numbers, balances, cost } = part;
+    const isOpen = (i: number) => words.length === 0 || !hasResult(words, numbers.length, i);
+    if (!numbers.some((_, i) => isOpen(i))) {
+      this.#settle(part, null, words);
+      return [];
+    }
+    this.#waiting.delete(part);
+    this.#hasSplit = true;
     this.#recordBytes -= records.byteLength;
-    const all = [...numbers.keys()];
-    const [open, finished] = [all.filter(isOpen), all.filter((i) => !isOpen(i))];
-    const pick = (from: Uint32Array, size: number, some: readonly number[]) =>
-      concat(some.map((i) => from.subarray(i * size, (i + 1) * size)));
-    const partOf = (some: readonly number[]) => {
-      const part = {
-        records: pick(records, RECORD_WORDS, some),
-        numbers: some.map((i) => numbers[i]!),
-      };
-      return this.#add(part, balances, true, Math.ceil((cost * some.length) / all.length));
+    const pick = (from: Uint32Array, some: readonly number[]) => {
+      const size = from.length / numbers.length;
+      return concat(some.map((i) => from.subarray(i * size, (i + 1) * size)));
     };
-    this.#answered(partOf(finished), null, pick(words, stride, finished));
-    pending.place?.leave(true);
-    this.#enter([partOf(open)]);
-    return true;
-  }
-
-  /** Nothing was begun of a part of a bundle for the sake of one transfer, which must fail alone. */
-  #tryOneByOne(pending: Pending): void {
-    const { records, numbers, balances, cost } = pending;
-    this.#waiting.delete(pending);
-    this.#recordBytes -= records.byteLength;
-    const singles = numbers.map((number, i) => {
-      const own = records.subarray(i * RECORD_WORDS, (i + 1) * RECORD_WORDS);
-      return this.#add(
-        { records: own, numbers: [number] },
-        balances,
-        true,
-        Math.ceil(cost / numbers.length),
-      );
-    });
-    pending.place?.leave(false);
-    this.#enter(singles);
+    const partOf = (some: readonly number[]) => {
+      const own = { records: pick(records, some), numbers: some.map((i) => numbers[i]!) };
+      return this.#add(own, balances, true, Math.ceil((cost * some.length) / numbers.length));
+    };
+    const all = [...numbers.keys()];
+    const finished = all.filter((i) => !isOpen(i));
+    if (finished.length > 0) this.#settle(partOf(finished), null, pick(words, finished));
+    return all.filter(isOpen).map((i) => partOf([i]));
   }
 
   /** Nothing more is read meanwhile, so no message overtakes this one. */
@@ -254,11 +372,17 @@ export class SubmitStream {
     allowance.takeInTurn(transfers, go);
   }
 
-  #refuse(error: EvenkeelError): void {
+  /** A refusal of the caller stops all messages, and that of one message only the later ones. */
+  #refuse(error: EvenkeelError, from = 0): void {
     this.#refusal ??= error;
+    this.#refusedFrom = Math.min(this.#refusedFrom, from);
     this.#leaveAllowance?.();
     this.#finishInput();
-    for (const pending of this.#waiting) if (isUnbegun(pending)) pending.place?.leave(false);
+    for (const pending of this.#waiting) {
+      const { request } = pending;
+      const isStopped = request?.members[0] === pending && !this.#mayBegin(pending);
+      if (isStopped && isUnbegun(pending)) request.place?.leave(false);
+    }
   }
 
   #finishInput(): void {
@@ -278,6 +402,10 @@ export class SubmitStream {
 
   #flush(): void {
     if (this.#closed || this.#sending.length > 0) return;
+    if (this.#hasSplit) {
+      this.#waiting = new Set([...this.#waiting].sort((a, b) => a.numbers[0]! - b.numbers[0]!));
+      this.#hasSplit = false;
+    }
     const ready = this.#ahead.filter(({ error }) => error === null);
     const refused = this.#ahead.find(({ error }) => error !== null);
     this.#ahead = refused === undefined ? [] : [refused];
@@ -316,7 +444,8 @@ export class SubmitStream {
 
   #endRefused(first: EvenkeelError): void {
     const unanswered = [...this.#waiting];
-    if (unanswered.some(({ handle, error }) => handle !== null && error === null)) return;
+    const willEnd = (one: Pending) => isUnderWay(one) || (isUnbegun(one) && this.#mayBegin(one));
+    if (unanswered.some(willEnd)) return;
     const refused = unanswered.find(({ error }) => isRefusal(error));
     const { code, message } = isRefusal(refused?.error) ? refused.error : first;
     // Answers that must keep their order can't pass a refused message, though they are ready.
@@ -348,9 +477,11 @@ export class SubmitStream {
     this.#closed = true;
     this.#leaveAllowance?.();
     this.#deps.door.forget(this.#regulate);
-    for (const { handle, place } of this.#waiting) {
-      handle?.cancel();
-      place?.leave(false);
+    for (const { request } of this.#waiting) {
+      if (request === null) continue;
+      request.handle?.cancel();
+      request.handle = null;
+      request.place?.leave(false);
     }
     this.#waiting.clear();
   }
@@ -361,18 +492,39 @@ export class SubmitStream {
     const unanswered = this.#waiting.size + this.#sending.length;
     const full = unanswered >= STREAM_REQUESTS_MAX || this.#recordBytes >= STREAM_RECORD_BYTES_MAX;
     const { door } = this.#deps;
+    const waiting = door.waitingOf(this.#asker) + this.#moreWaiting;
     if (full || this.#leaveAllowance !== null) {
-      this.#call.pause();
-    } else if (door.waitingOf(this.#asker) >= STREAM_WAITING_MAX || !door.hasRoomFor(this.#asker)) {
-      this.#call.pause();
+      this.#input.pause();
+    } else if (waiting >= STREAM_WAITING_MAX || !door.hasRoomFor(this.#asker)) {
+      this.#input.pause();
       door.onRoom(this.#regulate);
-    } else if (this.#call.isPaused()) {
-      this.#call.resume();
+    } else if (this.#input.isPaused()) {
+      this.#input.resume();
     }
   };
 }
 
-/** True if the message has not reached the books, and never will once the stream is refused. */
-function isUnbegun({ handle, response, error }: Pending): boolean {
-  return isRefusal(error) || (handle === null && response === null && error === null);
+/** True if the request holds transfers that have nothing to do with each other. */
+function isShared({ members }: Request): boolean {
+  return members.length > 1 || members[0]!.numbers.length > 1;
+}
+
+function recordsOf(members: readonly Pending[], slab: Slab): Uint32Array {
+  if (members.length === 1) return members[0]!.records;
+  const records = slab.take(members.length * RECORD_WORDS);
+  for (let i = 0; i < members.length; i += 1) {
+    copyRecord(members[i]!.records, 0, records, i * RECORD_WORDS);
+  }
+  return records;
+}
+
+function isUnderWay({ request, begunBy, response, error }: Pending): boolean {
+  const hasBegun = begunBy !== null || (request !== null && request.handle !== null);
+  return hasBegun && response === null && error === null;
+}
+
+/** True if the message has not reached the books. */
+function isUnbegun(pending: Pending): boolean {
+  const { response, error } = pending;
+  return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
 }

@@ -1,7 +1,6 @@
+import { HEADER_BYTES } from './frames.ts';
 import { PIECE_BYTES } from './limits.ts';
 
-/** A gRPC message begins with a flag, and its length in four bytes. */
-const HEADER_BYTES = 5;
 /**
  * This much of the limit is made free at once, for it costs much to weigh thousands of requests.
  */

@@ -49,7 +49,14 @@ export class FakeGateway implements Gateway {
   holding = false;
   readonly held: Held[] = [];
   cancelled = 0;
+  /** Counts requests, and each message that was bundled in one. */
   started = 0;
+  /** The low words of the ids in each request for transfers. */
+  readonly transferRequests: number[][] = [];
+  /** A request with one of these ids is refused whole: at once if the id is even, else later. */
+  readonly refusals = new Map<number, EvenkeelError>();
+  /** The transfers with these ids get no result in a bundle. */
+  readonly slowIds = new Set<number>();
 
   readonly #accounts = new Map<string, Uint32Array>();
   readonly #transfers = new Map<string, Uint32Array>();
@@ -77,12 +84,25 @@ export class FakeGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
+    isBundle = false,
+    messages = 1,
   ): RequestHandle {
+    this.started += messages - 1;
+    const ids = Array.from({ length: count }, (_, i) => records[i * RECORD_WORDS]!);
+    this.transferRequests.push(ids);
+    const refused = ids.find((id) => this.refusals.has(id));
+    if (refused !== undefined) {
+      const refuse = () => done(this.refusals.get(refused)!, new Uint32Array(0));
+      if (refused % 2 === 1) return this.#answer(refuse, new Uint32Array(0));
+      refuse();
+      return { cancel: () => {} };
+    }
     const stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
     const results = new Uint32Array(count * stride);
     for (let i = 0; i < count; i += 1) {
       const record = records.slice(i * RECORD_WORDS, (i + 1) * RECORD_WORDS);
-      this.#book(record, results, i * stride, balances);
+      if (!isBundle || !this.slowIds.has(ids[i]!))
+        this.#book(record, results, i * stride, balances);
     }
     return this.#answer(done, results);
   }

@@ -85,6 +85,8 @@ export class Harness {
   readonly ledgers = new FakeLedgers();
   readonly changes = new FakeChanges();
   readonly defects: unknown[] = [];
+  /** Counts the writes whose times the console is told. */
+  timedWrites = 0;
   readonly services: ServicesHandle;
   readonly front: Front;
   readonly #server: Server;
@@ -108,6 +110,9 @@ export class Harness {
       askTopology: () => Promise.reject(new Error('no other server')),
       feeds: this.feeds,
       audit: null,
+      onWritten: (_, messages) => {
+        this.timedWrites += messages;
+      },
       onDefect: (error) => this.defects.push(error),
     });
   }

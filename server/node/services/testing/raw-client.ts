@@ -46,6 +46,10 @@ export class RawCall {
   details = '';
   /** The trailer that says why nothing was done; empty if there is none. */
   nothingDone = '';
+  /** The trailer that says which message of a stream was refused; empty if there is none. */
+  refusedMessage = '';
+  /** The messages that have come whole. */
+  readonly answers: Buffer[] = [];
   isClosed = false;
   /** Gives the code once the stream is closed. */
   readonly end: Promise<number | null>;
@@ -57,11 +61,20 @@ export class RawCall {
       this.code = Number(headers['grpc-status']);
       this.details = decodeURIComponent(String(headers['grpc-message']));
       this.nothingDone = String(headers[Trailer.nothingDone] ?? '');
+      this.refusedMessage = String(headers[Trailer.message] ?? '');
     };
     stream.on('response', note);
     stream.on('trailers', note);
     stream.on('error', () => {});
-    stream.resume();
+    let rest = Buffer.alloc(0);
+    stream.on('data', (chunk: Buffer) => {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1)) {
+        const end = 5 + rest.readUInt32BE(1);
+        this.answers.push(rest.subarray(5, end));
+        rest = rest.subarray(end);
+      }
+    });
     this.end = new Promise((resolve) => {
       stream.once('close', () => {
         this.isClosed = true;

@@ -1,0 +1,166 @@
+import { constants } from 'node:http2';
+import { status } from '@grpc/grpc-js';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { TransferFlag } from '../../../ledger/layout.ts';
+import { slotOf } from '../../../ledger/slot.ts';
+import { until, useTurnClock } from '../../../proto/testing/clock.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { Door } from '../../core/gateway/doors.ts';
+import { slotOwners } from '../../core/topology.ts';
+import { refusal } from '../access/refusals.ts';
+import { STREAM_BUNDLED_MAX, STREAM_WAITING_MAX } from './limits.ts';
+import { account, Harness, transfer } from './testing/harness.ts';
+import { framed, type RawCall, RawClient } from './testing/raw-client.ts';
+
+const OWNERS = slotOwners(2);
+const inUnit = (unit: number) =>
+  Array.from({ length: 12 }, (_, i) => i + 1).filter(
+    (id) => OWNERS[slotOf(Uint32Array.of(id, 0, 0, 0), 0)] === unit,
+  );
+const [a, b] = inUnit(1) as [number, number];
+const [far] = inUnit(2) as [number];
+const CROSSES = { creditAccountId: [far] };
+const ANY_ORDER = { anyOrder: true };
+
+beforeEach(() => useTurnClock(0));
+
+let server: Harness;
+beforeEach(async () => {
+  server = await new Harness().start();
+  await server.call('Ledger/CreateAccounts', { accounts: [a, b, far].map(account) });
+  server.timedWrites = 0;
+});
+afterEach(() => server.stop());
+
+function message(id: number, fields = {}, options = {}): Buffer {
+  const one = { ...transfer(id), debitAccountId: [a], creditAccountId: [b], ...fields };
+  return framed(server.encode('CreateTransfersRequest', { transfers: [one], ...options }));
+}
+
+/** The server gets these messages in one read. */
+function submit(messages: readonly Buffer[], headers = {}): RawCall {
+  const call = new RawClient(server.address).call('SubmitTransfers', headers);
+  call.stream.write(Buffer.concat(messages));
+  return call;
+}
+
+function finish(call: RawCall): Promise<number | null> {
+  call.stream.end();
+  return call.end;
+}
+
+const numbersOf = ({ answers }: RawCall) =>
+  answers.map((bytes) => server.decode('CreateTransfersResponse', bytes).message ?? 0);
+
+it('books the messages of one read together where they need the same units', async () => {
+  const call = submit([1, 2, 3, 4, 5].map((id) => message(id, id % 2 === 0 ? CROSSES : {})));
+  expect(await finish(call)).toBe(status.OK);
+  expect(server.gateway.transferRequests.map(String)).toEqual(['1,3,5', '2,4']);
+  expect([call.answers.length, server.timedWrites]).toEqual([5, 5]);
+});
+
+it('bundles messages that come in a frame each', async () => {
+  const stream = server.submit();
+  for (let id = 1; id <= 200; id += 1) stream.send(server.transfers(id));
+  await stream.finish();
+  expect(server.gateway.transferRequests.flat()).toHaveLength(200);
+  expect(server.gateway.transferRequests.length).toBeLessThan(200);
+});
+
+it.each([
+  ['is linked', { flags: TransferFlag.linked }, {}],
+  ['is imported', { flags: TransferFlag.imported }, {}],
+  ['names no debit account', { flags: TransferFlag.voidPendingTransfer, debitAccountId: [] }, {}],
+  ['asks for balances', {}, { balances: true }],
+])(
+  'keeps a message that %s apart from its neighbours, and in its place',
+  async (_, fields, options) => {
+    const call = submit([
+      message(1),
+      message(2),
+      message(3, fields, options),
+      message(4),
+      message(5),
+    ]);
+    await until(() => call.answers.length === 5);
+    expect(server.gateway.transferRequests.map(String)).toEqual(['1,2', '3', '4,5']);
+  },
+);
+
+it('holds up no message for a unit that it does not need, or for a transfer that waits', async () => {
+  server.gateway.holding = true;
+  server.gateway.slowIds.add(2).add(3);
+  const call = submit([1, 2, 3, 4].map((id) => message(id, id === 1 ? CROSSES : {}, ANY_ORDER)));
+  await until(() => server.gateway.held.length === 2);
+  server.gateway.release(1);
+  expect(server.gateway.transferRequests.map(String)).toEqual(['1', '2,3,4', '2', '3']);
+  server.gateway.release(3);
+  await until(() => call.answers.length === 2);
+  expect(numbersOf(call)).toEqual([3, 2]);
+});
+
+it('finishes a transfer that had begun and waits, though an earlier message is refused', async () => {
+  server.gateway.holding = true;
+  server.gateway.refusals.set(1, refusal('permission_denied', 'outside'));
+  server.gateway.slowIds.add(2);
+  const call = submit([1, 2, 3].map((id) => message(id, id === 1 ? CROSSES : {}, ANY_ORDER)));
+  await until(() => server.gateway.held.length === 2);
+  server.gateway.holding = false;
+  server.gateway.release(0, 1);
+  expect([await finish(call), call.nothingDone]).toEqual([
+    status.PERMISSION_DENIED,
+    'permission_denied',
+  ]);
+  expect(numbersOf(call)).toEqual([2, 1]);
+});
+
+it('does not claim that nothing was done of a transfer that it has sent twice', async () => {
+  server.gateway.holding = true;
+  server.gateway.slowIds.add(2);
+  const call = submit([message(1), message(2)]);
+  await until(() => server.gateway.held.length === 1);
+  server.gateway.release(0);
+  server.gateway.fail(1, new EvenkeelError('disk_full', 'full', { nothingDone: true }));
+  expect([await finish(call), call.nothingDone]).toEqual([status.RESOURCE_EXHAUSTED, '']);
+});
+
+it('names the first message of a request that fails, after the answers before it', async () => {
+  server.gateway.holding = true;
+  const call = submit([message(1), message(2, CROSSES), message(3), message(4, CROSSES)]);
+  await until(() => server.gateway.held.length === 2);
+  server.gateway.fail(1, new EvenkeelError('unavailable', 'no quorum'));
+  server.gateway.release(0);
+  expect([await finish(call), call.details]).toEqual([status.UNAVAILABLE, 'message 1: no quorum']);
+  expect(call.answers).toHaveLength(1);
+});
+
+it('cancels a shared request once when the client leaves', async () => {
+  server.gateway.holding = true;
+  const call = submit([message(1), message(2)]);
+  await until(() => server.gateway.held.length === 1);
+  call.stream.close(constants.NGHTTP2_CANCEL);
+  await until(() => server.gateway.cancelled > 0);
+  expect(server.gateway.cancelled).toBe(1);
+});
+
+it('cancels a shared request at the deadline', async () => {
+  server.gateway.holding = true;
+  const call = submit([message(1), message(2)], { 'grpc-timeout': '20m' });
+  await until(() => server.gateway.held.length === 1);
+  useTurnClock();
+  await until(() => server.gateway.cancelled === 1 && call.code === status.DEADLINE_EXCEEDED);
+});
+
+it('counts each message that waits for admission, and reads no further', async () => {
+  const entering = vi.spyOn(Door.prototype, 'enter').mockReturnValue({ leave: () => {} });
+  onTestFinished(() => entering.mockRestore());
+  const one = message(1);
+  const call = submit(Array.from({ length: 2 * STREAM_BUNDLED_MAX }, () => one));
+  await until(() => entering.mock.calls.length > 0);
+  // The server has had every frame by the time it answers a later ping.
+  await new Promise((resolve) => call.stream.write(one, resolve));
+  await new Promise((resolve) => call.stream.session!.ping(resolve));
+  const read = entering.mock.calls.reduce((sum, [, bytes]) => sum + bytes / (one.length - 5), 0);
+  expect(read).toBeGreaterThanOrEqual(STREAM_WAITING_MAX);
+  expect(read).toBeLessThanOrEqual(STREAM_WAITING_MAX + STREAM_BUNDLED_MAX);
+});
