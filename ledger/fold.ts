@@ -32,8 +32,10 @@ export interface Fold {
    * this fold.
    */
   readonly slots: Uint16Array | null;
-  /** New and changed accounts ascend by handle, each as it stands at throughIndex. */
+  /** New accounts ascend by handle, each as it stands at throughIndex. */
   readonly accounts: Uint32Array;
+  /** Each older account that has changed has one BALANCE row (balance-row.ts), in any order. */
+  readonly balances: Uint32Array;
   /** New rows of all legs ascend by row timestamp. */
   readonly transfers: Uint32Array;
   /**

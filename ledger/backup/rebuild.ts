@@ -148,7 +148,7 @@ export class Rebuild {
       ruleVersion: state.ruleVersion,
       membership: null,
       slots: state.slots?.slice() ?? null,
-      accounts: state.accounts.takeChanged(),
+      ...state.accounts.takeChanged(),
       transfers: takeAll(state.ids.rows),
       pendings: state.pendings.take(),
       requested: takeAll(state.requested),

@@ -24,7 +24,6 @@ import type { Fold } from '../fold.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import {
-  ACCOUNT_ROW_WORDS,
   BURNT_ROW_WORDS,
   REQUESTED_ROW_WORDS,
   SLOT_COUNT,
@@ -105,7 +104,7 @@ export class Folds {
       ruleVersion,
       membership: null,
       slots: this.#slotsTaken || slots === null ? null : slots.slice(),
-      accounts: accounts.takeChanged(),
+      ...accounts.takeChanged(roomForRows),
       transfers: ids.rows.copyFrom(this.#taken.rows, roomForRows),
       pendings: pendings.take(),
       requested: requested.copyFrom(this.#taken.requested),
@@ -147,7 +146,7 @@ export class Folds {
     const { accounts, ids, channels, history, pendings, requested, slots } = this.#state;
     const { events, seals } = this.#state;
     const words =
-      accounts.changedCount * ACCOUNT_ROW_WORDS +
+      accounts.changedWords +
       (ids.rows.end - this.#taken.rows) * TRANSFER_ROW_WORDS +
       (ids.burnt.end - this.#taken.burnt) * BURNT_ROW_WORDS +
       (requested.end - this.#taken.requested) * REQUESTED_ROW_WORDS +

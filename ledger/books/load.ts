@@ -4,7 +4,6 @@ import { Digest } from '../digest.ts';
 import type { BooksImage } from '../fold.ts';
 import { invariant } from '../invariant.ts';
 import {
-  ACCOUNT_ROW_WORDS,
   CrossingKind,
   OPEN_ROW_WORDS,
   SLOT_COUNT,
@@ -24,9 +23,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
     invariant(image.slots.length === SLOT_COUNT, 'the books hold a short slot table');
     state.slots = image.slots.slice();
   }
-  for (const rows of image.accounts) {
-    for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS) state.accounts.load(rows, at);
-  }
+  for (const rows of image.accounts) state.accounts.load(rows);
   state.lastRowLo = Number(image.lastRowTimestamp & 0xffff_ffffn) | 0;
   state.lastRowHi = Number(image.lastRowTimestamp >> 32n);
   for (const rows of image.timeouts) loadTimeouts(state, rows);

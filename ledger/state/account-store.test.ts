@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { applyBalances, BALANCE_ROW_WORDS } from '../balance-row.ts';
 import type { AccountHandle } from '../handle.ts';
 import { InvariantError } from '../invariant.ts';
-import { ACCOUNT_ROW_WORDS, AccountRowWord } from '../layout.ts';
+import { ACCOUNT_ROW_WORDS, AccountFlag } from '../layout.ts';
 import { accountOf, idWords, packAccounts } from '../testing/records.ts';
 import { AccountStore, HotWord } from './account-store.ts';
 
@@ -27,20 +28,40 @@ describe('the account store', () => {
     expect(store.find(idWords(idOf(COUNT)), 0)).toBe(-1);
   });
 
-  it('gives every changed account once, in handle order, and what it gave can be loaded', () => {
+  it('gives new accounts whole and changed ones as balances, and what it gave can be loaded', () => {
     const store = filled();
-    const all = store.takeChanged();
-    expect(all.length).toBe(COUNT * ACCOUNT_ROW_WORDS);
-    expect(store.takeChanged()).toHaveLength(0);
-    for (const handle of [9_000, 3, 4_096, 4_095, 3]) store.markChanged(handle as AccountHandle);
-    const some = store.takeChanged();
-    const handles = [0, 1, 2, 3].map((i) => some[i * ACCOUNT_ROW_WORDS + AccountRowWord.handle]);
-    expect(handles).toEqual([3, 4_095, 4_096, 9_000]);
-    expect(some.length).toBe(4 * ACCOUNT_ROW_WORDS);
+    const none = { accounts: new Uint32Array(0), balances: new Uint32Array(0) };
+    const { accounts: all, balances } = store.takeChanged();
+    expect([all.length, balances.length]).toEqual([COUNT * ACCOUNT_ROW_WORDS, 0]);
+    expect(store.takeChanged()).toEqual(none);
+    const changed = [9_000, 3, 4_096, 4_095, 3] as AccountHandle[];
+    for (const handle of changed) {
+      const [page, at] = [store.pageOf(handle), store.offsetOf(handle)];
+      page.fill(handle, at + HotWord.latestTransfer, at + HotWord.total);
+      for (let word = HotWord.debitsPending; word < HotWord.userData64; word += 1) {
+        page[at + word] = ~word;
+      }
+      if (handle % 2 === 0) page[at + HotWord.codeAndFlags]! |= AccountFlag.closed << 16;
+      store.markChanged(handle);
+    }
+    store.create(packAccounts([accountOf({ id: idOf(COUNT) })]), 0, COUNT, 7);
+    expect(store.changedWords).toBe(ACCOUNT_ROW_WORDS + 4 * BALANCE_ROW_WORDS);
+    const some = store.takeChanged((words) => new Uint32Array(words).fill(77));
+    expect(some.accounts).toHaveLength(ACCOUNT_ROW_WORDS);
+    expect(some.balances).toHaveLength(4 * BALANCE_ROW_WORDS);
+    for (let at = 0; at < some.balances.length; at += BALANCE_ROW_WORDS) {
+      applyBalances(some.balances, at, all, some.balances[at]! * ACCOUNT_ROW_WORDS);
+    }
     const loaded = new AccountStore(6);
-    for (let at = 0; at < all.length; at += ACCOUNT_ROW_WORDS) loaded.load(all, at);
+    loaded.load(all);
+    const rowIn = (from: AccountStore, handle: AccountHandle): Uint32Array => {
+      const row = new Uint32Array(ACCOUNT_ROW_WORDS);
+      from.copyOut(handle, row, 0, true);
+      return row;
+    };
+    for (const handle of changed) expect(rowIn(loaded, handle)).toEqual(rowIn(store, handle));
     expect(loaded.find(idWords(idOf(9_999)), 0)).toBe(9_999);
-    expect(loaded.takeChanged()).toHaveLength(0);
+    expect(loaded.takeChanged()).toEqual(none);
   });
 
   it('refuses a second account of an id, and books with a gap', () => {
@@ -49,6 +70,6 @@ describe('the account store', () => {
     store.create(record, 0, 1, 0);
     expect(() => store.create(record, 0, 2, 0)).toThrow(InvariantError);
     const row = new Uint32Array(ACCOUNT_ROW_WORDS).fill(2);
-    expect(() => new AccountStore(5).load(row, 0)).toThrow(InvariantError);
+    expect(() => new AccountStore(5).load(row)).toThrow(InvariantError);
   });
 });

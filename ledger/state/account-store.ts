@@ -1,5 +1,8 @@
+import { BALANCE_ROW_WORDS, BalanceRowWord, copyBalances, withClosedBit } from '../balance-row.ts';
+import type { Fold } from '../fold.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
+import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../layout.ts';
 import { copy, equal, isHighHalfMax } from '../u128.ts';
@@ -38,6 +41,10 @@ export const HotWord = {
 } as const;
 const COLD_USER_DATA_32 = 4;
 const COLD_WORDS = 5;
+/** So many accounts are fetched into the cache together, before they are worked on. */
+const FETCHED_TOGETHER = 64;
+/** What was fetched is stored here, for the compiler would leave out reads that nobody uses. */
+const FETCHED = new Int32Array(FETCHED_TOGETHER);
 
 /** All accounts of a unit stay in memory for good. */
 export class AccountStore {
@@ -48,6 +55,8 @@ export class AccountStore {
   readonly #changed = new WordBuffer();
   readonly totals = new Totals();
   #count = 0;
+  /** The accounts from this handle on are new since the changes were taken last. */
+  #firstNew = 0;
 
   constructor(hashSeed: number) {
     this.#index = new IdIndex(hashSeed);
@@ -59,6 +68,12 @@ export class AccountStore {
 
   get changedCount(): number {
     return this.#changed.length;
+  }
+
+  /** `takeChanged` would give this many words. */
+  get changedWords(): number {
+    const added = this.#count - this.#firstNew;
+    return added * ACCOUNT_ROW_WORDS + (this.#changed.length - added) * BALANCE_ROW_WORDS;
   }
 
   get bytes(): number {
@@ -170,9 +185,7 @@ export class AccountStore {
     const page = this.pageOf(handle);
     const row = this.offsetOf(handle);
     copy(page, row + HotWord.id, out, to + AccountWord.id);
-    for (let word = 0; word < 16; word += 1) {
-      out[to + AccountWord.debitsPending + word] = page[row + HotWord.debitsPending + word]!;
-    }
+    copyBalances(page, row + HotWord.debitsPending, out, to + AccountWord.debitsPending);
     const cold = this.#coldPages[handle >>> PAGE_SHIFT]!;
     copy(cold, (handle & PAGE_MASK) * COLD_WORDS, out, to + AccountWord.userData128);
     out[to + AccountWord.userData64] = page[row + HotWord.userData64]!;
@@ -219,22 +232,73 @@ export class AccountStore {
     return from as AccountHandle;
   }
 
-  /** Copies the rows that have changed since the last call, ascending by handle. */
-  takeChanged(): Uint32Array {
-    const changed = this.#changed.take().sort();
-    const rows = new Uint32Array(changed.length * ACCOUNT_ROW_WORDS);
-    let to = 0;
-    for (const word of changed) {
-      const handle = word as AccountHandle;
-      this.copyOut(handle, rows, to, true);
-      this.pageOf(handle)[this.offsetOf(handle) + HotWord.changed] = 0;
-      to += ACCOUNT_ROW_WORDS;
+  /** Copies what has changed since the last call. The balances go into what `roomFor` gives. */
+  takeChanged(
+    roomFor: RoomFor = (words) => new Uint32Array(words),
+  ): Pick<Fold, 'accounts' | 'balances'> {
+    const added = this.#count - this.#firstNew;
+    const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
+    for (let i = 0; i < added; i += 1) {
+      this.copyOut((this.#firstNew + i) as AccountHandle, accounts, i * ACCOUNT_ROW_WORDS, true);
     }
-    return rows;
+    const { length } = this.#changed;
+    const balances = roomFor((length - added) * BALANCE_ROW_WORDS);
+    let to = 0;
+    for (let from = 0; from < length; from += FETCHED_TOGETHER) {
+      to = this.#takeBalances(from, Math.min(length, from + FETCHED_TOGETHER), balances, to);
+    }
+    invariant(to === balances.length, 'changes of accounts were counted wrongly');
+    this.#changed.truncate(0);
+    this.#firstNew = this.#count;
+    return { accounts, balances };
   }
 
-  /** Takes in an account of the books. They come in the order of their handles. */
-  load(rows: Uint32Array, at: number): void {
+  /**
+   * The accounts have left the cache since they changed. The first loop is so short that the
+   * processor waits for many of them at once.
+   */
+  #takeBalances(from: number, end: number, out: Uint32Array, to: number): number {
+    const changed = this.#changed.words;
+    for (let i = from; i < end; i += 1) {
+      const page = this.#pages[changed[i]! >>> PAGE_SHIFT]!;
+      const row = (changed[i]! & PAGE_MASK) * HOT_WORDS;
+      FETCHED[i - from] =
+        page[row + HotWord.codeAndFlags]! ^ page[row + HotWord.creditsPosted + 3]!;
+      page[row + HotWord.changed] = 0;
+    }
+    for (let i = from; i < end; i += 1) {
+      const handle = changed[i]!;
+      if (handle >= this.#firstNew) continue;
+      const page = this.#pages[handle >>> PAGE_SHIFT]!;
+      const row = (handle & PAGE_MASK) * HOT_WORDS;
+      out[to + BalanceRowWord.handle] = handle;
+      out[to + BalanceRowWord.transferCount] = page[row + HotWord.transferCount]!;
+      out[to + BalanceRowWord.latestTransfer] = page[row + HotWord.latestTransfer]!;
+      out[to + BalanceRowWord.latestTransfer + 1] = withClosedBit(
+        page[row + HotWord.latestTransfer + 1]!,
+        page[row + HotWord.codeAndFlags]!,
+      );
+      copyBalances(page, row + HotWord.debitsPending, out, to + BalanceRowWord.balances);
+      to += BALANCE_ROW_WORDS;
+    }
+    return to;
+  }
+
+  /** Takes in accounts of the books. They come in the order of their handles. */
+  load(rows: Uint32Array): void {
+    const index = this.#index;
+    const step = FETCHED_TOGETHER * ACCOUNT_ROW_WORDS;
+    for (let from = 0; from < rows.length; from += step) {
+      const end = Math.min(rows.length, from + step);
+      let count = 0;
+      for (let at = from; at < end; at += ACCOUNT_ROW_WORDS)
+        FETCHED[count++] = index.hashOf(rows, at);
+      for (let i = 0; i < count; i += 1) FETCHED[i] = index.touch(FETCHED[i]!);
+      for (let at = from; at < end; at += ACCOUNT_ROW_WORDS) this.#loadOne(rows, at);
+    }
+  }
+
+  #loadOne(rows: Uint32Array, at: number): void {
     const stored = rows[at + AccountRowWord.handle];
     if (stored !== this.#count) {
       throw new InvariantError(`account ${stored} of the books stands at ${this.#count}`);
@@ -242,9 +306,8 @@ export class AccountStore {
     const handle = this.#append(rows, at);
     const page = this.pageOf(handle);
     const row = this.offsetOf(handle);
-    for (let word = 0; word < 16; word += 1) {
-      page[row + HotWord.debitsPending + word] = rows[at + AccountWord.debitsPending + word]!;
-    }
+    this.#firstNew = this.#count;
+    copyBalances(rows, at + AccountWord.debitsPending, page, row + HotWord.debitsPending);
     page[row + HotWord.timestamp] = rows[at + AccountWord.timestamp]!;
     page[row + HotWord.timestamp + 1] = rows[at + AccountWord.timestamp + 1]!;
     page[row + HotWord.latestTransfer] = rows[at + AccountRowWord.latestTransfer]!;

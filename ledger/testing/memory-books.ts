@@ -1,5 +1,6 @@
 import { mergeRecords } from '../audit/merge.ts';
 import type { AuditBatch, AuditCursor } from '../audit/source.ts';
+import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../balance-row.ts';
 import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type Fold } from '../fold.ts';
 import type { LookUpResult } from '../ids/look-up.ts';
 import {
@@ -61,6 +62,9 @@ export class MemoryBooks {
     }
     for (const row of rowsOf(fold.accounts, ACCOUNT_ROW_WORDS)) {
       this.#accounts[row[AccountRowWord.handle]!] = row;
+    }
+    for (const row of rowsOf(fold.balances, BALANCE_ROW_WORDS)) {
+      applyBalances(row, 0, this.#accounts[row[BalanceRowWord.handle]!]!, 0);
     }
     for (const row of rowsOf(fold.transfers, TRANSFER_ROW_WORDS)) this.#addRow(row);
     for (const row of rowsOf(fold.burnt, BURNT_ROW_WORDS)) {

@@ -254,6 +254,7 @@ function takeOver(fold: Fold): Fold {
     ...fold,
     slots: slots && new Uint16Array(move(slots), slotsOffset, slotCount),
     accounts: words(fold.accounts),
+    balances: words(fold.balances),
     transfers: words(fold.transfers),
     pendings: words(fold.pendings),
     requested: words(fold.requested),

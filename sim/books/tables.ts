@@ -1,5 +1,6 @@
 import { mergeRecords } from '../../ledger/audit/merge.ts';
 import type { AuditBatch, AuditCursor } from '../../ledger/audit/source.ts';
+import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../../ledger/balance-row.ts';
 import { type BooksImage, EMPTY_DIGEST, type Fold } from '../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
@@ -34,7 +35,7 @@ import {
   assertFold,
   wrongIndex,
 } from '../../server/core/books/fold.ts';
-import { hasOwnId, isPendingTransfer, sameId, sideOf } from '../../server/core/books/row.ts';
+import { hasOwnId, isPendingTransfer, sideOf } from '../../server/core/books/row.ts';
 import { assertScan, isInScan } from '../../server/core/books/scan.ts';
 import { addFold, NO_ROW_SUMS } from '../../server/core/books/sum.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
@@ -95,7 +96,7 @@ export class BooksTables {
     if (fold.afterIndex !== this.#index) throw wrongIndex(fold, this.#index);
     assertDenseHandles(fold, this.#accountIdRows.count);
     assertDenseEvents(fold, this.#events.count);
-    this.#assertAccounts(fold.accounts);
+    assertNewIds(fold.accounts, ACCOUNT_ROW_WORDS, [this.#accountIds]);
     this.#assertNewTimestamps(fold.transfers);
     this.#assertNewIds(fold);
     this.#crossings.assert(fold);
@@ -103,6 +104,10 @@ export class BooksTables {
     this.#assertRequested(fold.requested);
     this.#history.assert(fold.history);
     this.#putAccounts(fold.accounts);
+    for (let at = 0; at < fold.balances.length; at += BALANCE_ROW_WORDS) {
+      const handle = fold.balances[at + BalanceRowWord.handle]!;
+      applyBalances(fold.balances, at, this.#accounts, handle * ACCOUNT_ROW_WORDS);
+    }
     this.#transfers.append(fold.transfers);
     this.#transferIds.extend();
     this.#burnt.append(fold.burnt);
@@ -406,30 +411,8 @@ export class BooksTables {
     assertNewIds(burnt, BURNT_ROW_WORDS, known);
   }
 
-  #assertAccounts(rows: Uint32Array): void {
-    for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS) {
-      const handle = rows[at + AccountRowWord.handle]!;
-      if (
-        handle < this.#accountIdRows.count &&
-        !sameId(this.#accountIdRows.row(handle), 0, rows, at)
-      ) {
-        throw new Error('an account changed its id');
-      }
-    }
-    const added = this.#addedAccounts(rows);
-    assertNewIds(added, ACCOUNT_ROW_WORDS, [this.#accountIds]);
-  }
-
-  /** Handles ascend, so the new accounts are the last. */
-  #addedAccounts(rows: Uint32Array): Uint32Array {
-    let from = rows.length;
-    const before = (at: number): number => rows[at - ACCOUNT_ROW_WORDS + AccountRowWord.handle]!;
-    while (from > 0 && before(from) >= this.#accountIdRows.count) from -= ACCOUNT_ROW_WORDS;
-    return rows.subarray(from);
-  }
-
   #putAccounts(rows: Uint32Array): void {
-    this.#accountIdRows.append(this.#addedAccounts(rows));
+    this.#accountIdRows.append(rows);
     this.#accountIds.extend();
     while (this.#accountIdRows.count * ACCOUNT_ROW_WORDS > this.#accounts.length) {
       const larger = new Uint32Array(this.#accounts.length * 2);

@@ -1,3 +1,5 @@
+import { BALANCE_ROW_WORDS, BalanceRowWord, withClosedBit } from '../../../ledger/balance-row.ts';
+import type { Fold } from '../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountFlag,
@@ -24,6 +26,7 @@ export class MadeAccounts {
   /** An account's handle is its place in this list. */
   readonly #rows: Uint32Array[] = [];
   readonly #changed = new Set<number>();
+  #firstNew = 0;
   #history: number[] = [];
 
   get count(): number {
@@ -82,10 +85,21 @@ export class MadeAccounts {
     return rows;
   }
 
-  takeChanged(): Uint32Array {
-    const rows = this.rowsOf(this.#changed);
+  takeChanged(): Pick<Fold, 'accounts' | 'balances'> {
+    const changed = [...this.#changed];
+    const older = changed.filter((handle) => handle < this.#firstNew);
+    const accounts = this.rowsOf(changed.filter((handle) => handle >= this.#firstNew));
+    const balances = new Uint32Array(older.length * BALANCE_ROW_WORDS);
+    for (const [i, handle] of older.entries()) {
+      const [row, to] = [this.#rows[handle]!, i * BALANCE_ROW_WORDS];
+      const latest = AccountRowWord.latestTransfer;
+      const latestHi = withClosedBit(row[latest + 1]!, row[AccountWord.codeAndFlags]!);
+      balances.set([handle, row[AccountRowWord.transferCount]!, row[latest]!, latestHi], to);
+      balances.set(row.subarray(AccountWord.debitsPending, 20), to + BalanceRowWord.balances);
+    }
     this.#changed.clear();
-    return rows;
+    this.#firstNew = this.count;
+    return { accounts, balances };
   }
 
   takeHistory(): Uint32Array {

@@ -217,8 +217,8 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       const spoiled: [string, (fold: Fold) => Fold][] = [
         ['a transfer id of the books', (fold) => withLastId(fold, taken)],
         ['an id it has already', (fold) => withLastId(fold, fold.transfers)],
-        ['an account that has another id', (fold) => withAccountId(fold, 0, [1, 2, 3, 4])],
-        ['an account id of the books', (fold) => withAccountId(fold, -1, account)],
+        ['balances of no account', (fold) => ({ ...fold, balances: fold.balances.with(0, 10) })],
+        ['an account id of the books', (fold) => withLastAccountId(fold, account)],
         ['a timestamp of the books', (fold) => withFirstTimestamp(fold, taken)],
         [
           'a pending transfer booked twice',
@@ -496,10 +496,8 @@ function withLastId(fold: Fold, id: Uint32Array): Fold {
   return fold;
 }
 
-/** Changes the id of the account at this place, which is counted from the end if it is below 0. */
-function withAccountId(fold: Fold, place: number, id: ArrayLike<number>): Fold {
-  const rows = fold.accounts.length / ACCOUNT_ROW_WORDS;
-  fold.accounts.set(id, ((place + rows) % rows) * ACCOUNT_ROW_WORDS);
+function withLastAccountId(fold: Fold, id: Uint32Array): Fold {
+  fold.accounts.set(id, fold.accounts.length - ACCOUNT_ROW_WORDS);
   return fold;
 }
 

@@ -115,7 +115,7 @@ export class FoldMaker {
       throughTerm: 3,
       lastTimestamp: this.#timestamp,
       digest: this.#index.toString(16).padStart(16, '0'),
-      accounts: this.accounts.takeChanged(),
+      ...this.accounts.takeChanged(),
       transfers,
       history: this.accounts.takeHistory(),
       burnt,

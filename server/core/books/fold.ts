@@ -1,3 +1,4 @@
+import { BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.ts';
 import { CLOSED_ROW_WORDS, type Fold } from '../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
@@ -34,6 +35,7 @@ export function assertFold(fold: Fold, unit: number): void {
   check(fold, fold.slots === null || fold.slots.length === SLOT_COUNT, 'has a short slot table');
   const tables: [string, Uint32Array, number][] = [
     ['accounts', fold.accounts, ACCOUNT_ROW_WORDS],
+    ['balances', fold.balances, BALANCE_ROW_WORDS],
     ['transfers', fold.transfers, TRANSFER_ROW_WORDS],
     ['pendings', fold.pendings, PENDING_ROW_WORDS],
     ['requested', fold.requested, REQUESTED_ROW_WORDS],
@@ -49,29 +51,22 @@ export function assertFold(fold: Fold, unit: number): void {
   for (const [name, words, rowWords] of tables) {
     check(fold, words.length % rowWords === 0, `has a broken row in ${name}`);
   }
-  assertAscendingHandles(fold);
   assertAscending(fold, 'transfers', TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp);
   assertAscending(fold, 'requested amounts', REQUESTED_ROW_WORDS, RequestedRowWord.timestamp);
   assertPendings(fold);
 }
 
-function assertAscendingHandles(fold: Fold): void {
-  let last = -1;
-  for (let at = AccountRowWord.handle; at < fold.accounts.length; at += ACCOUNT_ROW_WORDS) {
-    const handle = fold.accounts[at]!;
-    check(fold, handle > last, 'has accounts out of handle order');
-    last = handle;
-  }
-}
-
-/** Handles count up from 0, so new accounts must take the next ones. */
+/** Handles count up from 0, so new accounts must take the next ones, and balances have older ones. */
 export function assertDenseHandles(fold: Fold, accountCount: number): void {
+  const { accounts, balances } = fold;
   let next = accountCount;
-  for (let at = AccountRowWord.handle; at < fold.accounts.length; at += ACCOUNT_ROW_WORDS) {
-    const handle = fold.accounts[at]!;
-    if (handle < accountCount) continue;
-    check(fold, handle === next, `has account ${handle}, where ${next} is the next`);
+  for (let at = AccountRowWord.handle; at < accounts.length; at += ACCOUNT_ROW_WORDS) {
+    const handle = accounts[at]!;
+    if (handle !== next) check(fold, false, `has account ${handle}, where ${next} is the next`);
     next += 1;
+  }
+  for (let at = BalanceRowWord.handle; at < balances.length; at += BALANCE_ROW_WORDS) {
+    check(fold, balances[at]! < accountCount, 'has balances of an account that the books lack');
   }
 }
 
@@ -140,9 +135,19 @@ function check(fold: Fold, holds: boolean, text: string): void {
 
 /** Lists every array of the fold; several may share one buffer. */
 function arraysOf(fold: Fold): (Uint32Array | Uint16Array)[] {
-  const { accounts, transfers, pendings, requested, history, burnt, slots } = fold;
+  const { accounts, balances, transfers, pendings, requested, history, burnt, slots } = fold;
   const { opened, closed, decisions, channels, seals, events } = fold;
-  const arrays = [accounts, transfers, pendings, requested, history, burnt, seals, events];
+  const arrays = [
+    accounts,
+    balances,
+    transfers,
+    pendings,
+    requested,
+    history,
+    burnt,
+    seals,
+    events,
+  ];
   return [...arrays, opened, closed, decisions, channels, ...(slots === null ? [] : [slots])];
 }
 

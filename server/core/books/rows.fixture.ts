@@ -35,6 +35,7 @@ export function emptyFold(unit: number, afterIndex: number, throughIndex: number
     membership: null,
     slots: null,
     accounts: new Uint32Array(0),
+    balances: new Uint32Array(0),
     transfers: new Uint32Array(0),
     pendings: new Uint32Array(0),
     requested: new Uint32Array(0),

@@ -17,6 +17,7 @@ import {
   createSchema,
   hasAccountChanges,
   hasSchema,
+  isAppendOnly,
   readMeta,
   upgradeFormat,
   writeMeta,
@@ -190,12 +191,14 @@ export class CopyWriter {
 
   /**
    * Tables whose rows change come whole, so nothing of an earlier copy may stay. Accounts never go:
-   * each row is overwritten, and a change that had waited would hide it.
+   * each row is overwritten, and a waiting change or an entry of a block would hide it.
    */
   #dropChanging(): void {
     for (const table of CHANGING) this.#database.exec(`DELETE FROM ${table}`);
     if (hasAccountChanges(this.#format))
       this.#database.exec('DELETE FROM account_change; DELETE FROM account_group');
+    if (isAppendOnly(this.#format))
+      this.#database.exec('DELETE FROM account_block; UPDATE account_span SET first = next');
     // Deleting burnt ids reads all ids, so this is done only if there are any.
     if (this.#has.burntCount > 0) this.#database.exec('DELETE FROM transfer_id WHERE burnt <> 0');
   }

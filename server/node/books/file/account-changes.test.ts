@@ -1,134 +1,68 @@
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import Sqlite from 'better-sqlite3';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { copyFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
 import { RuleVersion } from '../../../../ledger/layout.ts';
-import { FoldMaker } from '../../../core/books/books.fixture.ts';
-import { concat } from '../../../core/words.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
-import { readAccounts } from '../read/image-reader.ts';
+import { accountsIn, MadeBooks, rowsIn } from '../testing/made-books.ts';
+import { letChangesWait } from '../testing/waiting-changes.ts';
 import { verifyBooks } from '../verify/verify.ts';
-import { WAITING_ACCOUNTS_MIN } from '../write/changed-accounts.ts';
-import { BooksWriter } from '../write/writer.ts';
 import { GROUP_ACCOUNTS } from './account-changes.ts';
-import { CheckedFile } from './checked-file.ts';
-import { prepareFile } from './connection.ts';
 
-const UNIT = 2;
-const folder = mkdtempSync(join(tmpdir(), 'evenkeel-account-changes-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const VIEW = 'SELECT * FROM account ORDER BY handle';
 
-const newFile = (): string => join(mkdtempSync(join(folder, 'books-')), 'unit.sqlite');
-
-function booksOf(
-  accounts: number,
-  ruleVersion: number = RuleVersion.accountChanges,
-  random?: () => number,
-) {
-  const file = newFile();
-  prepareFile(file, UNIT, 'c');
-  const writer = new BooksWriter(file, UNIT, random);
-  onTestFinished(() => writer.close());
-  const maker = new FoldMaker(UNIT, { seed: 5, mix: 'plain' });
-  const book = (transfers: number, accounts = 0): void => {
-    writer.commit({ ...maker.next({ accounts, transfers }), ruleVersion });
-  };
-  book(0, accounts);
-  return { file, writer, maker, book };
+function booksWithChanges(): MadeBooks {
+  const books = new MadeBooks(40, RuleVersion.accountChanges);
+  books.book(60);
+  letChangesWait(books.file, books.maker.accountRows(), [3, 9, 4, 30]);
+  return books;
 }
 
-function reading<T>(file: string, read: (opened: CheckedFile) => T): T {
-  const opened = new CheckedFile(file);
-  try {
-    return read(opened);
-  } finally {
-    opened.database.close();
+const waitingIn = ({ file }: MadeBooks): number[] =>
+  rowsIn(file, 'SELECT number FROM account_group ORDER BY number').map(Number);
+
+test.each([RuleVersion.accountChanges, RuleVersion.appendOnlyBooks])(
+  'accounts read as without the table, while changes wait and after a commit with rules %i',
+  (ruleVersion) => {
+    const books = booksWithChanges();
+    const older = new MadeBooks(40, RuleVersion.accountChanges - 1);
+    older.book(60);
+    books.ruleVersion = ruleVersion;
+    for (const waiting of [[0], []]) {
+      expect(waitingIn(books)).toEqual(waiting);
+      books.expectSound();
+      expect(rowsIn(books.file, VIEW)).toEqual(rowsIn(older.file, VIEW));
+      for (const each of [books, older]) each.book(9, 2);
+    }
+  },
+);
+
+test('a commit takes in one group, and the changes of the others hide nothing meanwhile', () => {
+  const books = new MadeBooks(GROUP_ACCOUNTS + 2_000, RuleVersion.rowBlocks);
+  const second = Array.from({ length: 500 }, (_, i) => GROUP_ACCOUNTS + i);
+  letChangesWait(books.file, books.maker.accountRows(), second);
+  const expected = (): Buffer => Buffer.from(books.maker.accountRows().buffer);
+  for (const ruleVersion of [RuleVersion.rowBlocks, RuleVersion.appendOnlyBooks]) {
+    letChangesWait(books.file, books.maker.accountRows(), [5]);
+    books.ruleVersion = ruleVersion;
+    books.book(1_500);
+    expect(waitingIn(books)).toEqual([1]);
+    expect(Buffer.from(accountsIn(books.file).buffer).equals(expected())).toBe(true);
   }
-}
-
-const all = (file: string, sql: string): unknown[] =>
-  reading(file, ({ database }) => database.prepare(sql).raw().safeIntegers().all());
-const waitingIn = (file: string): number[] =>
-  all(file, 'SELECT changes FROM account_group ORDER BY number').map(Number);
-const loaded = (file: string): Uint32Array =>
-  reading(file, (opened) => concat([...readAccounts(opened, () => {})]));
-
-function expectSound(file: string, maker: FoldMaker): void {
-  expect(Buffer.from(loaded(file).buffer).equals(Buffer.from(maker.accountRows().buffer))).toBe(
-    true,
-  );
-  expect(verifyBooks(file, () => {}).difference).toBe(null);
-}
-
-test('accounts read as without the table, while changes wait and after they were taken in', () => {
-  const { file, maker, book } = booksOf(1_100);
-  const older = booksOf(1_100, RuleVersion.accountChanges - 1);
-  const waiting: number[] = [];
-  for (const transfers of [90, 90, 90, 90, 90, 400, 1]) {
-    book(transfers, 3);
-    older.book(transfers, 3);
-    waiting.push(waitingIn(file)[0] ?? 0);
-    expectSound(file, maker);
-    const view = 'SELECT * FROM account ORDER BY handle';
-    expect(all(file, view).join()).toBe(all(older.file, view).join());
-  }
-  expect(waiting.map((count) => count > 0)).toEqual([true, true, true, false, true, false, true]);
+  books.book(1);
+  expect(waitingIn(books)).toEqual([]);
+  expect(Buffer.from(accountsIn(books.file).buffer).equals(expected())).toBe(true);
 });
 
-test('a writer draws anew each time when it takes changes in, and always before they are overdue', () => {
-  const draws = [0, 0.999, 0.5];
-  const { file, maker, book } = booksOf(2_000, RuleVersion.accountChanges, () => draws.shift()!);
-  const peaks: number[] = [];
-  for (let before = 0; peaks.length < 3; ) {
-    book(45);
-    const waiting = waitingIn(file)[0] ?? 0;
-    if (waiting === 0) peaks.push(before);
-    before = waiting;
-  }
-  expect(peaks.map((count) => Math.ceil(count / 200) / 10)).toEqual([0.3, 0.7, 0.5]);
-  expectSound(file, maker);
-});
-
-test('changes of a few accounts never wait', () => {
-  const { file, book } = booksOf(WAITING_ACCOUNTS_MIN - 1);
-  book(5);
-  expect(waitingIn(file)).toEqual([]);
-});
-
-test('each group has its own changes, and a commit takes in one of those that are due', () => {
-  const { file, maker, book } = booksOf(GROUP_ACCOUNTS + 4_096);
-  for (let i = 0; i < 3; i += 1) book(5_500);
-  expect(waitingIn(file)).toHaveLength(2);
-  book(5_500);
-  expect(all(file, 'SELECT number FROM account_group')).toEqual([[1n]]);
-  expectSound(file, maker);
-});
-
-test('a commit that fails leaves no change, also the one that brings the table', () => {
-  const { file, writer, maker } = booksOf(1_100, RuleVersion.accountChanges - 1);
-  for (const transfers of [20, 20]) {
-    const fold = { ...maker.next({ transfers }), ruleVersion: RuleVersion.accountChanges };
-    const failing = { ...structuredClone(fold), closed: Uint32Array.of(99, 0, 1, 0) };
-    expect(() => writer.commit(failing)).toThrow('no such crossing');
-    writer.commit(fold);
-    expectSound(file, maker);
-  }
-  expect(waitingIn(file)).toHaveLength(1);
+test('a damaged row of older books is not given a new checksum', () => {
+  const books = new MadeBooks(3, RuleVersion.rowBlocks);
+  const damage = 'UPDATE account_row SET row = zeroblob(144)';
+  copyFileSync(books.damagedBy(damage), books.file);
+  books.reopen();
+  expect(() => books.book(5)).toThrow('is lost, or fails its CRC-32');
 });
 
 test('a copy that begins from own books is not hidden by the changes that waited there', async () => {
-  const [source, own] = [booksOf(1_100), booksOf(1_100)];
-  for (const { book } of [source, own]) book(60);
+  const [source, own] = [booksWithChanges(), booksWithChanges()];
   source.book(60);
-  const file = newFile();
-  const task = { kind: 'build', file, unit: UNIT, clusterId: 'c', own: own.file } as const;
-  const copy = await CopyWriter.begin(task);
-  const reader = new CopyReader(source.file, copy.has, null);
-  for (const chunk of reader.chunks()) copy.add(chunk);
-  copy.finish(reader.offer.state);
-  expectSound(file, source.maker);
+  source.expectSound(await source.copyOver(own.file));
 });
 
 describe('damage is named, and the books are not loaded', () => {
@@ -143,15 +77,8 @@ describe('damage is named, and the books are not loaded', () => {
       'UPDATE account_change SET row = (SELECT row FROM account_change WHERE place = 0) WHERE place = 1',
     ],
   ])('%s', (_, sql) => {
-    const { file, writer, book } = booksOf(1_100);
-    book(20);
-    writer.close();
-    const damaged = newFile();
-    copyFileSync(file, damaged);
-    const database = new Sqlite(damaged);
-    database.exec(sql);
-    database.close();
-    expect(() => loaded(damaged)).toThrow(/account_change/);
+    const damaged = booksWithChanges().damagedBy(sql);
+    expect(() => accountsIn(damaged)).toThrow(/account_change/);
     expect(verifyBooks(damaged, () => {}).difference?.table).toBe('account_change');
   });
 });

@@ -52,14 +52,14 @@ function booksOf(...ruleVersions: number[]) {
 const FORMAT_10 = { format: '10', lengths: '152', difference: null };
 
 test.each([
-  [10, 'whole', false, 1_550_879_335],
-  [11, 'short', false, 1_501_585_681],
-  [12, 'short', true, 557_551_794],
-  [13, 'blocks', true, 3_486_563_095],
+  [10, 'whole', 'rows', 1_550_879_335],
+  [11, 'short', 'rows', 1_501_585_681],
+  [12, 'short', 'changes', 557_551_794],
+  [13, 'blocks', 'changes', 3_486_563_095],
 ] as const)(
   'the views of format %i are those that its first release wrote',
-  (_, rows, changes, crc) => {
-    expect(crc32(Object.values(viewsOf(rows, changes)).join())).toBe(crc);
+  (_, rows, accounts, crc) => {
+    expect(crc32(Object.values(viewsOf(rows, accounts)).join())).toBe(crc);
   },
 );
 
@@ -108,6 +108,7 @@ test.each([
   [NEWER, '11'],
   [RuleVersion.accountChanges, '12'],
   [RuleVersion.rowBlocks, '13'],
+  [RuleVersion.appendOnlyBooks, '14'],
 ])('a copy of books with rules %i has format %s', async (ruleVersion, format) => {
   const source = new CopyReader(booksOf(ruleVersion).file, null, null);
   const file = newFile();

@@ -35,7 +35,7 @@ const FORMATS = [
  * - transfer_id.burnt: 0 for a transfer. For a burnt id it is 2^32 + the CRC-32 of (id, timestamp),
  *   because nothing else in the books tells what the id was.
  * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
- *   handle, which is rowid - 1.
+ *   handle, which is rowid - 1. Newer balances may be in account_change and account_block.
  * - pending_row: columns, because an index needs them. The CRC-32 is that of the packed row.
  * - user_data: the user data of transfers that is not zero. A value is as wide as its field.
  * - opened, decision, channel, seal, event: the whole row, followed by its CRC-32.
@@ -157,6 +157,22 @@ const ACCOUNT_CHANGES = `
   ) STRICT;
 `;
 
+/**
+ * `place` numbers the entries of all blocks (account-block.ts), and a block has that of its first.
+ * account_span has the first place and the next one, so that a lost block shows at either end.
+ */
+const ACCOUNT_BLOCKS = `
+  CREATE TABLE account_block (
+    place INTEGER PRIMARY KEY,
+    block BLOB NOT NULL
+  ) STRICT;
+  CREATE TABLE account_span (
+    first INTEGER NOT NULL,
+    next INTEGER NOT NULL
+  ) STRICT;
+  INSERT INTO account_span VALUES (0, 0);
+`;
+
 /** Each later format comes with a unit's rules, and may add tables. */
 export const UPGRADES = [
   { format: COMPACT_FORMAT_VERSION, ruleVersion: RuleVersion.compactBooks, tables: ID_RUNS },
@@ -166,7 +182,7 @@ export const UPGRADES = [
     tables: ACCOUNT_CHANGES,
   },
   { format: BLOCKS_FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.appendOnlyBooks, tables: '' },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.appendOnlyBooks, tables: ACCOUNT_BLOCKS },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -243,7 +259,8 @@ export function isAppendOnly(format: number): boolean {
 
 function putViews(database: Database, format: number): void {
   const rows = hasBlocks(format) ? 'blocks' : isCompact(format) ? 'short' : 'whole';
-  const views = viewsOf(rows, hasAccountChanges(format));
+  const accounts = isAppendOnly(format) ? 'blocks' : hasAccountChanges(format) ? 'changes' : 'rows';
+  const views = viewsOf(rows, accounts);
   for (const [name, sql] of Object.entries(views)) {
     database.exec(`DROP VIEW IF EXISTS ${name}`);
     database.exec(sql);

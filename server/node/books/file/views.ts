@@ -6,8 +6,11 @@ import {
   TransferWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
+import { WITH_BLOCKS, WITH_CHANGES } from './account-view.ts';
 import { GAP_END_WORD, GAP_WORD, SHORT_ROW_BYTES, WHOLE_ROW_BYTES } from './stored-row.ts';
 import { ALL_ROWS, PENDING_ROWS, WITH_BYTES } from './whole-rows.ts';
+
+const ACCOUNT_ROWS = { rows: 'account_row', changes: WITH_CHANGES, blocks: WITH_BLOCKS };
 
 /**
  * The views show plain columns over the packed little-endian rows. They use SQL alone, so that a
@@ -16,9 +19,9 @@ import { ALL_ROWS, PENDING_ROWS, WITH_BYTES } from './whole-rows.ts';
  */
 export function viewsOf(
   rows: 'whole' | 'short' | 'blocks',
-  hasAccountChanges: boolean,
+  accounts: keyof typeof ACCOUNT_ROWS,
 ): Record<string, string> {
-  const account = accountView(ofWholeRow, hasAccountChanges ? NEWEST_ACCOUNT_ROWS : 'account_row');
+  const account = accountView(ofWholeRow, ACCOUNT_ROWS[accounts]);
   if (rows === 'blocks') {
     return {
       account,
@@ -54,13 +57,6 @@ function ofEitherForm(word: number, byte: number, count = 1): string {
   if (at < GAP_WORD * WORD_BYTES) return whole;
   return `CASE length(row) WHEN ${SHORT_ROW_BYTES} THEN x'${'00'.repeat(count)}' ELSE ${whole} END`;
 }
-
-/** Beside max(), SQLite takes other columns from the row that has the maximum. */
-const NEWEST_ACCOUNT_ROWS = `(
-      SELECT account_row.rowid AS rowid, coalesce(newest.row, account_row.row) AS row
-      FROM account_row LEFT JOIN
-        (SELECT account, row, max(place) FROM account_change GROUP BY account) AS newest
-        ON newest.account = account_row.rowid)`;
 
 function accountView(cut: Cut, rows: string): string {
   const columns = [

@@ -7,7 +7,7 @@ import { GAP_WORD, ROW_COUNT, SHORT_ROW_BYTES, WHOLE_ROW_BYTES } from './stored-
 // second puts the words in order. Like the views, the text must never change.
 
 /** SQLite would otherwise repeat a subquery's columns wherever they are named, hundreds of times. */
-const ONCE = 'LIMIT -1 OFFSET 0';
+export const ONCE = 'LIMIT -1 OFFSET 0';
 
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte)).toString('hex');
 /**
@@ -23,8 +23,13 @@ const IS_BLOCK = `length(row) > ${WHOLE_ROW_BYTES}`;
 const WIDTH_BYTES = `(ifnull(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)), 0) * ${WORD_BYTES})`;
 const SHARED_BYTES = `(${TRANSFER_ROW_WORDS * WORD_BYTES} - ${WIDTH_BYTES})`;
 
-const NUMBERS = `(WITH RECURSIVE n(i) AS
-      (VALUES (0) UNION ALL SELECT i + 1 FROM n WHERE i < ${BLOCK_ROWS_MAX - 1}) SELECT i FROM n)`;
+/** Gives the SQL for a table with the column `i`. */
+export function numbersBelow(count: number): string {
+  return `(WITH RECURSIVE n(i) AS
+      (VALUES (0) UNION ALL SELECT i + 1 FROM n WHERE i < ${count - 1}) SELECT i FROM n)`;
+}
+
+const NUMBERS = numbersBelow(BLOCK_ROWS_MAX);
 
 /** A row that is stored by itself has its words in order, and no places. */
 const WORDS_AND_PLACES = `transfer_row.timestamp AS key,

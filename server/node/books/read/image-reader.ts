@@ -10,17 +10,14 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
-import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
-import { hasAccountChanges, readMeta } from '../file/schema.ts';
+import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { IdReader } from './id-reader.ts';
+import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
 import type { PendingReader } from './pending-reader.ts';
-
-/** A piece of an image holds this many accounts, which take 2.25 MiB and lie in one group. */
-const PIECE_ROWS = 16_384;
 
 /** CAST and group_concat join blobs without looking at them, so a whole piece is one value. */
 const ACCOUNT_PIECE = `SELECT CAST(group_concat(row, '') AS BLOB) FROM
@@ -72,9 +69,11 @@ export function readImage(
 export function* readAccounts(file: CheckedFile, assertIndex: () => void): Generator<Uint32Array> {
   const last = file.database.prepare('SELECT max(rowid) FROM account_row').pluck();
   const piece = file.database.prepare(ACCOUNT_PIECE).pluck();
-  const total = file.reading('account_row', () => last.get() as number | null) ?? 0;
-  const { formatVersion } = file.reading('meta', () => readMeta(file.database));
-  const changes = new ChangeOverlay(file.database, hasAccountChanges(formatVersion));
+  const begin = file.database.transaction(() => {
+    const total = (last.get() as number | null) ?? 0;
+    return { total, balances: new NewestBalances(file, total) };
+  });
+  const { total, balances } = file.reading('account_row', begin);
   for (let from = 0; from < total; from += PIECE_ROWS) {
     const to = Math.min(total, from + PIECE_ROWS);
     const blob = file.reading('account_row', () => piece.get(from, to) as Uint8Array | null);
@@ -83,7 +82,7 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
       throw file.damage('account_row', `rows are missing between ${from + 1} and ${to}`);
     }
     const rows = checkAccounts(file, wordsOf(blob), from);
-    file.reading(CHANGES_TABLE, () => changes.applyTo(rows));
+    balances.applyTo(rows);
     assertIndex();
     yield rows;
   }

@@ -83,7 +83,7 @@ function handle(message: ToStorage): void {
 
 function open(unit: number, file: string): void {
   try {
-    const writer = new BooksWriter(file, unit, Math.random);
+    const writer = new BooksWriter(file, unit);
     writers.set(unit, writer);
     writer.shareCache(2 * writers.size);
     // The shares change only when the number of writers has doubled, for telling every writer of
@@ -109,6 +109,7 @@ function commit(unit: number, id: number, fold: Fold): void {
     post({ kind: 'done', id, error: describe(error) });
     return;
   }
+  freeRows(fold.balances);
   if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
   post({ kind: 'done', id, error: null });
   try {
@@ -141,7 +142,7 @@ function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }
     writers.get(unit)?.close();
     writers.delete(unit);
     switchGeneration(file, generation);
-    writers.set(unit, new BooksWriter(file, unit, Math.random));
+    writers.set(unit, new BooksWriter(file, unit));
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
     post({ kind: 'done', id, error: describe(error) });

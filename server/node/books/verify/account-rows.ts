@@ -6,17 +6,14 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { u64At } from '../../../core/words.ts';
-import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { putId } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { hasAccountChanges, readMeta } from '../file/schema.ts';
+import { NewestBalances, PIECE_ROWS } from '../read/newest-balances.ts';
 import { VerifiedAccounts } from './accounts.ts';
 import { differ } from './difference.ts';
 import { hexWord } from './words.ts';
 
-/** A chunk lies in one group of accounts. */
-const CHUNK_ROWS = 16_384;
 const ROW_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const TABLE = 'account_row';
 /** The id of the account being checked, as its column stores it. */
@@ -53,8 +50,10 @@ export function compareAccounts(
   accounts: VerifiedAccounts,
   onChunk: (done: number) => void,
 ): void {
+  const balances = new NewestBalances(file, accounts.count);
   let handle = 0;
   for (const rows of accountChunks(file)) {
+    balances.applyTo(rows);
     for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS) {
       accounts.compare(handle as AccountHandle, rows, at);
       handle += 1;
@@ -63,16 +62,14 @@ export function compareAccounts(
   }
 }
 
-/** Yields the newest rows of accounts in the order of their handles, after checking each. */
+/** Yields the rows of account_row in the order of their handles, after checking each. */
 function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   const next = file.database
     .prepare(
-      `SELECT rowid, id, row FROM account_row WHERE rowid > ? ORDER BY rowid LIMIT ${CHUNK_ROWS}`,
+      `SELECT rowid, id, row FROM account_row WHERE rowid > ? ORDER BY rowid LIMIT ${PIECE_ROWS}`,
     )
     .raw()
     .safeIntegers();
-  const { formatVersion } = readMeta(file.database);
-  const changes = new ChangeOverlay(file.database, hasAccountChanges(formatVersion));
   let last = -(2n ** 63n);
   let expected = 1n;
   for (;;) {
@@ -89,7 +86,6 @@ function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
       checkRow(rows, at, Number(rowid) - 1, id);
       expected += 1n;
     }
-    file.reading(CHANGES_TABLE, () => changes.applyTo(rows));
     yield rows;
     last = expected - 1n;
   }

@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { BalanceRowWord } from '../../../../ledger/balance-row.ts';
 import type { Fold } from '../../../../ledger/fold.ts';
 import {
-  AccountRowWord,
-  AccountWord,
   DECISION_ROW_WORDS,
   DecisionRowWord,
   HistoryRowWord,
@@ -73,25 +72,25 @@ describe('rows that a wrong program wrote, each with the right checksum', () => 
       'a balance',
       'account_row',
       'debits_posted',
-      (f) => last(f.accounts, 36, AccountWord.debitsPosted),
+      (f) => last(f.balances, 20, BalanceRowWord.balances + 4),
     ],
     [
       'a pending balance',
       'account_row',
       'credits_pending',
-      (f) => last(f.accounts, 36, AccountWord.creditsPending),
+      (f) => last(f.balances, 20, BalanceRowWord.balances + 8),
     ],
     [
       'a count of rows',
       'account_row',
       'transferCount',
-      (f) => last(f.accounts, 36, AccountRowWord.transferCount),
+      (f) => last(f.balances, 20, BalanceRowWord.transferCount),
     ],
     [
       'a newest row',
       'account_row',
       'latestTransfer',
-      (f) => last(f.accounts, 36, AccountRowWord.latestTransfer),
+      (f) => last(f.balances, 20, BalanceRowWord.latestTransfer),
     ],
     [
       'a link of debits',

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { ACCOUNT_ROW_WORDS, AccountRowWord } from '../../../../ledger/layout.ts';
+import { AccountRowWord } from '../../../../ledger/layout.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
-import { sealOf } from '../file/account-changes.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { wordsOf } from '../file/sealed.ts';
+import { addChanges } from '../write/balance-rows.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyFile } from './verify.ts';
 
@@ -47,18 +47,12 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Books so small never let a change wait, so two are made that repeat their accounts' rows. */
+/** Only older releases let changes wait, so two are made that repeat their accounts' rows. */
 function addWaitingChanges(): void {
   const rows = database.prepare('SELECT row FROM account_row LIMIT 2').pluck().all() as Buffer[];
-  for (const [place, row] of rows.entries()) {
-    const change = Uint32Array.of(...wordsOf(row), 0);
-    change[AccountRowWord.handle] = place;
-    change[ACCOUNT_ROW_WORDS] = sealOf(change, 0, place);
-    database
-      .prepare('INSERT INTO account_change VALUES (?, ?, ?)')
-      .run(place, place + 1, Buffer.from(change.buffer));
+  for (const [handle, row] of rows.entries()) {
+    addChanges(database, 0, wordsOf(row).with(AccountRowWord.handle, handle));
   }
-  database.exec('INSERT INTO account_group VALUES (0, 2)');
 }
 
 /** Maps each table to the columns that identify a row. */
@@ -67,6 +61,8 @@ const KEYS: Record<string, readonly string[]> = {
   account_row: ['rowid'],
   account_change: ['place'],
   account_group: ['number', 'changes'],
+  account_block: ['place'],
+  account_span: ['first', 'next'],
   transfer_row: ['timestamp'],
   transfer_id: ['id'],
   transfer_id_run: ['last_id'],

@@ -21,16 +21,23 @@ import {
 import { addSums, burntSum, eventsSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
-import { hasAccountChanges, readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
+import {
+  hasAccountChanges,
+  isAppendOnly,
+  readMeta,
+  upgradeFormat,
+  writeMeta,
+} from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { WalUpkeep } from '../file/wal-upkeep.ts';
+import { BalanceBlocks } from './balance-blocks.ts';
+import { takeInChanges, updateAccounts } from './balance-rows.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
 import { BulkIds } from './bulk-ids.ts';
 import { BulkPending } from './bulk-pending.ts';
 import { BulkTransfers } from './bulk-transfers.ts';
 import { BulkUserData } from './bulk-user-data.ts';
-import { ChangedAccounts } from './changed-accounts.ts';
 
 /**
  * Another program holds a lock on the file. Nothing was done, so the same call can be made again
@@ -43,7 +50,6 @@ export class BooksLocked extends Error {
 /** Writes one unit's file, in the storage thread. */
 export class BooksWriter {
   readonly #unit: number;
-  readonly #random: () => number;
   readonly #database: Database;
   readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
@@ -56,16 +62,12 @@ export class BooksWriter {
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
   readonly #dropSeals: Statement;
-  /** Books of a format before 12 lack the tables that this needs. */
-  #changedAccounts: ChangedAccounts | null = null;
+  /** Books of a format before 14 lack the tables that this needs. */
+  #balances: BalanceBlocks | null = null;
 
-  /**
-   * Throws `BooksLocked` while another program has locked the file. Writers that work side by side
-   * need `random`, from 0 to 1, to do their large writes at different times.
-   */
-  constructor(file: string, unit: number, random: () => number = () => 1 / 2) {
+  /** Throws `BooksLocked` while another program has locked the file. */
+  constructor(file: string, unit: number) {
     this.#unit = unit;
-    this.#random = random;
     const database = unlessLocked(() => openToWrite(file));
     // Waiting for a lock here would hold up all other units.
     database.pragma('busy_timeout = 0');
@@ -98,6 +100,7 @@ export class BooksWriter {
       this.#write(fold);
       this.#database.exec('COMMIT');
     } catch (error) {
+      this.#balances = null;
       if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
       throw error;
     }
@@ -123,10 +126,7 @@ export class BooksWriter {
     const known = this.#accountCount.get() as number;
     assertDenseHandles(fold, known);
     const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
-    if (hasAccountChanges(formatVersion)) {
-      this.#changedAccounts ??= new ChangedAccounts(this.#database, this.#bulk, this.#random);
-      this.#changedAccounts.put(fold.accounts, known);
-    } else this.#bulk.putAccounts(fold.accounts);
+    this.#writeAccounts(fold, known, formatVersion);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
     this.#ids.insert(fold.transfers, formatVersion);
     this.#userData.insert(fold.transfers);
@@ -165,6 +165,17 @@ export class BooksWriter {
       membership: fold.membership ?? meta.membership,
       slots: slots ? new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength) : meta.slots,
     });
+  }
+
+  /** The books have `known` accounts before the fold. */
+  #writeAccounts({ accounts, balances }: Fold, known: number, format: number): void {
+    const hasChanges = hasAccountChanges(format);
+    if (hasChanges) takeInChanges(this.#database, this.#bulk);
+    if (isAppendOnly(format)) {
+      this.#balances ??= new BalanceBlocks(this.#database);
+      this.#balances.put(balances, known);
+    } else updateAccounts(this.#database, this.#bulk, balances, hasChanges);
+    this.#bulk.putAccounts(accounts);
   }
 
   #writeSeals(rows: Uint32Array): void {

@@ -1,0 +1,44 @@
+import { AccountFlag, AccountRowWord, AccountWord, BALANCES_WORDS } from './layout.ts';
+import { copy } from './u128.ts';
+
+/** A BALANCE row has all that can change in an account. */
+export const BALANCE_ROW_WORDS = 4 + BALANCES_WORDS;
+export const BalanceRowWord = {
+  handle: 0,
+  transferCount: 1,
+  /** A timestamp is below 2^63, so the highest bit of this u64 is free for the flag `closed`. */
+  latestTransfer: 2,
+  balances: 4,
+} as const;
+
+const CLOSED_FLAG = AccountFlag.closed << 16;
+const CLOSED_BIT = 1 << 31;
+
+/** Gives the high word of `latestTransfer` in the BALANCE row of an account. */
+export function withClosedBit(latestHi: number, codeAndFlags: number): number {
+  return (codeAndFlags & CLOSED_FLAG) === 0 ? latestHi : latestHi | CLOSED_BIT;
+}
+
+/** Brings the ACCOUNT row at `to` up to date from the BALANCE row at `at`. */
+export function applyBalances(
+  balances: Uint32Array,
+  at: number,
+  accounts: Uint32Array,
+  to: number,
+): void {
+  const latestHi = balances[at + BalanceRowWord.latestTransfer + 1]!;
+  const open = accounts[to + AccountWord.codeAndFlags]! & ~CLOSED_FLAG;
+  accounts[to + AccountWord.codeAndFlags] = latestHi & CLOSED_BIT ? open | CLOSED_FLAG : open;
+  accounts[to + AccountRowWord.latestTransfer] = balances[at + BalanceRowWord.latestTransfer]!;
+  accounts[to + AccountRowWord.latestTransfer + 1] = latestHi & ~CLOSED_BIT;
+  accounts[to + AccountRowWord.transferCount] = balances[at + BalanceRowWord.transferCount]!;
+  copyBalances(balances, at + BalanceRowWord.balances, accounts, to + AccountWord.debitsPending);
+}
+
+/** Copies BALANCES_WORDS without a loop, which would take twice as long. */
+export function copyBalances(from: Uint32Array, at: number, out: Uint32Array, to: number): void {
+  copy(from, at, out, to);
+  copy(from, at + 4, out, to + 4);
+  copy(from, at + 8, out, to + 8);
+  copy(from, at + 12, out, to + 12);
+}

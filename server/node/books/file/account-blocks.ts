@@ -1,0 +1,86 @@
+import type { Database } from 'better-sqlite3';
+import { type AccountBlock, checkBlock } from './account-block.ts';
+import { BooksDamage } from './checked-file.ts';
+
+// From format 14 on a commit appends the balances that it changes to the table account_block, where
+// they lie together. An account stands as its newest entry says, and as account_row says only if it
+// has none. The one row of account_span tells which entries the table must have.
+
+export const BLOCKS_TABLE = 'account_block';
+const SPAN_TABLE = 'account_span';
+/** Disks read ahead only forwards, so the way back goes in stretches of this many entries. */
+const STRETCH_ENTRIES = 200_000;
+
+/** These are the entries with the places from `first` up to `next`, which is not among them. */
+export interface Span {
+  readonly first: number;
+  readonly next: number;
+}
+
+export function readSpan(database: Database): Span {
+  const [span, other] = database.prepare(`SELECT first, next FROM ${SPAN_TABLE}`).all() as Span[];
+  if (span === undefined || other !== undefined) {
+    throw new BooksDamage(database.name, SPAN_TABLE, 'it does not have exactly one row');
+  }
+  return span;
+}
+
+/**
+ * Yields the blocks from the place `first` to the end of the table, which must be at `next`. The
+ * connection can do nothing else until the caller has left the loop.
+ */
+export function* oldestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
+  let end = first;
+  for (const block of blocksOf(database, `WHERE place >= ${first} ORDER BY place`)) {
+    if (block.place !== end) throw gap(database, end, block.place);
+    end += block.count;
+    yield block;
+  }
+  if (end !== next) throw gap(database, end, next);
+}
+
+/** Yields all blocks of the table, which must be those of the span. */
+export function* newestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
+  let begin = next;
+  for (let end = next, isLast = false; !isLast; end -= STRETCH_ENTRIES) {
+    isLast = end - STRETCH_ENTRIES <= first;
+    const from = isLast ? 'TRUE' : `place >= ${end - STRETCH_ENTRIES}`;
+    const to = end === next ? 'TRUE' : `place < ${end}`;
+    const stretch = [...blocksOf(database, `WHERE ${from} AND ${to} ORDER BY place`)];
+    if (stretch.length === 0) break;
+    for (const block of stretch.reverse()) {
+      if (block.place + block.count !== begin)
+        throw gap(database, block.place + block.count, begin);
+      begin = block.place;
+      yield block;
+    }
+  }
+  if (begin !== first) throw gap(database, first, begin);
+}
+
+/** Gives the block that ends at `next`, or null if the table is empty. */
+export function newestBlock(database: Database, { first, next }: Span): AccountBlock | null {
+  const [block] = blocksOf(database, 'ORDER BY place DESC LIMIT 1');
+  const end = block === undefined ? first : block.place + block.count;
+  if (end !== next) throw gap(database, end, next);
+  return block ?? null;
+}
+
+function* blocksOf(database: Database, clauses: string): Generator<AccountBlock> {
+  const select = database.prepare(`SELECT place, block FROM ${BLOCKS_TABLE} ${clauses}`).raw();
+  for (const [place, stored] of select.iterate() as Iterable<[number, unknown]>) {
+    const block = checkBlock(place, stored);
+    if (block === null) {
+      throw new BooksDamage(database.name, BLOCKS_TABLE, `block ${place} fails its CRC-32`);
+    }
+    yield block;
+  }
+}
+
+function gap({ name }: Database, from: number, to: number): BooksDamage {
+  const text =
+    from < to
+      ? `the entries from place ${from} to ${to - 1} are missing`
+      : `the entries from place ${to} to ${from - 1} are doubled, or not in ${SPAN_TABLE}`;
+  return new BooksDamage(name, BLOCKS_TABLE, text);
+}
