@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { markRelated } from './related-events.ts';
+import { markRelated, Shared } from './related-events.ts';
 
 type Transfer = readonly [id: number, debit: number, credit: number, flags?: number];
 
@@ -16,7 +16,7 @@ function marksOf(transfers: readonly Transfer[], first = 0, limb = 0): number[] 
   }
   const marks = new Int32Array(transfers.length - first);
   const marked = markRelated(records, first, marks, (count) => new Int32Array(count));
-  expect(marked).toBe(marks.reduce((sum, mark) => sum + mark, 0));
+  expect(marked).toBe(marks.filter(Boolean).length);
   return [...marks];
 }
 
@@ -28,10 +28,14 @@ describe('related events', () => {
       fc.property(transfers, fc.nat(2), (all, first) => {
         const marks = marksOf(all, first);
         const round = all.slice(first);
-        for (const [i, [id, ...accounts]] of round.entries()) {
-          const shares = ([otherId, ...others]: readonly number[], k: number) =>
-            k !== i && (otherId === id || others.some((other) => accounts.includes(other)));
-          if (round.some(shares)) expect(marks[i]).toBe(1);
+        for (const [i, [id, debit, credit]] of round.entries()) {
+          const others = round.filter((_, k) => k !== i);
+          const accounts = others.flatMap(([, ...both]) => both);
+          const shared =
+            (others.some(([otherId]) => otherId === id) ? Shared.id : 0) |
+            (accounts.includes(debit) ? Shared.debit : 0) |
+            (accounts.includes(credit) ? Shared.credit : 0);
+          expect(marks[i]! & shared).toBe(shared);
         }
       }),
       { seed: 1 },
@@ -51,7 +55,7 @@ describe('related events', () => {
           [2, 0, 0, flags],
           [3, 15, 16],
         ]),
-      ).toEqual([1, 1, 1]);
+      ).toEqual([Shared.all, Shared.all, Shared.all]);
     }
   });
 });

@@ -7,9 +7,12 @@ const COUNTERS_PER_TRANSFER = 64;
 /** A counter has two bits, which say that it was hit once, and more than once. */
 const COUNTERS_PER_WORD = 16;
 
+/** Each bit of a mark says that another transfer may name the same id. */
+export const Shared = { debit: 1, credit: 2, id: 4, all: 7 } as const;
+
 /**
- * Sets the word in `marks` to 1 for each transfer from `first` on that may share its id or an
- * account with another one, and returns their number. In a bank's batch they are few, and a counting
+ * Sets a word in `marks` for each transfer from `first` on, and returns the number of those that may
+ * share their id or an account with another one. In a bank's batch they are few, and a counting
  * filter finds them for a part of the cost of tables of all ids. A post or void may leave its
  * accounts out, so with one of them all are marked. `ints` gives zeroed memory.
  */
@@ -23,7 +26,7 @@ export function markRelated(
   const shift = Math.clz32(span * COUNTERS_PER_TRANSFER - 1);
   const counters = ints((1 << (32 - shift)) / COUNTERS_PER_WORD);
   for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
-    if (resolves(records, at)) return marks.fill(1).length;
+    if (resolves(records, at)) return marks.fill(Shared.all).length;
     hit(counters, hash(records, at + W.id) >>> shift);
     hit(counters, hash(records, at + W.debitAccountId) >>> shift);
     hit(counters, hash(records, at + W.creditAccountId) >>> shift);
@@ -31,11 +34,11 @@ export function markRelated(
   let marked = 0;
   for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
     const mark =
-      twice(counters, hash(records, at + W.id) >>> shift) |
-      twice(counters, hash(records, at + W.debitAccountId) >>> shift) |
-      twice(counters, hash(records, at + W.creditAccountId) >>> shift);
+      (twice(counters, hash(records, at + W.id) >>> shift) * Shared.id) |
+      (twice(counters, hash(records, at + W.debitAccountId) >>> shift) * Shared.debit) |
+      (twice(counters, hash(records, at + W.creditAccountId) >>> shift) * Shared.credit);
     marks[i] = mark;
-    marked += mark;
+    marked += Math.min(1, mark);
   }
   return marked;
 }

@@ -12,7 +12,7 @@ import { balances, isImported, resolves } from '../../../ledger/leg.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
-import { markRelated } from './related-events.ts';
+import { markRelated, Shared } from './related-events.ts';
 import { type EventKind, NO_UNIT } from './routing.ts';
 
 const W = TransferWord;
@@ -48,7 +48,7 @@ export class RequestOrder {
   /** These have a word for each event from the first one of the round on. */
   readonly #earlier: Int32Array;
   readonly #places: Int32Array;
-  /** An event with 0 here shares neither an id nor an account, and stays out of the tables. */
+  /** Each event has bits of Shared. What it shares with no other event stays out of the tables. */
   readonly #related: Int32Array;
   readonly #first: number;
 
@@ -74,7 +74,7 @@ export class RequestOrder {
     this.#related = ints(span);
     const related = this.#isTransfers
       ? markRelated(records, first, this.#related, ints)
-      : this.#related.fill(1).length;
+      : this.#related.fill(Shared.all).length;
     const most = 2 * Math.max(1, related);
     this.#accounts = new IdTable(records, most, seed, ints);
     this.#ids = new IdTable(records, most, seed, ints);
@@ -94,7 +94,7 @@ export class RequestOrder {
    * NO_UNIT in a sub-batch of its own kind. Returns false if it must wait for a later round.
    */
   add(first: number, end: number, unit: number, isOverUnits: boolean): boolean {
-    if (end === first + 1 && !this.#isRelated(first)) return true;
+    if (end === first + 1 && !this.#shares(first, Shared.all)) return true;
     const way = isOverUnits ? Way.overUnits : Way.plain;
     // Two chains may meet an id in a later unit, where they come in any order.
     let user = unit === NO_UNIT || isOverUnits ? -1 : unit;
@@ -103,12 +103,11 @@ export class RequestOrder {
     for (let event = first; event < end; event += 1) {
       const at = event * RECORD_WORDS;
       isGuessed ||= isOverUnits && balances(this.#records, at);
-      if (!this.#isRelated(event)) continue;
-      const debit = this.#takesNotes ? this.#noteFor(event, 0, unit, way) : 0;
-      const credit = this.#takesNotes ? this.#noteFor(event, 1, unit, way) : 0;
+      const debit = this.#hasNote(event, Shared.debit) ? this.#noteFor(event, 0, unit, way) : 0;
+      const credit = this.#hasNote(event, Shared.credit) ? this.#noteFor(event, 1, unit, way) : 0;
       this.#earlier[event - this.#first] = debit | (credit << 16);
       goes &&= Math.max(kindIn(debit), kindIn(credit)) !== Earlier.exclusive;
-      goes &&= this.#mayUse(at + W.id, user);
+      if (this.#shares(event, Shared.id)) goes &&= this.#mayUse(at + W.id, user);
       if (this.#isTransfers && resolves(this.#records, at))
         goes &&= this.#mayUse(at + W.pendingId, user);
     }
@@ -116,19 +115,21 @@ export class RequestOrder {
     // What a unit earmarks for a guessed amount does not bound what the chain will move.
     const seenBy = goes && !isGuessed ? unit : NO_UNIT;
     for (let event = first; event < end; event += 1) {
-      if (!this.#isRelated(event)) continue;
       const at = event * RECORD_WORDS;
-      this.#use(at + W.id, user);
+      if (this.#shares(event, Shared.id)) this.#use(at + W.id, user);
       if (this.#isTransfers && resolves(this.#records, at)) this.#use(at + W.pendingId, user);
-      if (!this.#takesNotes) continue;
-      this.#count(event, 0, seenBy, way);
-      this.#count(event, 1, seenBy, way);
+      if (this.#hasNote(event, Shared.debit)) this.#count(event, 0, seenBy, way);
+      if (this.#hasNote(event, Shared.credit)) this.#count(event, 1, seenBy, way);
     }
     return goes;
   }
 
-  #isRelated(event: number): boolean {
-    return this.#related[event - this.#first] !== 0;
+  #shares(event: number, bits: number): boolean {
+    return (this.#related[event - this.#first]! & bits) !== 0;
+  }
+
+  #hasNote(event: number, side: number): boolean {
+    return this.#takesNotes && this.#shares(event, side);
   }
 
   #mayUse(id: number, user: number): boolean {
