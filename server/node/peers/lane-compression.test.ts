@@ -32,6 +32,7 @@ async function laneTo(protocolVersion: number) {
   const peer = { serverId: 2, epoch: 1, protocolVersion };
   const received: PeerMessage[] = [];
   let nowMs = 0;
+  let workedMs = 0;
   const listener = new PeerListener(null, (call) => {
     call.onMessage = () => {
       call.onMessage = (frame) => received.push(...new FrameDecoder(1, 2).decode(frame));
@@ -46,6 +47,7 @@ async function laneTo(protocolVersion: number) {
     hello: () => Uint8Array.of(0),
     queueBytesMax: 1 << 20,
     nowMs: () => nowMs,
+    idleMs: () => nowMs - workedMs,
     random: () => 0,
     log: nothing,
     onOpen: nothing,
@@ -61,12 +63,16 @@ async function laneTo(protocolVersion: number) {
   lane.start();
   await until(() => lane.isOpen);
   /** Checks that the messages arrive in order, and gives how many of them went plain. */
-  const plainOf = async (messages: PeerMessage[], { queuedMs = 0, writeMs = 0 } = {}) => {
+  const plainOf = async (
+    messages: PeerMessage[],
+    { queuedMs = 0, writeMs = 0, workMs = 0 } = {},
+  ) => {
     const before = lane.stats().frameBytes;
     for (const message of messages) lane.push(message, nowMs);
     nowMs += queuedMs;
     lane.release(nowMs);
     nowMs += writeMs;
+    workedMs += workMs;
     await until(() => received.length >= messages.length);
     expect(received.splice(0)).toEqual(messages);
     return Math.floor((lane.stats().frameBytes - before) / BODY_BYTES);
@@ -85,6 +91,13 @@ it('compresses for a while after the line was slow to take a write', async () =>
   expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
   expect(await plainOf([REQUEST], { queuedMs: 30_000 })).toBe(0);
   expect(await plainOf([REQUEST])).toBe(1);
+});
+
+it('does not take its own work during a write for a slow line', async () => {
+  const { plainOf } = await laneTo(6);
+  expect(await plainOf([REQUEST], { writeMs: 500, workMs: 401 })).toBe(1);
+  expect(await plainOf([REQUEST], { writeMs: 500, workMs: 400 })).toBe(1);
+  expect(await plainOf([REQUEST])).toBe(0);
 });
 
 it('brings more over an emulated narrow line than it could carry plain', async () => {

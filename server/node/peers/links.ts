@@ -231,6 +231,7 @@ export class PeerLinks {
           }),
         queueBytesMax: lane === 'control' ? CONTROL_QUEUE_BYTES_MAX : bulkBytesMax,
         nowMs,
+        idleMs: () => performance.nodeTiming.idleTime,
         random: Math.random,
         log: this.#options.log,
         onOpen: () => this.#opened(id, lane),

@@ -31,6 +31,8 @@ export interface OutgoingLaneOptions {
   hello(): Uint8Array;
   readonly queueBytesMax: number;
   readonly nowMs: () => number;
+  /** Gives the time that this thread has spent without work so far. */
+  readonly idleMs: () => number;
   readonly random: () => number;
   readonly log: LogLine;
   /** The peer has welcomed this lane. */
@@ -162,7 +164,7 @@ export class OutgoingLane {
     while (this.#state.name === 'open' && this.#unwrittenBytes < UNWRITTEN_BYTES_MAX) {
       const due = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
       if (due.length === 0) return;
-      for (const frame of framesOf(due, this.#state.protocolVersion)) this.#write(frame, nowMs);
+      for (const frame of framesOf(due, this.#state.protocolVersion)) this.#write(frame);
     }
   }
 
@@ -195,17 +197,19 @@ export class OutgoingLane {
     return { type: 'frame', bytes: compressed(plain), protocolVersion };
   }
 
-  #write(frame: Uint8Array, startMs: number): void {
+  #write(frame: Uint8Array): void {
     const state = this.#state;
     if (state.name !== 'open') throw new Error('a frame for a lane that is not open');
     this.#unwrittenBytes += frame.length;
     this.#frames += 1;
     this.#frameBytes += frame.length;
+    const idleMs = this.#options.idleMs();
     state.call.write(frame, () => {
       if (this.#state !== state) return; // The stream has ended, and its count with it.
       this.#unwrittenBytes -= frame.length;
       const nowMs = this.#options.nowMs();
-      this.#compression.waited(nowMs - startMs, nowMs);
+      // A busy thread is late to learn of a finished write, and lz4 would only make it busier.
+      this.#compression.waited(this.#options.idleMs() - idleMs, nowMs);
       this.release(nowMs);
       this.#options.onProgress();
     });
