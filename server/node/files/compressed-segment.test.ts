@@ -229,6 +229,13 @@ it('warns of a draft that it can not write, and goes on with the next segment', 
   expect([compressedFiles(), intactEntries()]).toEqual([[SECOND], 50]);
 });
 
+it('leaves a segment that would not shrink to half, wherever its dense part lies', async () => {
+  await write(FIRST, 0.4 * SEGMENT_BYTES, randomBytes(0.6 * SEGMENT_BYTES));
+  await write(SECOND, 128, randomBytes(0.4 * SEGMENT_BYTES));
+  await compress();
+  expect([compressedFiles(), readdirSync(folder), warnings]).toEqual([[SECOND], FILES, []]);
+});
+
 it('leaves a segment that would grow', async () => {
   await write(FIRST, 128, randomBytes(SEGMENT_BYTES));
   await compress();

@@ -21,6 +21,9 @@ const STORED_BLOCK_BYTES_MAX = PLAIN_BLOCK_BYTES + (1 << 10);
 const INDEX_ENTRY_BYTES = 12;
 /** Large flushes share Node's pool of threads, and wait behind at most this much work. */
 const STEP_BYTES = 1 << 20;
+/** A segment is compressed only if so many blocks, evenly spread, shrink to this share. */
+const SAMPLE_BLOCKS = 16;
+const SAMPLE_SHARE_MAX = 0.5;
 
 /** Reads a compressed segment as if it were the plain one. */
 export class CompressedSegment {
@@ -81,6 +84,23 @@ export class CompressedSegment {
     if (crc32(stored, number) !== entry.readUInt32LE(8)) return null;
     return decompress(stored, PLAIN_BLOCK_BYTES);
   }
+}
+
+/**
+ * The segments of a busy server hold packed entries and little padding. lz4 saves a third of them,
+ * for more CPU than writing them has taken, just when CPU is short. A sample tells them apart.
+ */
+export async function isWorthCompressing(source: FileHandle): Promise<boolean> {
+  const blocks = Math.ceil((await source.stat()).size / PLAIN_BLOCK_BYTES);
+  const buffer = Buffer.allocUnsafeSlow(PLAIN_BLOCK_BYTES);
+  let plainBytes = 0;
+  let storedBytes = 0;
+  for (let number = 0; number < blocks; number += Math.ceil(blocks / SAMPLE_BLOCKS)) {
+    const { bytesRead } = await source.read(buffer, 0, buffer.length, number * PLAIN_BLOCK_BYTES);
+    plainBytes += bytesRead;
+    storedBytes += (await compress(buffer.subarray(0, bytesRead))).length;
+  }
+  return storedBytes <= plainBytes * SAMPLE_SHARE_MAX;
 }
 
 /**

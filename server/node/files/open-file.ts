@@ -2,7 +2,7 @@ import { close, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { CompressedSegment, compressSegment } from './compressed-segment.ts';
+import { CompressedSegment, compressSegment, isWorthCompressing } from './compressed-segment.ts';
 import { freeFile } from './free-file.ts';
 import { readAt } from './read-at.ts';
 import { syncPathInBackground } from './sync-path.ts';
@@ -84,6 +84,7 @@ export class OpenFile {
     const isWanted = () => changes === this.#changes && mayGoOn();
     const source = await this.#inTurn(() => open(this.#path, 'r'));
     try {
+      if (!(await isWorthCompressing(source))) return;
       await this.#withDraft(COMPRESSED_DRAFT, async (draft, path) => {
         if (!(await compressSegment(source, draft, isWanted))) return;
         await draft.datasync();
