@@ -1,13 +1,17 @@
 import { STATE_WORDS, StateWord } from '../audit-layout.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
-import { AccountWord } from '../layout.ts';
+import { AccountWord, type RECORD_WORDS } from '../layout.ts';
 import { isHighHalfMax } from '../u128.ts';
-import { copyWords } from '../words.ts';
+import { copyRecord, copyWords } from '../words.ts';
 
 const PAGE_SHIFT = 12;
 const PAGE_STATES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_STATES - 1;
 const UNIT_SHIFT = 16;
+
+/** A state is as long as a transfer's record, whose copy is three times as fast as a loop. */
+export const copyState: typeof STATE_WORDS extends typeof RECORD_WORDS ? typeof copyRecord : never =
+  copyRecord;
 
 /** A unit's accounts are numbered, and each has a state. */
 export class AccountStates {
@@ -105,12 +109,12 @@ export class AccountStates {
     return changed;
   }
 
-  /** Copies STATE_WORDS of each account, in the order of the numbers given. */
-  copyOf(accounts: Uint32Array): Uint32Array {
-    const states = new Uint32Array(accounts.length * STATE_WORDS);
-    for (const [i, account] of accounts.entries()) {
-      const at = i * STATE_WORDS;
-      copyWords(this.pageOf(account), this.offsetOf(account), states, at, STATE_WORDS);
+  /** Copies STATE_WORDS of each account to the start of `room`, in the order of the numbers given. */
+  copyOf(accounts: Uint32Array, room: Uint32Array): Uint32Array {
+    const states = room.subarray(0, accounts.length * STATE_WORDS);
+    for (let i = 0; i < accounts.length; i += 1) {
+      const account = accounts[i]!;
+      copyState(this.pageOf(account), this.offsetOf(account), states, i * STATE_WORDS);
     }
     return states;
   }
@@ -131,7 +135,7 @@ export class AccountStates {
 
   load(states: Uint32Array, at: number): void {
     const account = this.#append(states, at + StateWord.id);
-    copyWords(states, at, this.pageOf(account), this.offsetOf(account), STATE_WORDS);
+    copyState(states, at, this.pageOf(account), this.offsetOf(account));
   }
 
   #append(id: Uint32Array, at: number): number {

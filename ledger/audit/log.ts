@@ -263,10 +263,11 @@ export class AuditLog {
 
   *#chunks(changed: Uint32Array): Iterable<StateChunk> {
     const size = this.size;
+    const room = new Uint32Array(Math.min(changed.length, CHUNK_STATES) * STATE_WORDS);
     for (let from = 0; from < changed.length; from += CHUNK_STATES) {
       invariant(this.size === size, 'states of a seal are read after later records');
       const accounts = changed.subarray(from, from + CHUNK_STATES);
-      yield { accounts, states: this.#states.copyOf(accounts) };
+      yield { accounts, states: this.#states.copyOf(accounts, room) };
     }
   }
 }

@@ -1,6 +1,6 @@
 import { HASH_BYTES, STATE_WORDS } from '../audit-layout.ts';
 import { copyWords } from '../words.ts';
-import type { AccountStates } from './account-states.ts';
+import { type AccountStates, copyState } from './account-states.ts';
 import { type NodeRow, ROW_NODES } from './changing-tree.ts';
 import { HASHER_START, type Hasher } from './hasher.ts';
 import type { NodePages } from './node-pages.ts';
@@ -32,8 +32,10 @@ export class AccountRow implements NodeRow {
 
   pickLeaves(first: number, count: number, place: number): void {
     const states = this.#states;
-    const to = STATES + place * STATE_WORDS;
-    copyWords(states.pageOf(first), states.offsetOf(first), this.words, to, count * STATE_WORDS);
+    for (let i = 0; i < count; i += 1) {
+      const to = STATES + (place + i) * STATE_WORDS;
+      copyState(states.pageOf(first + i), states.offsetOf(first + i), this.words, to);
+    }
   }
 
   writeLeaves(count: number): void {
@@ -70,7 +72,7 @@ export class SumRow implements NodeRow {
     for (let i = 0; i < count; i += 1) {
       const account = members[at + i]!;
       const to = STATES + (place + i) * STATE_WORDS;
-      copyWords(states.pageOf(account), states.offsetOf(account), words, to, STATE_WORDS);
+      copyState(states.pageOf(account), states.offsetOf(account), words, to);
     }
   }
 

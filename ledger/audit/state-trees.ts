@@ -40,12 +40,20 @@ export class StateTrees {
     this.#size = Math.max(this.#size, changed.at(-1)! + 1);
     this.#accounts.update(this.#size, changed);
     const touched = new Set<GroupTree>();
-    for (const account of changed) {
-      const group = this.#groupOf(account);
+    let group: GroupTree | null = null;
+    for (let i = 0; i < changed.length; i += 1) {
+      const account = changed[i]!;
+      const page = this.#states.pageOf(account);
+      const at = this.#states.offsetOf(account);
+      const ledger = page[at + StateWord.ledger]!;
+      const codeAndUnit = page[at + StateWord.codeAndUnit]!;
+      if (group === null || group.ledger !== ledger || group.codeAndUnit !== codeAndUnit) {
+        group = this.#groupOf(ledger, codeAndUnit);
+        touched.add(group);
+      }
       group.noteChange(account);
-      touched.add(group);
     }
-    for (const group of touched) group.update();
+    for (const tree of touched) tree.update();
   }
 
   accountsRoot(): Uint8Array {
@@ -63,11 +71,7 @@ export class StateTrees {
     return [...this.#groups.values()].flatMap((ofLedger) => [...ofLedger.values()]);
   }
 
-  #groupOf(account: number): GroupTree {
-    const page = this.#states.pageOf(account);
-    const at = this.#states.offsetOf(account);
-    const ledger = page[at + StateWord.ledger]!;
-    const codeAndUnit = page[at + StateWord.codeAndUnit]!;
+  #groupOf(ledger: number, codeAndUnit: number): GroupTree {
     const known = this.#groups.get(ledger)?.get(codeAndUnit);
     if (known !== undefined) return known;
     const tree = new GroupTree(ledger, codeAndUnit, this.#states, this.#hasher);
@@ -86,8 +90,8 @@ export function totalsRoot(groups: readonly Group[]): Uint8Array {
 
 /** Each group has a totals tree. */
 class GroupTree {
-  readonly #ledger: number;
-  readonly #codeAndUnit: number;
+  readonly ledger: number;
+  readonly codeAndUnit: number;
   /** These are the numbers of the group's accounts, ascending. */
   readonly #members = new NodePages(1);
   readonly #tree: ChangingTree;
@@ -95,8 +99,8 @@ class GroupTree {
   #changed: number[] = [];
 
   constructor(ledger: number, codeAndUnit: number, states: AccountStates, hasher: Hasher) {
-    this.#ledger = ledger;
-    this.#codeAndUnit = codeAndUnit;
+    this.ledger = ledger;
+    this.codeAndUnit = codeAndUnit;
     this.#tree = new ChangingTree(new SumRow(states, this.#members, hasher));
   }
 
@@ -121,19 +125,28 @@ class GroupTree {
   }
 
   group(): Group {
-    return { ledger: this.#ledger, codeAndUnit: this.#codeAndUnit, node: this.#tree.root() };
+    return { ledger: this.ledger, codeAndUnit: this.codeAndUnit, node: this.#tree.root() };
   }
 
   /** Returns the place of the first member that is not before the account. */
   #placeOf(account: number): number {
     const members = this.#members;
     let from = (this.#changed.at(-1) ?? -1) + 1;
-    let end = members.count;
+    // Changes lie close together in a large seal, so the search widens from the last one.
+    let end = from;
+    for (let step = 1; end < members.count && this.#memberAt(end) < account; step *= 2) {
+      from = end + 1;
+      end = Math.min(end + step, members.count);
+    }
     while (from < end) {
       const middle = from + ((end - from) >>> 1);
-      if (members.pageOf(middle)[members.offsetOf(middle)]! < account) from = middle + 1;
+      if (this.#memberAt(middle) < account) from = middle + 1;
       else end = middle;
     }
     return from;
+  }
+
+  #memberAt(place: number): number {
+    return this.#members.pageOf(place)[this.#members.offsetOf(place)]!;
   }
 }

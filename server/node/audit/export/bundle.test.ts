@@ -2,9 +2,10 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { BundleScope } from '../../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../../ledger/audit/bundle/verify.mjs';
 import { RuleVersion, TransferFlag } from '../../../../ledger/layout.ts';
+import { StoreVersion } from '../log/store.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
-import { exportBundle } from './bundle.ts';
+import { type ExportedLogs, exportBundle } from './bundle.ts';
 import { inPieces } from './pieces.ts';
 
 const SCOPES: readonly BundleScope[] = [
@@ -105,4 +106,24 @@ describe('a bundle', () => {
     const dated = expect.stringContaining('credit 4, imported, with the time 1970');
     expect(await found({ kind: 'transfer', transfer: 11n })).toEqual(['VERIFIED', dated]);
   });
+});
+
+it('a store that hashes its leaves again gives the same bundles as one that has them all', () => {
+  const unit = new MadeUpUnit(1, slotsOf());
+  for (const account of [1n, 2n]) unit.account(account);
+  for (let id = 1n; id <= 1_500n; id += 1n) {
+    unit.transfer({ id, debit: 1n, credit: 2n, amount: id, moves: [0n, id] });
+    if (id % 700n === 0n) unit.seal(Number(id / 700n));
+  }
+  const [all, few] = [StoreVersion.first, StoreVersion.compact].map((storeVersion) =>
+    madeUpLogs([unit], 2, { storeVersion }),
+  ) as [ExportedLogs, ExportedLogs];
+  const { tiles } = few.units[0]!.store;
+  tiles.hashLeaves = vi.fn(tiles.hashLeaves!);
+  const scopes = [{ kind: 'all' }, { kind: 'transfer', transfer: 1_100n }] as const;
+  // The manifest has the hashes of all other files.
+  const manifests = (logs: ExportedLogs) =>
+    scopes.map((scope) => filesOf(logs, { scope }).get('MANIFEST')!.toString());
+  expect(manifests(few)).toEqual(manifests(all));
+  expect(tiles.hashLeaves).toHaveBeenCalled();
 });

@@ -15,11 +15,11 @@ import {
 import type { CrossingRows } from '../../../../ledger/state/channels.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { entriesOf, type LoggedEntries, type LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
 import type { ExportedLogs } from './bundle.ts';
 import type { CutAbout } from './cut-about.ts';
 import type { CutSettings } from './cut-settings.ts';
-import { entriesOf, type LoggedEntries, type LoggedUnit } from './entries.ts';
 import { sealAt } from './period.ts';
 
 /** What a running server adds to its logs for one cut of a backup. */

@@ -7,10 +7,10 @@ import { u64At } from '../../../core/words.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import { BooksReader } from '../../books/read/reader.ts';
+import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
 import type { ExportedLogs } from './bundle.ts';
-import type { LoggedUnit } from './entries.ts';
 import { readLedgers } from './ledgers-file.ts';
 
 /** The folder of one server, and the cluster that it belongs to. */
@@ -50,9 +50,11 @@ export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): 
     const source = new AuditReader(file);
     open.push(source);
     const saltKey = keys.saltKey(originOf(clusterId, unit));
+    const store = openStore(unit);
+    store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
     return {
       unit,
-      store: openStore(unit),
+      store,
       source,
       saltKey,
       rowOf: (id) => reading(file, (books) => rowOf(books, id)),

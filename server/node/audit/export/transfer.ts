@@ -7,7 +7,7 @@ import {
 } from '../../../../ledger/audit-layout.ts';
 import { TransferWord } from '../../../../ledger/layout.ts';
 import { readU64 } from '../../../../ledger/words.ts';
-import { entriesOf, type LoggedUnit, saltedEntries } from './entries.ts';
+import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
 import type { LogFolder } from './log-folder.ts';
 import { idAt } from './scope.ts';
 

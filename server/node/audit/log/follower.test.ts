@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
@@ -18,10 +18,10 @@ const hasher = new Hasher();
 /** The books of a unit, and a server that follows them. */
 class Bank {
   readonly unit = new MadeUpUnit(1, slotsOf());
-  readonly storeFile = join(folder, `${++files}.sqlite`);
+  storeFile = join(folder, `${++files}.sqlite`);
   readonly told: string[] = [];
   released = 0;
-  areUpgraded = false;
+  format = 11;
   nowMs = 1_000_000;
   isCrowded = false;
   /** Reading the books fails with this error. */
@@ -58,7 +58,7 @@ class Bank {
         },
         transfers: () => this.#transfers,
         transfersAfter: (row) => (row === 0n ? this.#transfers : 0),
-        areUpgraded: () => this.areUpgraded,
+        format: () => this.format,
         close: () => {},
       }),
     });
@@ -98,7 +98,7 @@ describe('a follower', () => {
     expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
   });
 
-  it('keeps a store that the first release opens, for as long as that opens the books', () => {
+  it('keeps a store that every release opens which opens the books', () => {
     const bank = new Bank();
     const versionAfterFollowing = () => {
       bank.follower.news();
@@ -108,8 +108,11 @@ describe('a follower', () => {
       return file.pragma('user_version', { simple: true });
     };
     expect(versionAfterFollowing()).toBe(1);
-    bank.areUpgraded = true;
-    expect(versionAfterFollowing()).toBe(2);
+    const versions = [12, 13, 14].map((format) => {
+      bank.format = format;
+      return versionAfterFollowing();
+    });
+    expect(versions).toEqual([2, 2, 3]);
   });
 
   it('says once that it stands still, and tries again, also when the clock was set back', () => {
@@ -155,13 +158,90 @@ describe('a follower', () => {
   });
 });
 
+describe('a store without most of its leaves', () => {
+  const rootsOf = ({ follower }: Bank, from = 0): string[] => {
+    const { log } = follower.open!;
+    const sizes = Array.from(
+      { length: Math.floor((log.size - from) / 211) },
+      (_, i) => log.size - i * 211,
+    );
+    return sizes.map((size) => Buffer.from(log.rootAt(size)).toString('hex'));
+  };
+  const checkpoint = ({ follower }: Bank): void => {
+    const { store, log } = follower.open!;
+    store.transaction(() => store.addCheckpoint({ size: log.size, timestamp: 0, note: '' }));
+  };
+  const tilesOfLeaves = ({ storeFile }: Bank): unknown[] => {
+    const file = new Sqlite(storeFile, { readonly: true });
+    onTestFinished(() => void file.close());
+    return file.prepare('SELECT number FROM tile WHERE level = 0 ORDER BY 1').pluck().all();
+  };
+  const STEPS: readonly ((bank: Bank) => unknown)[] = [
+    (bank) => bank.book(300),
+    checkpoint,
+    (bank) => (bank.format = bank.format === 13 ? 14 : bank.format),
+    (bank) => bank.book(600),
+    checkpoint,
+    (bank) => bank.book(400),
+    (bank) => bank.unit.seal(2),
+    (bank) => bank.book(500),
+    checkpoint,
+    (bank) => bank.book(600),
+    checkpoint,
+  ];
+  /** The server is killed after step `killedAt`: it goes on from the files as they are. */
+  function afterSteps(format: number, killedAt = -1): Bank {
+    const bank = new Bank();
+    bank.format = format;
+    for (const [i, step] of STEPS.entries()) {
+      step(bank);
+      bank.follower.news();
+      bank.follow();
+      if (i !== killedAt) continue;
+      for (const end of ['', '-wal'])
+        copyFileSync(`${bank.storeFile}${end}`, `${bank.storeFile}.left${end}`);
+      bank.follower.close();
+      bank.storeFile += '.left';
+      bank.follower = bank.start();
+      bank.follow();
+    }
+    return bank;
+  }
+  const whole = afterSteps(12);
+
+  it('adds leaves only where a seal or its first checkpoint ends', () => {
+    expect(tilesOfLeaves(whole)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    expect(tilesOfLeaves(afterSteps(13))).toEqual([0, 1, 5, 7]);
+  });
+
+  it.each([...STEPS.keys()])('has all roots after an upgrade and a crash at step %i', (step) => {
+    const bank = afterSteps(13, step);
+    expect(rootsOf(bank)).toEqual(rootsOf(whole));
+    expect(bank.told).toEqual([]);
+  });
+
+  it('needs no books for the roots of seals and of what is yet to be signed, but for others', () => {
+    const bank = afterSteps(14);
+    const { store, log } = bank.follower.open!;
+    bank.book(1_000);
+    bank.follower.news();
+    bank.follow();
+    bank.failure = new Error('disk I/O error');
+    expect(rootsOf(bank, store.checkpointSize)).toHaveLength(4);
+    const { sealedSize } = log;
+    for (const size of [sealedSize, store.checkpointOver(sealedSize)!.size])
+      expect(log.rootAt(size)).toEqual(whole.follower.open!.log.rootAt(size));
+    expect(() => log.rootAt(1_000)).toThrow('disk I/O error');
+  });
+});
+
 describe('a large seal on a crowded machine', () => {
   function sealing(isCrowded: boolean): Bank {
     const bank = new Bank();
     // The made-up records have their times in the first millisecond.
     bank.nowMs = 0;
     bank.isCrowded = isCrowded;
-    bank.areUpgraded = true;
+    bank.format = 14;
     for (let i = 0; i < PACED_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
     bank.unit.seal(2);
     bank.book(200);

@@ -1,11 +1,13 @@
 import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../../ledger/audit/hasher.ts';
 import type { AuditSource } from '../../../../ledger/audit/source.ts';
+import { hasAccountChanges, isAppendOnly } from '../../books/file/schema.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
+import { hashLeaves } from './entries.ts';
 import type { LogProgress } from './progress.ts';
 import { RecentCommits } from './recent-commits.ts';
 import { accountsDue } from './seal-pace.ts';
-import { AuditStore, removeStore } from './store.ts';
+import { AuditStore, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
 /** The books of one unit, whichever generation of the file is in force. */
@@ -14,8 +16,8 @@ export interface FollowedBooks extends AuditSource {
   transfers(): number;
   /** Counts the rows of transfers after this timestamp. */
   transfersAfter(row: bigint): number;
-  /** Tells whether releases that know only the first version of the store refuse these books. */
-  areUpgraded(): boolean;
+  /** Gives the format of the books' file. */
+  format(): number;
   close(): void;
 }
 
@@ -143,13 +145,10 @@ export class Follower {
   #follow(): boolean {
     this.#failedMs = null;
     const { openBooks, nowMs } = this.#options;
-    this.#open ??= this.#openStore();
+    this.#books ??= openBooks();
+    this.#open ??= this.#openStore(this.#books);
     const { log, store } = this.#open;
-    if (this.#books === null) {
-      this.#books = openBooks();
-      this.#transfers = this.#books.transfers() - this.#books.transfersAfter(log.newestRow);
-    }
-    if (!store.isUpgraded && this.#books.areUpgraded()) store.upgrade();
+    if (store.version < StoreVersion.compact) store.upgrade(versionBeside(this.#books.format()));
     const recent = this.#recent.read(this.#books, log.cursor, RECORDS_AT_ONCE);
     const source = recent === null ? this.#books : { read: () => recent };
     const { transfers, isMore } = log.follow(source, RECORDS_AT_ONCE);
@@ -198,11 +197,14 @@ export class Follower {
     return Math.max(0, this.#options.nowMs() - Number(newestRow / 1_000_000n));
   }
 
-  #openStore(): { readonly store: AuditStore; readonly log: UnitLog } {
+  #openStore(source: FollowedBooks): { readonly store: AuditStore; readonly log: UnitLog } {
     const { saltKey, hasher, storeFile, firstKey } = this.#options;
     const store = AuditStore.openToWrite(storeFile, firstKey);
+    store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
     try {
-      return { store, log: new UnitLog(saltKey, hasher, store) };
+      const log = new UnitLog(saltKey, hasher, store);
+      this.#transfers = source.transfers() - source.transfersAfter(log.newestRow);
+      return { store, log };
     } catch (error) {
       store.close();
       throw error;
@@ -235,6 +237,12 @@ export class Follower {
     this.#open = null;
     this.#books = null;
   }
+}
+
+/** Gives the newest version of a store that every release knows which opens books of this format. */
+function versionBeside(format: number): StoreVersion {
+  if (isAppendOnly(format)) return StoreVersion.compact;
+  return hasAccountChanges(format) ? StoreVersion.regions : StoreVersion.first;
 }
 
 /**

@@ -36,7 +36,8 @@ function sealing(firstSeals = 0) {
     const chunks = upTo(Math.ceil(changed.length / 3_000))
       .map((i) => changed.slice(i * 3_000, (i + 1) * 3_000))
       .map((some) => ({ accounts: Uint32Array.from(some), states: statesOf(some, () => epoch) }));
-    store.add(epoch, count, chunks);
+    // Rows with and without compression lie in one file.
+    store.add(epoch, count, chunks, epoch % 3 !== 0);
   };
   const expectAllSeals = (): void => {
     for (const [i, epochs] of seals.entries()) {
@@ -85,6 +86,9 @@ test('regions that fall due together are written whole one after the other', () 
 test.each([
   ['DELETE FROM states WHERE epoch = 1', 'lacks account 1'],
   [`UPDATE states SET states = x'01020304' WHERE epoch = 2`, 'has broken states'],
+  ['UPDATE states SET states = substr(states, 1, 20) WHERE epoch = 1', 'has broken states'],
+  ['UPDATE states SET states = (SELECT states FROM states WHERE epoch = 2)', 'has broken states'],
+  ['UPDATE states SET states = (SELECT states FROM states WHERE epoch = 1)', 'has broken states'],
 ])('states are not made up after %s', (sql, text) => {
   const { database, store, seal } = sealing();
   for (let i = 0; i < 2; i += 1) seal(3, (account) => account === 0);

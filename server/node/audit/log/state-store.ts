@@ -1,9 +1,10 @@
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { Database, Statement } from 'better-sqlite3';
+import { copyState } from '../../../../ledger/audit/account-states.ts';
 import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { StateChunk } from '../../../../ledger/audit/seal-fold.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { STATE_WORDS } from '../../../../ledger/audit-layout.ts';
-import { copyWords } from '../../../../ledger/words.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
 
 /** Accounts form regions by their numbers. All states of a region take 1 MiB. */
@@ -12,11 +13,13 @@ export const REGION_ACCOUNTS = 8_192;
 const DUE_TIMES = 2;
 /** Regions fall due together. A seal writes one of them whole, and others only when they are here. */
 const OVERDUE_TIMES = 3;
+const CHUNK_BYTES = 128 << 10;
 
 /**
  * A row has those accounts of a region that changed with a seal: their numbers and their STATE_WORDS.
  * Rows are only appended, for a row of each account would rewrite a page for each change. `behind`
  * counts the states since the region's last row with all of them, which ends a reader's way back.
+ * If `states` is shorter than its accounts need, it is a frame of Zstandard.
  */
 export const STATES_TABLE = `CREATE TABLE states (
     region INTEGER NOT NULL,
@@ -53,8 +56,8 @@ export class StateStore {
   }
 
   /** The unit has `count` accounts at this seal. */
-  add(epoch: number, count: number, changed: Iterable<StateChunk>): void {
-    if (this.#hasTable()) this.#append(epoch, count, changed);
+  add(epoch: number, count: number, changed: Iterable<StateChunk>, compresses: boolean): void {
+    if (this.#hasTable()) this.#append(epoch, count, changed, compresses ? compressed : bytesOf);
     else this.#addSingly(epoch, changed);
   }
 
@@ -70,7 +73,12 @@ export class StateStore {
     }
   }
 
-  #append(epoch: number, count: number, changed: Iterable<StateChunk>): void {
+  #append(
+    epoch: number,
+    count: number,
+    changed: Iterable<StateChunk>,
+    blobOf: (states: Uint32Array) => Uint8Array,
+  ): void {
     this.#writing ??= {
       behind: this.#database.prepare(`SELECT behind ${NEWEST_FIRST} LIMIT 1`).pluck(),
       add: this.#database.prepare('INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)'),
@@ -83,14 +91,14 @@ export class StateStore {
       const before = (behindOf.get(region, epoch - 1) as number | undefined) ?? 0;
       const behind = accounts.length === size ? 0 : before + accounts.length;
       if (behind < size * dueTimes) {
-        add.run(region, epoch, behind, bytesOf(accounts), bytesOf(states));
+        add.run(region, epoch, behind, bytesOf(accounts), blobOf(states));
         continue;
       }
       const all = new Region(region, size);
       all.fill({ accounts, states });
       this.#complete(all, epoch - 1);
       const numbers = Uint32Array.from({ length: size }, (_, i) => all.first + i);
-      add.run(region, epoch, 0, bytesOf(numbers), bytesOf(all.states));
+      add.run(region, epoch, 0, bytesOf(numbers), blobOf(all.states));
       dueTimes = OVERDUE_TIMES;
     }
   }
@@ -109,9 +117,11 @@ export class StateStore {
     if (this.#hasTable()) {
       const rows = database.prepare(`SELECT accounts, states ${NEWEST_FIRST}`).raw();
       for (const row of rows.iterate(region.number, epoch) as Iterable<[Buffer, Buffer]>) {
-        if (row[0].length % 4 !== 0 || row[1].length !== row[0].length * STATE_WORDS)
+        const states =
+          row[0].length % 4 === 0 ? expanded(row[1], row[0].length * STATE_WORDS) : null;
+        if (states === null)
           throw this.#damage(`has broken states from account ${region.first} on`);
-        region.fill({ accounts: wordsOf(row[0]), states: wordsOf(row[1]) });
+        region.fill({ accounts: wordsOf(row[0]), states: wordsOf(states) });
         if (region.missing === 0) return;
       }
     }
@@ -156,10 +166,28 @@ class Region {
     for (let i = 0; i < accounts.length; i += 1) {
       const place = accounts[i]! - this.first;
       if (this.#filled[place] !== 0) continue;
-      copyWords(states, i * STATE_WORDS, this.states, place * STATE_WORDS, STATE_WORDS);
+      copyState(states, i * STATE_WORDS, this.states, place * STATE_WORDS);
       this.#filled[place] = 1;
       this.missing -= 1;
     }
+  }
+}
+
+/** Balances and ids are mostly zeros, and every seal's states are kept for good. */
+function compressed(states: Uint32Array): Uint8Array {
+  const params = { [constants.ZSTD_c_compressionLevel]: 1 };
+  const frame = zstdCompressSync(bytesOf(states), { params, chunkSize: CHUNK_BYTES });
+  return frame.length < states.byteLength ? frame : bytesOf(states);
+}
+
+/** Gives null unless the blob holds this many bytes. */
+function expanded(blob: Buffer, bytes: number): Buffer | null {
+  if (blob.length === bytes) return blob;
+  try {
+    const states = zstdDecompressSync(blob, { maxOutputLength: bytes, chunkSize: CHUNK_BYTES });
+    return states.length === bytes ? states : null;
+  } catch {
+    return null;
   }
 }
 
@@ -179,17 +207,26 @@ function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
     states: STATES.subarray(0, length * STATE_WORDS),
   });
   for (const { accounts, states } of changed) {
-    for (let i = 0; i < accounts.length; i += 1) {
-      if (length > 0 && regionOf(accounts[i]!) !== regionOf(ACCOUNTS[0]!)) {
+    for (let from = 0, end = 0; from < accounts.length; from = end) {
+      const region = regionOf(accounts[from]!);
+      if (length > 0 && region !== regionOf(ACCOUNTS[0]!)) {
         yield taken();
         length = 0;
       }
-      ACCOUNTS[length] = accounts[i]!;
-      copyWords(states, i * STATE_WORDS, STATES, length * STATE_WORDS, STATE_WORDS);
-      length += 1;
+      end = endOfRegion(accounts, from);
+      ACCOUNTS.set(accounts.subarray(from, end), length);
+      STATES.set(states.subarray(from * STATE_WORDS, end * STATE_WORDS), length * STATE_WORDS);
+      length += end - from;
     }
   }
   if (length > 0) yield taken();
+}
+
+function endOfRegion(accounts: Uint32Array, from: number): number {
+  const next = (regionOf(accounts[from]!) + 1) * REGION_ACCOUNTS;
+  let end = from;
+  while (end < accounts.length && accounts[end]! < next) end += 1;
+  return end;
 }
 
 /** All stores of a thread share these, for a seal is added without a pause. */

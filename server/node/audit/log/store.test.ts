@@ -6,9 +6,9 @@ import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { MemoryHashes } from '../../../../ledger/audit/memory-hashes.ts';
 import type { SealFold } from '../../../../ledger/audit/seal-fold.ts';
 import { addLeaves, rootAt } from '../../../../ledger/audit/tree.ts';
-import type { LoggedUnit } from '../export/entries.ts';
 import { newestEpoch } from '../export/period.ts';
-import { AuditStore } from './store.ts';
+import type { LoggedUnit } from './entries.ts';
+import { AuditStore, StoreVersion } from './store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-audit-store-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -131,26 +131,29 @@ describe('seals', () => {
     store.close();
   });
 
-  it('stay with their checkpoints when the file is upgraded under a reader', () => {
-    const file = newFile();
-    const store = open(file);
-    store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
-    store.addCheckpoint({ size: 11, timestamp: 5, note: 'signed' });
-    const reader = AuditStore.openToRead(file, 'key');
-    const of = (epoch: number) =>
-      [...reader.statesAt(epoch, 3)].flatMap((states) => [states[0], states[32], states[64]]);
-    expect(of(1)).toEqual([1, 1, 1]);
-    store.upgrade();
-    store.addSeal(sealFold(2, 20, [1]), 0);
-    store.close();
-    expect([of(1), of(2)]).toEqual([
-      [1, 1, 1],
-      [1, 2, 1],
-    ]);
-    const again = open(file);
-    expect([again.isUpgraded, again.newestCheckpoint()?.note]).toEqual([true, 'signed']);
-    for (const opened of [reader, again]) opened.close();
-  });
+  it.each([StoreVersion.regions, StoreVersion.compact])(
+    'stay with their checkpoints when the file goes to version %i under a reader',
+    (version) => {
+      const file = newFile();
+      const store = open(file);
+      store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
+      store.addCheckpoint({ size: 11, timestamp: 5, note: 'signed' });
+      const reader = AuditStore.openToRead(file, 'key');
+      const of = (epoch: number) =>
+        [...reader.statesAt(epoch, 3)].flatMap((states) => [states[0], states[32], states[64]]);
+      expect(of(1)).toEqual([1, 1, 1]);
+      store.upgrade(version);
+      store.addSeal(sealFold(2, 20, [1]), 0);
+      store.close();
+      expect([of(1), of(2)]).toEqual([
+        [1, 1, 1],
+        [1, 2, 1],
+      ]);
+      const again = open(file);
+      expect([again.version, again.newestCheckpoint()?.note]).toEqual([version, 'signed']);
+      for (const opened of [reader, again]) opened.close();
+    },
+  );
 });
 
 it('keeps for each seal the first checkpoint that covers it, and the newest two', () => {

@@ -12,11 +12,16 @@ import { wordsOf } from '../../books/file/sealed.ts';
 import { STATES_TABLE, StateStore } from './state-store.ts';
 import { TileStore } from './tile-store.ts';
 
-/** A file begins with this version. One of an unknown version is made anew from the books. */
-const FIRST_VERSION = 1;
-/** This version adds the table `states`. */
-const NEWEST_VERSION = 2;
-const VERSIONS = [FIRST_VERSION, NEWEST_VERSION];
+/** A file of an unknown version is made anew from the books. */
+export const StoreVersion = {
+  first: 1,
+  /** The table `states` is added. */
+  regions: 2,
+  /** Most leaves are not stored (tile-store.ts), and states are compressed. */
+  compact: 3,
+} as const;
+export type StoreVersion = (typeof StoreVersion)[keyof typeof StoreVersion];
+const VERSIONS: readonly number[] = Object.values(StoreVersion);
 const FILE_ENDS = ['', '-wal', '-shm'];
 const CACHE_KIB = 2 * 1_024;
 /**
@@ -31,7 +36,8 @@ const WAL_BYTES_KEPT = 4 << 20;
  * - log: the first key of the log, as C2SP's vkey. With another secret nothing in the file would be
  *   right.
  * - tile: hashes of 32 bytes, 256 in a full tile. Level 0 has the leaves, and hash n of level l + 1
- *   is the root of tile n of level l.
+ *   is the root of tile n of level l. From version 3 on, tiles of leaves are added only where a seal
+ *   or its first checkpoint ends, so that the proofs of seals need no books.
  * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
  * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
  *   version 1 writes them here (state-store.ts).
@@ -120,10 +126,10 @@ export class AuditStore {
   readonly #addMark: Statement;
   readonly #newestCheckpoint: Statement;
   readonly #checkpointBefore: Statement;
-  readonly #sealBetween: Statement;
+  readonly #sealBefore: Statement;
   readonly #insertCheckpoint: Statement;
   readonly #removeCheckpoint: Statement;
-  #isUpgraded: boolean;
+  #version: number;
   #checkpointSize: number;
   #newestRoot: TreeHead = { size: -1, root: new Uint8Array(0) };
 
@@ -132,7 +138,8 @@ export class AuditStore {
     this.#inTransaction = database.transaction((work: () => unknown) => work());
     this.tiles = new TileStore(database);
     this.#states = new StateStore(database);
-    this.#isUpgraded = versionOf(database) === NEWEST_VERSION;
+    this.#version = versionOf(database);
+    this.tiles.storesAllLeaves = this.#version < StoreVersion.compact;
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
     // Servers with many units keep hundreds of checkpoints a second, so these statements are
     // prepared once.
@@ -140,8 +147,8 @@ export class AuditStore {
     this.#newestCheckpoint = database.prepare(newest);
     const before = 'SELECT max(size) FROM checkpoint WHERE size < ?';
     this.#checkpointBefore = database.prepare(before).pluck();
-    const between = 'SELECT 1 FROM seal WHERE leaf >= ? AND leaf < ? LIMIT 1';
-    this.#sealBetween = database.prepare(between);
+    const sealBefore = 'SELECT leaf FROM seal WHERE leaf < ? ORDER BY epoch DESC LIMIT 1';
+    this.#sealBefore = database.prepare(sealBefore).pluck();
     this.#insertCheckpoint = database.prepare('INSERT INTO checkpoint VALUES (?, ?, ?)');
     this.#removeCheckpoint = database.prepare('DELETE FROM checkpoint WHERE size = ?');
     this.#checkpointSize = this.newestCheckpoint()?.size ?? 0;
@@ -167,7 +174,7 @@ export class AuditStore {
     const create = database.transaction(() => {
       database.exec(TABLES);
       database.prepare('INSERT INTO log VALUES (?)').run(firstKey);
-      database.pragma(`user_version = ${FIRST_VERSION}`);
+      database.pragma(`user_version = ${StoreVersion.first}`);
     });
     if (version === 0) create.immediate();
     // SQLite syncs only at checkpoints of the WAL.
@@ -193,20 +200,22 @@ export class AuditStore {
     return new AuditStore(database);
   }
 
-  get isUpgraded(): boolean {
-    return this.#isUpgraded;
+  get version(): number {
+    return this.#version;
   }
 
   /**
-   * Takes the file to the newest version, and rewrites no row. The server must be unable to go back
-   * to the first release, which would remove such a file with all its checkpoints.
+   * Takes the file to this version unless it is that far, and rewrites no row. The server must be
+   * unable to go back to a release without it, which would remove the file with all its checkpoints.
    */
-  upgrade(): void {
+  upgrade(version: StoreVersion): void {
+    if (version <= this.#version) return;
     this.transaction(() => {
-      this.#database.exec(STATES_TABLE);
-      this.#database.pragma(`user_version = ${NEWEST_VERSION}`);
+      if (this.#version < StoreVersion.regions) this.#database.exec(STATES_TABLE);
+      this.#database.pragma(`user_version = ${version}`);
     });
-    this.#isUpgraded = true;
+    this.#version = version;
+    this.tiles.storesAllLeaves = version < StoreVersion.compact;
   }
 
   /** Keeps either all or nothing of what `work` writes. */
@@ -254,10 +263,11 @@ export class AuditStore {
     return (this.#database.prepare(sql).pluck().get(row) as number | undefined) ?? 0;
   }
 
-  /** Also writes all hashes up to the seal, so that a log can continue from here. */
+  /** Also writes the hashes that a log needs to continue from here. */
   addSeal(seal: SealFold, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
-    this.#states.add(epoch, accountCount, changed);
+    this.#states.add(epoch, accountCount, changed, this.#version >= StoreVersion.compact);
+    this.tiles.storeLeaf(leaf);
     this.tiles.flush();
     const add = `INSERT OR REPLACE INTO seal VALUES (:epoch, :after, :leaf, :timestamp, :accountCount,
       :row, :event, :generation, :record, :content)`;
@@ -349,19 +359,25 @@ export class AuditStore {
   }
 
   /**
-   * Adds a newer checkpoint, and writes all hashes up to it. An older one is ignored.
+   * Adds a newer checkpoint, and writes the hashes up to it. An older one is ignored.
    *
    * The one before it stays as well, for the newest checkpoint of the epochs binds logs of units
    * that may have none that is as far. Others stay only if a seal needs them.
    */
   addCheckpoint({ size, timestamp, note }: StoredCheckpoint): void {
     if (this.#checkpointSize >= size) return;
+    if (this.#hasSeal(this.#checkpointSize, size)) this.tiles.storeLeaf(size - 1);
     this.tiles.flush();
+    this.tiles.forgetBefore(size - 1);
     const former = this.#sizeBefore(this.#checkpointSize);
     this.#insertCheckpoint.run(size, timestamp, note);
     this.#checkpointSize = size;
-    const isNeeded = this.#sealBetween.get(this.#sizeBefore(former), former) !== undefined;
-    if (!isNeeded) this.#removeCheckpoint.run(former);
+    if (!this.#hasSeal(this.#sizeBefore(former), former)) this.#removeCheckpoint.run(former);
+  }
+
+  /** Tells whether one of the leaves [from, to) is a seal. */
+  #hasSeal(from: number, to: number): boolean {
+    return ((this.#sealBefore.get(to) as number | undefined) ?? -1) >= from;
   }
 
   /** Gives the size of the last checkpoint that is smaller than this, or 0 if there is none. */

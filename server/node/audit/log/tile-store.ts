@@ -4,6 +4,8 @@ import { type HashStore, TILE_HASHES } from '../../../../ledger/audit/hash-store
 import { HASH_BYTES } from '../../../../ledger/audit-layout.ts';
 
 const TILE_BYTES = TILE_HASHES * HASH_BYTES;
+/** At most this many tiles of leaves wait in memory for a checkpoint. They take 4 MiB. */
+export const RECENT_TILES_MAX = 512;
 
 /** The tile of a level that was used last. */
 interface OpenTile {
@@ -12,6 +14,8 @@ interface OpenTile {
   /** The number of bytes that the tile has. */
   length: number;
   isDirty: boolean;
+  /** The tile belongs in the file. */
+  isStored: boolean;
   /** The file has no tile of the level from this number on, so none is looked for. */
   absentFrom: number;
 }
@@ -19,8 +23,17 @@ interface OpenTile {
 /**
  * Stores hashes in the table `tile`. One tile of each level stays in memory, for a log grows at its
  * end.
+ *
+ * Leaves are nearly all of a log's hashes, and follow from the books. Without `storesAllLeaves` the
+ * file gets only those of their tiles that `storeLeaf` names. The others stay in memory while
+ * checkpoints are made of them, and are hashed again if a proof needs them later.
  */
 export class TileStore implements HashStore {
+  storesAllLeaves = true;
+  /** Gives the hashes of the leaves [from, to). Without it a missing leaf is damage. */
+  hashLeaves: ((from: number, to: number) => Uint8Array) | null = null;
+  /** Tiles of leaves that are not in the file are found here by their numbers. */
+  readonly #recent = new Map<number, Uint8Array>();
   /** A level has no tile until it is used. */
   readonly #levels: (OpenTile | undefined)[] = [];
   readonly #database: Database;
@@ -39,7 +52,7 @@ export class TileStore implements HashStore {
     for (let done = 0; done < hashes.length; ) {
       const tile = this.#open(level, Math.floor(at / TILE_BYTES));
       const from = at % TILE_BYTES;
-      if (from > tile.length) throw gap(level, index);
+      this.#extend(level, tile, from);
       const length = Math.min(TILE_BYTES - from, hashes.length - done);
       tile.bytes.set(hashes.subarray(done, done + length), from);
       tile.length = Math.max(tile.length, from + length);
@@ -53,11 +66,24 @@ export class TileStore implements HashStore {
     const tile = this.#open(level, Math.floor(index / TILE_HASHES));
     const from = (index % TILE_HASHES) * HASH_BYTES;
     const to = from + count * HASH_BYTES;
-    if (to > tile.length) throw gap(level, index);
+    this.#extend(level, tile, to);
     return tile.bytes.subarray(from, to);
   }
 
-  /** Counts the leaves that are in the file. */
+  /** The next flush stores the tile of this leaf, and the tile is kept up to date from then on. */
+  storeLeaf(index: number): void {
+    const tile = this.#open(0, Math.floor(index / TILE_HASHES));
+    tile.isDirty ||= !tile.isStored;
+    tile.isStored = true;
+  }
+
+  /** Frees the memory of the tiles before that of this leaf. */
+  forgetBefore(index: number): void {
+    for (const number of this.#recent.keys())
+      if ((number + 1) * TILE_HASHES <= index) this.#recent.delete(number);
+  }
+
+  /** Counts the leaves of a file that has all of them. */
   leaves(): number {
     const [last] = this.#database
       .prepare(
@@ -89,12 +115,26 @@ export class TileStore implements HashStore {
     if (tile !== undefined) this.#keep(level, tile);
     const opened = tile ?? newTile(this.#absentFrom(level));
     this.#levels[level] = opened;
-    const found =
+    const stored =
       number < opened.absentFrom ? (this.#get.get(level, number) as Buffer | undefined) : undefined;
+    const recent = level === 0 ? this.#recent.get(number) : undefined;
+    const found = (recent?.length ?? 0) > (stored?.length ?? 0) ? recent : stored;
     if (found !== undefined) opened.bytes.set(found);
     opened.length = found?.length ?? 0;
     opened.number = number;
+    opened.isStored =
+      this.#put !== null && (level > 0 || this.storesAllLeaves || stored !== undefined);
     return opened;
+  }
+
+  /** Makes sure that the tile has this many bytes. */
+  #extend(level: number, tile: OpenTile, length: number): void {
+    if (length <= tile.length) return;
+    const indexAt = (byte: number): number => tile.number * TILE_HASHES + byte / HASH_BYTES;
+    if (level > 0 || this.hashLeaves === null) throw gap(level, indexAt(length));
+    tile.bytes.set(this.hashLeaves(indexAt(tile.length), indexAt(length)), tile.length);
+    tile.length = length;
+    tile.isDirty = true;
   }
 
   /** Only the writer knows where a level ends. */
@@ -106,9 +146,15 @@ export class TileStore implements HashStore {
 
   #keep(level: number, tile: OpenTile): void {
     if (!tile.isDirty) return;
-    this.#put!.run(level, tile.number, tile.bytes.subarray(0, tile.length));
+    if (tile.isStored) {
+      this.#put!.run(level, tile.number, tile.bytes.subarray(0, tile.length));
+      tile.absentFrom = Math.max(tile.absentFrom, tile.number + 1);
+    } else {
+      this.#recent.set(tile.number, tile.bytes.slice(0, tile.length));
+      if (this.#recent.size > RECENT_TILES_MAX)
+        this.#recent.delete(this.#recent.keys().next().value!);
+    }
     tile.isDirty = false;
-    tile.absentFrom = Math.max(tile.absentFrom, tile.number + 1);
   }
 }
 
@@ -117,5 +163,6 @@ function gap(level: number, index: number): AuditError {
 }
 
 function newTile(absentFrom: number): OpenTile {
-  return { number: -1, bytes: new Uint8Array(TILE_BYTES), length: 0, isDirty: false, absentFrom };
+  const bytes = new Uint8Array(TILE_BYTES);
+  return { number: -1, bytes, length: 0, isDirty: false, isStored: false, absentFrom };
 }

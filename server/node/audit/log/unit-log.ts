@@ -81,13 +81,18 @@ export class UnitLog {
         this.#markedSize = size;
       }
       this.#log.addUpToSeal(batch);
-      const generation = newestGeneration(batch.records);
-      if (generation !== null) this.#generation = generation;
     });
+    const { records } = batch;
+    let transfers = 0;
+    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+      const kind = kindAt(records, at);
+      if (kind === RECORD_KIND.transfer) transfers += 1;
+      else if (kind === RECORD_KIND.keys) this.#generation = records[at + AuditRecordWord.body]!;
+    }
     this.#newestRow = batch.cursor.row;
     // A batch ends with a seal, so more records may follow it.
     const isMore = batch.records.length === limit * AUDIT_RECORD_WORDS || this.openSeal !== null;
-    return { transfers: countOf(batch.records, RECORD_KIND.transfer), isMore };
+    return { transfers, isMore };
   }
 
   get openSeal(): SealProgress | null {
@@ -102,20 +107,4 @@ export class UnitLog {
     this.#store.transaction(() => this.#store.addSeal(this.#log.finishSeal(), this.#generation));
     this.#sealedSize = this.#log.size;
   }
-}
-
-function countOf(records: Uint32Array, kind: number): number {
-  let count = 0;
-  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-    if (kindAt(records, at) === kind) count += 1;
-  }
-  return count;
-}
-
-/** Null means that the key stays the same. */
-function newestGeneration(records: Uint32Array): number | null {
-  for (let at = records.length - AUDIT_RECORD_WORDS; at >= 0; at -= AUDIT_RECORD_WORDS) {
-    if (kindAt(records, at) === RECORD_KIND.keys) return records[at + AuditRecordWord.body]!;
-  }
-  return null;
 }

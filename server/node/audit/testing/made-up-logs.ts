@@ -35,8 +35,8 @@ import {
 import { slotOf } from '../../../../ledger/slot.ts';
 import { writeU64 } from '../../../../ledger/words.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
-import type { LoggedUnit } from '../export/entries.ts';
-import { AuditStore } from '../log/store.ts';
+import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
+import { AuditStore, StoreVersion } from '../log/store.ts';
 import { AuditKeys, originOf } from '../signing/keys.ts';
 
 // The records of this small bank are written by hand from docs/audit-format.md, and not by the
@@ -231,21 +231,29 @@ export interface MadeUpOptions {
   readonly secret?: string;
   /** The log of epochs describes epoch 1 by these logs instead. */
   readonly firstEpochOf?: ExportedLogs;
+  readonly storeVersion?: StoreVersion;
 }
 
 /** Computes the logs of these units up to `epoch`, signed and cosigned, in stores of their own. */
 export function madeUpLogs(
   units: readonly UnitBooks[],
   epoch: number,
-  { cosigners = ['hz1', 'hz2', 'sh1'], secret = '5'.repeat(64), firstEpochOf }: MadeUpOptions = {},
+  {
+    cosigners = ['hz1', 'hz2', 'sh1'],
+    secret = '5'.repeat(64),
+    firstEpochOf,
+    storeVersion = StoreVersion.compact,
+  }: MadeUpOptions = {},
 ): ExportedLogs {
   const keys = new AuditKeys(`${secret}\n`, 'test');
   const hasher = new Hasher();
   const logged = units.map((source): LoggedUnit => {
     const origin = originOf(CLUSTER, source.unit);
     const store = AuditStore.openToWrite(IN_MEMORY, origin);
-    store.upgrade();
-    const log = new AuditLog({ saltKey: keys.saltKey(origin), hashes: store.tiles, hasher }, null);
+    const saltKey = keys.saltKey(origin);
+    store.upgrade(storeVersion);
+    store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
+    const log = new AuditLog({ saltKey, hashes: store.tiles, hasher }, null);
     for (;;) {
       store.addMark(log.size, log.cursor);
       const batch = source.read(log.cursor, 1_000);
@@ -256,7 +264,6 @@ export function madeUpLogs(
     addCheckpoint(store, source.unit, log.size);
     const rowOf = (transfer: bigint) => source.rowOf(transfer);
     const transfersAfter = (row: bigint) => source.transfersAfter(row);
-    const saltKey = keys.saltKey(origin);
     const requestedAt = (timestamps: Uint32Array) => source.requestedAt(timestamps);
     return { unit: source.unit, store, source, saltKey, rowOf, requestedAt, transfersAfter };
   });

@@ -12,7 +12,7 @@ import { joinRows } from '../../../../ledger/state/seals.ts';
 import { u64At } from '../../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { hasAccountChanges, readMeta } from '../file/schema.ts';
+import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { requestedRow } from './row-reader.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
@@ -65,9 +65,8 @@ export class AuditReader implements AuditSource {
     return this.#inForce().rows.countAfter(row);
   }
 
-  /** Tells whether the file has format 12 or a later one. */
-  areUpgraded(): boolean {
-    return hasAccountChanges(readMeta(this.#inForce().file.database).formatVersion);
+  format(): number {
+    return readMeta(this.#inForce().file.database).formatVersion;
   }
 
   #inForce(): OpenFile {

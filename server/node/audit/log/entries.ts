@@ -1,3 +1,4 @@
+import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { kindAt } from '../../../../ledger/audit/log.ts';
 import { saltsFrom } from '../../../../ledger/audit/salts.ts';
 import type { AuditSource } from '../../../../ledger/audit/source.ts';
@@ -9,17 +10,21 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../../ledger/audit-layout.ts';
-import type { AuditStore } from '../log/store.ts';
+import type { AuditStore } from './store.ts';
 
 /**
  * The audit log of one unit as it is read: the store has the hashes, and the books have what was
  * hashed.
  */
-export interface LoggedUnit {
-  readonly unit: number;
+export interface LogWithBooks {
   readonly store: AuditStore;
   readonly source: AuditSource;
   readonly saltKey: Uint8Array;
+}
+
+/** An export also looks rows up in the books. */
+export interface LoggedUnit extends LogWithBooks {
+  readonly unit: number;
   /**
    * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
    */
@@ -45,13 +50,13 @@ const { body } = AuditRecordWord;
 
 /** Reads the leaves [from, to) of a log from the books. */
 export function* entriesOf(
-  { store, source }: LoggedUnit,
+  { store, source }: LogWithBooks,
   from: number,
   to: number,
 ): Generator<LoggedEntries> {
   let { leaf, cursor } = store.markBefore(from);
   while (leaf < to) {
-    const batch = source.read(cursor, RECORDS_AT_ONCE);
+    const batch = source.read(cursor, Math.min(RECORDS_AT_ONCE, to - leaf));
     const count = batch.records.length / AUDIT_RECORD_WORDS;
     if (count === 0) throw new Error(`the books end at leaf ${leaf}, the audit log does not`);
     cursor = batch.cursor;
@@ -71,7 +76,7 @@ export function* entriesOf(
 
 /** Gives the entries as they were hashed: each record follows its salt, in ENTRY_BYTES. */
 export function saltedEntries(
-  { saltKey }: LoggedUnit,
+  { saltKey }: LogWithBooks,
   first: number,
   records: Uint32Array,
 ): Buffer {
@@ -86,6 +91,17 @@ export function saltedEntries(
     entries.set(record, i * ENTRY_BYTES + SALT_BYTES);
   }
   return entries;
+}
+
+/** Makes the hashes of the leaves [from, to) again, for a store that has not kept them. */
+export function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
+  const hashes: Uint8Array[] = [];
+  for (const { first, records } of entriesOf(log, from, to)) {
+    const entries = saltedEntries(log, first, records);
+    for (let at = 0; at < entries.length; at += ENTRY_BYTES)
+      hashes.push(leafHash(entries.subarray(at, at + ENTRY_BYTES)));
+  }
+  return Buffer.concat(hashes);
 }
 
 /**
