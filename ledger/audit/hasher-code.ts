@@ -12,7 +12,6 @@ import {
   range,
   repeat,
   VECTOR_BYTES,
-  VECTOR_LANES,
   v128,
 } from './wasm-code.ts';
 
@@ -25,7 +24,8 @@ export const LANES_MAX = 8;
 
 // These are the numbers of the procedures that others call.
 const ROUNDS = 0;
-const SHA256 = 1;
+const SINGLE_ROUNDS = 1;
+const SHA256 = 2;
 
 const RECORD_BYTES = ENTRY_BYTES - SALT_BYTES;
 const PAIR_BYTES = 2 * HASH_BYTES;
@@ -38,13 +38,15 @@ export const RESERVED_BYTES = MESSAGES + LANES_MAX * ENTRY_BYTES;
 export const LinkWord = { head: 0, added: 1 } as const;
 export const LINK_WORDS = 2;
 
-/** All procedures but the first are methods of Hasher, with the prefix in the highest byte. */
+/** All procedures but the first two are methods of Hasher, with the prefix in the highest byte. */
 export function hasherModule(lanes: Lanes): Uint8Array<ArrayBuffer> {
   return moduleOf({
-    rounds: roundsProcedure(lanes / VECTOR_LANES),
-    hash: sha256Procedure(lanes, ROUNDS),
+    rounds: roundsProcedure(lanes),
+    singleRounds: roundsProcedure(1),
+    hash: sha256Procedure(lanes, ROUNDS, SINGLE_ROUNDS),
     hashEntries: hashEntries(lanes),
-    link: link(lanes),
+    link: link(lanes, lanes),
+    linkSingly: link(lanes, 1),
   });
 }
 
@@ -65,17 +67,18 @@ function hashEntries(lanes: Lanes): Procedure {
   return { parameters: 5, i32Locals: 0, v128Locals: 0, body };
 }
 
-function link(lanes: Lanes): Procedure {
+/** Each step has room for `lanes` links, of which the first `used` are made. */
+function link(lanes: Lanes, used: number): Procedure {
   const [prefix, links, left] = [0, 1, 2];
   const address = (lane: number, word: number) =>
     i32.load(get(links), (lane * LINK_WORDS + word) * 4);
   const step = [
-    ...range(0, lanes).flatMap((lane) => [
+    ...range(0, used).flatMap((lane) => [
       ...copy(address(lane, LinkWord.head), messages(lane * PAIR_BYTES), HASH_BYTES),
       ...copy(address(lane, LinkWord.added), messages(lane * PAIR_BYTES + HASH_BYTES), HASH_BYTES),
     ]),
-    ...call(SHA256, get(prefix), i32.const(PAIR_BYTES), messages(0), messages(0), i32.const(lanes)),
-    ...range(0, lanes).flatMap((lane) =>
+    ...call(SHA256, get(prefix), i32.const(PAIR_BYTES), messages(0), messages(0), i32.const(used)),
+    ...range(0, used).flatMap((lane) =>
       copy(messages(lane * HASH_BYTES), address(lane, LinkWord.head), HASH_BYTES),
     ),
     ...advance(links, lanes * LINK_WORDS * 4),

@@ -11,7 +11,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object, imports: object) => { readonly exports: Procedures };
 };
 
-type Procedures = Pick<Hasher, 'hash' | 'hashEntries' | 'link'>;
+type Procedures = Pick<Hasher, 'hash' | 'hashEntries' | 'link' | 'linkSingly'>;
 
 const MEMORY_PAGES = 20;
 /** A hasher's memory is free from this byte on. Its tables lie before it. */
@@ -67,5 +67,10 @@ export class Hasher {
    */
   link(prefix: number, links: number, steps: number): void {
     if (steps > 0) this.#run.link(prefix << 24, links, steps);
+  }
+
+  /** Does as `link` for the first lane of each step alone, in two thirds of the time. */
+  linkSingly(prefix: number, links: number, steps: number): void {
+    if (steps > 0) this.#run.linkSingly(prefix << 24, links, steps);
   }
 }

@@ -95,12 +95,17 @@ export class PostingChains {
   /** Makes all links, and gives the states their new heads. */
   finish(): void {
     const words = this.#words;
-    for (let step = this.#openStep; step < this.#steps; step += 1) {
+    // The chain of a hot account goes on alone after all others have ended.
+    let shared = this.#steps;
+    while (shared > 0 && words[LINK_COUNTS + shared - 1] === 1) shared -= 1;
+    for (let step = this.#openStep; step < shared; step += 1) {
       for (let lane = words[LINK_COUNTS + step]!; lane < this.#hasher.lanes; lane += 1) {
         this.#setLink(step, lane, 0, 0);
       }
     }
-    this.#hasher.link(CHAIN, LINKS * 4, this.#steps);
+    this.#hasher.link(CHAIN, LINKS * 4, shared);
+    const single = LINKS + shared * this.#hasher.lanes * LINK_WORDS;
+    this.#hasher.linkSingly(CHAIN, single * 4, this.#steps - shared);
     for (let chain = 1; chain <= this.#chains; chain += 1) {
       const account = words[ACCOUNTS + chain]!;
       this.#setHead(account, HEADS + chain * HASH_WORDS);

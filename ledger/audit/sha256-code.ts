@@ -91,13 +91,17 @@ const V128_LOCALS = 8;
 
 /**
  * The procedure is Hasher.hash, with the prefix in the highest byte. `rounds` is the number of the
- * `roundsProcedure` for as many lanes.
+ * `roundsProcedure` for as many lanes, and `singleRounds` that of the one for a last single message.
  */
-export function sha256Procedure(lanes: number, rounds: number): Procedure {
+export function sha256Procedure(lanes: number, rounds: number, singleRounds: number): Procedure {
   const oneBlock = [
     ...set(isTail, i32.and(get(block), i32.equal(get(length), i32.const(BLOCK_BYTES)))),
     ...forEachVector(lanes, [...findBlocks(), ...when(get(isTail), loadTail(), loadBlock())]),
-    ...call(rounds, get(isTail)),
+    ...when(
+      i32.equal(get(left), i32.const(1)),
+      call(singleRounds, get(isTail)),
+      call(rounds, get(isTail)),
+    ),
     ...advance(block, 1),
   ];
   const beginHashes = H.flatMap((h, i) =>
@@ -112,12 +116,13 @@ export function sha256Procedure(lanes: number, rounds: number): Procedure {
     ...advance(left, -lanes),
   ];
   const body = [
-    ...set(lastBlock, i32.shiftRight(get(length), i32.const(6))),
+    ...set(lastBlock, i32.shiftRight(get(length), 6)),
     ...repeat(allLanes, i32.greater(get(left), i32.const(0))),
   ];
   return { parameters: 5, i32Locals: I32_LOCALS, v128Locals: V128_LOCALS, body };
 }
 
+/** Vectors after the last message are left out. */
 function forEachVector(lanes: number, body: Code): Code {
   return [
     ...set(firstLane, i32.const(0)),
@@ -127,7 +132,10 @@ function forEachVector(lanes: number, body: Code): Code {
         ...body,
         ...advance(firstLane, VECTOR_LANES),
       ],
-      i32.greater(i32.const(lanes), get(firstLane)),
+      i32.and(
+        i32.greater(i32.const(lanes), get(firstLane)),
+        i32.greater(get(left), get(firstLane)),
+      ),
     ),
   ];
 }

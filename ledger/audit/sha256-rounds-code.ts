@@ -8,6 +8,7 @@ import {
   repeat,
   set,
   VECTOR_BYTES,
+  VECTOR_LANES,
   v128,
   when,
 } from './wasm-code.ts';
@@ -52,16 +53,18 @@ export function writeConstants(memory: Uint32Array): void {
 const isScheduled = 0;
 /** The rounds in hand begin so many bytes into the constants and the schedule. */
 const position = 1;
-const FIRST_V128_LOCAL = 2;
+const FIRST_VECTOR_LOCAL = 2;
 const LOCALS_A_VECTOR = 13;
 
+type Operations = typeof i32 | typeof v128;
 type Eight = [number, number, number, number, number, number, number, number];
 
 /** Each vector has locals of its own: the variables a to h, and what a round works out. */
-function localsOf(vector: number) {
-  const first = FIRST_V128_LOCAL + vector * LOCALS_A_VECTOR;
+function localsOf(vector: number, ops: Operations) {
+  const first = FIRST_VECTOR_LOCAL + vector * LOCALS_A_VECTOR;
   const [t1, aXorB, bXorC, x, y] = range(first + HASH_WORDS, 5) as Eight;
   return {
+    ops,
     offset: vector * VECTOR_BYTES,
     variables: range(first, HASH_WORDS),
     t1,
@@ -74,9 +77,13 @@ function localsOf(vector: number) {
 
 type Vector = ReturnType<typeof localsOf>;
 
-/** The procedure adds the block at the start of SCHEDULE to HASHES, in one vector or in two. */
-export function roundsProcedure(vectors: number): Procedure {
-  const all = range(0, vectors).map(localsOf);
+/**
+ * The procedure adds the block at the start of SCHEDULE to HASHES, in the first 1, 4 or 8 lanes. A
+ * single lane is worked on in plain registers, which can rotate and so need fewer steps.
+ */
+export function roundsProcedure(lanes: number): Procedure {
+  const ops = lanes === 1 ? i32 : v128;
+  const all = range(0, Math.ceil(lanes / VECTOR_LANES)).map((vector) => localsOf(vector, ops));
   const roundOfAll = (i: number) => all.flatMap((vector) => round(vector, i));
   const roundAndWord = (i: number) => [
     ...roundOfAll(i),
@@ -84,8 +91,8 @@ export function roundsProcedure(vectors: number): Procedure {
     ...all.flatMap((vector) => setWord(vector, i + BLOCK_WORDS, get(vector.x))),
   ];
   const addToHashes = (i: number) => [
-    ...all.flatMap((vector) => set(vector.x, v128.add(hash(vector, i), get(vector.variables[i]!)))),
-    ...all.flatMap((vector) => v128.store(i32.const(0), hashAt(vector, i), get(vector.x))),
+    ...all.flatMap((vector) => set(vector.x, ops.add(hash(vector, i), get(vector.variables[i]!)))),
+    ...all.flatMap((vector) => ops.store(i32.const(0), hashAt(vector, i), get(vector.x))),
   ];
   const body = [
     ...all.flatMap(begin),
@@ -93,14 +100,16 @@ export function roundsProcedure(vectors: number): Procedure {
     ...roundsUpTo(ROUNDS, roundOfAll),
     ...range(0, HASH_WORDS).flatMap(addToHashes),
   ];
-  return { parameters: 1, i32Locals: 1, v128Locals: vectors * LOCALS_A_VECTOR, body };
+  const locals = all.length * LOCALS_A_VECTOR;
+  const v128Locals = ops === v128 ? locals : 0;
+  return { parameters: 1, i32Locals: 1 + locals - v128Locals, v128Locals, body };
 }
 
 function begin(vector: Vector): Code {
-  const { variables, bXorC } = vector;
+  const { ops, variables, bXorC } = vector;
   return [
     ...variables.flatMap((local, i) => set(local, hash(vector, i))),
-    ...set(bXorC, v128.xor(get(variables[1]!), get(variables[2]!))),
+    ...set(bXorC, ops.xor(get(variables[1]!), get(variables[2]!))),
   ];
 }
 
@@ -113,58 +122,74 @@ function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
 }
 
 function round(vector: Vector, i: number): Code {
-  const { offset, variables, t1, aXorB, bXorC } = vector;
+  const { ops, offset, variables, t1, aXorB, bXorC } = vector;
   // In place of moving all variables on by one, each round takes them from one place further back.
   const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
-  const sum1 = xor(rotate(e, 6), rotate(e, 11), rotate(e, 25));
-  const choice = v128.xor(get(g), v128.and(get(e), v128.xor(get(f), get(g))));
-  const constant = v128.load(get(position), CONSTANTS + i * WORD_ROOM_BYTES + offset);
-  const input = v128.add(word(vector, i), constant);
-  const sum0 = xor(rotate(a, 2), rotate(a, 13), rotate(a, 22));
+  const sum1 = xor(
+    ops,
+    ops.rotateRight(get(e), 6),
+    ops.rotateRight(get(e), 11),
+    ops.rotateRight(get(e), 25),
+  );
+  const choice = ops.xor(get(g), ops.and(get(e), ops.xor(get(f), get(g))));
+  const constant = ops.load(get(position), CONSTANTS + i * WORD_ROOM_BYTES + offset);
+  const input = ops.add(word(vector, i), constant);
+  const sum0 = xor(
+    ops,
+    ops.rotateRight(get(a), 2),
+    ops.rotateRight(get(a), 13),
+    ops.rotateRight(get(a), 22),
+  );
   // What is a ^ b now is b ^ c in the next round.
-  const majority = v128.xor(get(b), v128.and(get(aXorB), get(bXorC)));
+  const majority = ops.xor(get(b), ops.and(get(aXorB), get(bXorC)));
   return [
-    ...set(t1, v128.add(sum1, v128.add(choice, v128.add(get(h), input)))),
-    ...set(d, v128.add(get(d), get(t1))),
-    ...set(aXorB, v128.xor(get(a), get(b))),
-    ...set(h, v128.add(v128.add(sum0, majority), get(t1))),
+    ...set(t1, ops.add(sum1, ops.add(choice, ops.add(get(h), input)))),
+    ...set(d, ops.add(get(d), get(t1))),
+    ...set(aXorB, ops.xor(get(a), get(b))),
+    ...set(h, ops.add(ops.add(sum0, majority), get(t1))),
     ...set(bXorC, get(aXorB)),
   ];
 }
 
 /** Works out word t of the schedule from earlier ones. */
 function scheduled(vector: Vector, t: number): Code {
-  const { x, y } = vector;
-  const sigma0 = xor(rotate(x, 7), rotate(x, 18), v128.shiftRight(get(x), 3));
-  const sigma1 = xor(rotate(y, 17), rotate(y, 19), v128.shiftRight(get(y), 10));
+  const { ops, x, y } = vector;
+  const sigma0 = xor(
+    ops,
+    ops.rotateRight(get(x), 7),
+    ops.rotateRight(get(x), 18),
+    ops.shiftRight(get(x), 3),
+  );
+  const sigma1 = xor(
+    ops,
+    ops.rotateRight(get(y), 17),
+    ops.rotateRight(get(y), 19),
+    ops.shiftRight(get(y), 10),
+  );
   return [
     ...set(x, word(vector, t - 15)),
     ...set(y, word(vector, t - 2)),
-    ...v128.add(v128.add(word(vector, t - 16), sigma0), v128.add(word(vector, t - 7), sigma1)),
+    ...ops.add(ops.add(word(vector, t - 16), sigma0), ops.add(word(vector, t - 7), sigma1)),
   ];
 }
 
 /** Words of the schedule are counted from `position`. */
-function word({ offset }: Vector, i: number): Code {
-  return v128.load(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset);
+function word({ ops, offset }: Vector, i: number): Code {
+  return ops.load(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset);
 }
 
-function setWord({ offset }: Vector, i: number, value: Code): Code {
-  return v128.store(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset, value);
+function setWord({ ops, offset }: Vector, i: number, value: Code): Code {
+  return ops.store(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset, value);
 }
 
 function hash(vector: Vector, i: number): Code {
-  return v128.load(i32.const(0), hashAt(vector, i));
+  return vector.ops.load(i32.const(0), hashAt(vector, i));
 }
 
 function hashAt({ offset }: Vector, i: number): number {
   return HASHES + i * WORD_ROOM_BYTES + offset;
 }
 
-function rotate(local: number, bits: number): Code {
-  return v128.xor(v128.shiftRight(get(local), bits), v128.shiftLeft(get(local), 32 - bits));
-}
-
-function xor(a: Code, b: Code, c: Code): Code {
-  return v128.xor(v128.xor(a, b), c);
+function xor(ops: Operations, a: Code, b: Code, c: Code): Code {
+  return ops.xor(ops.xor(a, b), c);
 }

@@ -19,12 +19,21 @@ export const set = (local: number, value: Code): Code => [...value, 0x21, ...uns
 export const i32 = {
   const: (value: number): Code => [0x41, ...signed(value | 0)],
   load: (address: Code, offset: number): Code => [...address, 0x28, 0, ...unsigned(offset)],
+  store: (address: Code, offset: number, value: Code): Code => [
+    ...address,
+    ...value,
+    0x36,
+    0,
+    ...unsigned(offset),
+  ],
   loadByte: (address: Code): Code => [...address, 0x2d, 0, 0],
   add: (a: Code, b: Code): Code => [...a, ...b, 0x6a],
   sub: (a: Code, b: Code): Code => [...a, ...b, 0x6b],
   mul: (a: Code, b: Code): Code => [...a, ...b, 0x6c],
   and: (a: Code, b: Code): Code => [...a, ...b, 0x71],
-  shiftRight: (a: Code, b: Code): Code => [...a, ...b, 0x76],
+  xor: (a: Code, b: Code): Code => [...a, ...b, 0x73],
+  shiftRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), 0x76],
+  rotateRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), 0x78],
   equal: (a: Code, b: Code): Code => [...a, ...b, 0x46],
   /** Both numbers are signed. */
   greater: (a: Code, b: Code): Code => [...a, ...b, 0x4a],
@@ -58,6 +67,9 @@ export const v128 = {
   add: (a: Code, b: Code): Code => [...a, ...b, ...vector(0xae)],
   shiftLeft: (a: Code, bits: number): Code => [...a, ...i32.const(bits), ...vector(0xab)],
   shiftRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), ...vector(0xad)],
+  /** Vectors have no instruction for this, so `a` is worked out twice. */
+  rotateRight: (a: Code, bits: number): Code =>
+    v128.xor(v128.shiftRight(a, bits), v128.shiftLeft(a, 32 - bits)),
 };
 
 function vector(instruction: number): Code {
