@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -132,6 +133,17 @@ it('names the first message of a request that fails, after the answers before it
   server.gateway.release(0);
   expect([await finish(call), call.details]).toEqual([status.UNAVAILABLE, 'message 1: no quorum']);
   expect(call.answers).toHaveLength(1);
+});
+
+it('answers the messages of a shared request while the server shuts down', async () => {
+  server.gateway.holding = true;
+  const call = submit([message(1), message(2)]);
+  await until(() => server.gateway.held.length === 1);
+  const drained = server.drain();
+  await once(call.stream.session!, 'goaway');
+  server.gateway.release(0);
+  expect([await finish(call), call.answers.length]).toEqual([status.OK, 2]);
+  await drained;
 });
 
 it('cancels a shared request once when the client leaves', async () => {

@@ -127,6 +127,11 @@ export class Harness {
     return this.#client!;
   }
 
+  /** Takes no new calls, and resolves when those under way have ended. */
+  drain(): Promise<unknown> {
+    return new Promise((resolve) => this.#server.tryShutdown(resolve));
+  }
+
   stop(): void {
     this.#client?.close();
     this.front.close();
