@@ -39,6 +39,15 @@ const DEFECTS_MAX = 3;
  */
 const CAUTIOUS_WINDOW = 16;
 
+/**
+ * With this many transfers unanswered, new ones gather until they are half as many. Each write costs
+ * the servers entries, flushes and messages, however few transfers it has. They gather for this
+ * share of the time that answers take, and for this long at most.
+ */
+const GATHER_UNANSWERED_MIN = 1_024;
+const GATHER_ANSWER_SHARE = 1 / 4;
+const GATHER_MS_MAX = 50;
+
 export interface SubmitterOptions {
   readonly servers: Servers;
   readonly retryWindowMs: number;
@@ -110,6 +119,8 @@ export class Submitter {
   /** Limits the messages in flight. */
   readonly #window: Pace;
   #flushScheduled = false;
+  #writtenMs = 0;
+  #gatherTimer: NodeJS.Timeout | null = null;
   #checkTimer: NodeJS.Timeout | null = null;
   #closed = false;
 
@@ -201,6 +212,7 @@ export class Submitter {
     const unanswered = this.#takeAll();
     this.#dropStream();
     clearTimeout(this.#retryTimer ?? undefined);
+    clearTimeout(this.#gatherTimer ?? undefined);
     clearInterval(this.#checkTimer ?? undefined);
     const error = new ClientError(
       'closed',
@@ -246,6 +258,10 @@ export class Submitter {
     }
     if (stream.leaving) return;
     const nowMs = performance.now();
+    clearTimeout(this.#gatherTimer ?? undefined);
+    const gatherMs = this.#gatherMs(stream.unanswered.size, nowMs);
+    this.#gatherTimer = gatherMs > 0 ? setTimeout(() => this.#flush(), Math.ceil(gatherMs)) : null;
+    if (gatherMs > 0) return;
     if (stream.unanswered.size === 0) stream.progressMs = nowMs;
     let room = Math.floor(this.#window.limit) - stream.unanswered.size;
     const toTell: Entry[] = [];
@@ -266,6 +282,7 @@ export class Submitter {
       if (piece.length === 0) break;
       const bundles = this.#options.bundles && stream.call.headers[BUNDLES_HEADER] !== undefined;
       stream.call.write(streamMessages(piece, bundles));
+      this.#writtenMs = nowMs;
     }
     stream.call.isWaiting = stream.unanswered.size > 0;
     if (this.#head >= COMPACT_AT || this.#head === this.#queue.length) {
@@ -275,6 +292,14 @@ export class Submitter {
     // The function of a caller may do anything, such as close this client or throw, so it is called
     // last.
     for (const entry of toTell) tell(entry);
+  }
+
+  /** Gives the time for which the queue should still gather. It is sent at once unless that is above 0. */
+  #gatherMs(unanswered: number, nowMs: number): number {
+    const queued = this.#queue.length - this.#head;
+    if (unanswered < GATHER_UNANSWERED_MIN || queued === 0 || 2 * queued >= unanswered) return 0;
+    const pauseMs = Math.min(GATHER_MS_MAX, this.#window.answerMs * GATHER_ANSWER_SHARE);
+    return this.#writtenMs + pauseMs - nowMs;
   }
 
   async #connect(): Promise<void> {

@@ -36,6 +36,10 @@ export class Pace {
     return this.#limit;
   }
 
+  get answerMs(): number {
+    return this.#answerMs;
+  }
+
   /** A request that can't be answered within this time need not be sent. */
   get answerMsLikely(): number {
     return this.#answerMs + 4 * this.#deviationMs;

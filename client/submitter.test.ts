@@ -1,0 +1,90 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { CallEvents } from './connection/call.ts';
+import type { Servers } from './servers.ts';
+import { Submitter } from './submitter.ts';
+import { encode } from './testing/schema.ts';
+
+const TRANSFER = {
+  id: 1n,
+  debitAccountId: 1n,
+  creditAccountId: 2n,
+  amount: 1n,
+  ledger: 1,
+  code: 1,
+};
+/** Two rounds of so many answers set the client's average, and widen its window. */
+const ANSWERED = 1_000;
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Gives a submitter that has just sent `unanswered` transfers to a server with such answer times. */
+async function busy(unanswered: number, answerMs: number) {
+  let events!: CallEvents;
+  let sent = 0;
+  const nothing = () => {};
+  const connection = {
+    opened: true,
+    open: () => Promise.resolve(),
+    onLeaving: nothing,
+    forgetLeaving: nothing,
+    call(_: string, given: CallEvents) {
+      events = given;
+      return { headers: {}, write: nothing, cancel: nothing };
+    },
+  };
+  const servers = {
+    preferred: 0,
+    address: () => '',
+    connection: () => connection,
+    succeeded: () => 0,
+    timeoutMs: (ms: number) => ms,
+  } as unknown as Servers;
+  const limits = { retryWindowMs: 60_000, stallTimeoutMs: 60_000, maxInFlight: 8_192 };
+  const submitter = new Submitter({ servers, ...limits, bundles: true });
+  const onSent = () => {
+    sent += 1;
+  };
+  /** Submits transfers, lets the time pass, and tells how many were sent meanwhile. */
+  const sentOf = async (count: number, ms = 0) => {
+    sent = 0;
+    for (let i = 0; i < count; i += 1) void submitter.submit(TRANSFER, false, { onSent });
+    await vi.advanceTimersByTimeAsync(ms);
+    return sent;
+  };
+  for (const first of [0, ANSWERED]) {
+    await sentOf(ANSWERED, answerMs);
+    const messages = Array.from({ length: ANSWERED }, (_, i) => first + i);
+    const results = messages.map(() => ({ status: 'TRANSFER_STATUS_CREATED', timestamp: 1 }));
+    events.onMessage(encode('CreateTransfersResponse', { results, messages }));
+  }
+  expect(await sentOf(unanswered)).toBe(unanswered);
+  return { submitter, sentOf };
+}
+
+it('sends a transfer at once while fewer than 1,024 are unanswered', async () => {
+  const { sentOf } = await busy(1_023, 40);
+  expect(await sentOf(1)).toBe(1);
+});
+
+it.each([
+  [40, 10],
+  [400, 50],
+])('lets more gather, with answers in %d ms for %d ms', async (answerMs, gatherMs) => {
+  const { sentOf } = await busy(1_024, answerMs);
+  expect(await sentOf(1, gatherMs - 1)).toBe(0);
+  expect(await sentOf(1, 1)).toBe(2);
+});
+
+it('sends what has gathered once that is half of what is unanswered', async () => {
+  const { sentOf } = await busy(1_024, 40);
+  expect(await sentOf(511)).toBe(0);
+  expect(await sentOf(1)).toBe(512);
+});
+
+it('leaves no timer behind when it is closed while transfers gather', async () => {
+  const { submitter, sentOf } = await busy(1_024, 40);
+  await sentOf(1);
+  submitter.close();
+  expect(vi.getTimerCount()).toBe(0);
+});
