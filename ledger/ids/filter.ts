@@ -50,6 +50,11 @@ export class IdFilter {
     return this.#bytes;
   }
 
+  /** It has more ids than its memory was meant for. */
+  get isOverfull(): boolean {
+    return this.#free === 0 && this.#bytesMax - this.#bytes < BLOCK_BYTES;
+  }
+
   add(words: Uint32Array, at: number): void {
     if (this.#free === 0) this.#grow();
     else this.#free -= 1;

@@ -471,8 +471,8 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'last-id-is-greatest',
       fault: 'The last id that left memory is taken for the greatest: older ones count as new.',
       in: 'LeftIds.add',
-      find: 'if (!this.#some || greater(id, at, this.#max, 0))',
-      replace: '',
+      find: 'else this.#gaps.cut(id, at)',
+      replace: 'else copy(id, at, this.#max, 0)',
       quick: true,
     },
     {

@@ -1,0 +1,102 @@
+import { copy, greater } from '../u128.ts';
+
+/** Beyond this number, the gap that was not asked for longest is forgotten. */
+export const GAPS_MAX = 256;
+/** A gap has the id before it, the id after it, and the number of its last use. */
+const GAP_WORDS = 9;
+const END = 4;
+const USED = 8;
+
+/**
+ * Knows ranges in which no id has left memory. A client whose ids ascend has one ahead of it, which
+ * shrinks as its ids leave. The gaps ascend, don't overlap, and include neither of their ends.
+ */
+export class IdGaps {
+  readonly #words = new Uint32Array(GAPS_MAX * GAP_WORDS);
+  #end = 0;
+  /** The gap that was found last is tried first. */
+  #recent = 0;
+  #uses = 0;
+
+  has(id: Uint32Array, at: number): boolean {
+    const gap = this.#find(id, at);
+    if (gap < 0) return false;
+    this.#words[gap + USED] = ++this.#uses;
+    return true;
+  }
+
+  /** No id between these two has left. This replaces the gaps that reach into the range. */
+  open(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
+    const words = this.#words;
+    let gap = this.#endingAfter(from, fromAt);
+    while (gap < this.#end && greater(to, toAt, words, gap)) this.#drop(gap);
+    if (this.#end === words.length) {
+      const oldest = this.#leastUsed();
+      this.#drop(oldest);
+      if (oldest < gap) gap -= GAP_WORDS;
+    }
+    words.copyWithin(gap + GAP_WORDS, gap, this.#end);
+    this.#end += GAP_WORDS;
+    copy(from, fromAt, words, gap);
+    copy(to, toAt, words, gap + END);
+    words[gap + USED] = ++this.#uses;
+  }
+
+  /** The id leaves memory. What lies below it in its gap is given up, unless it is wide. */
+  cut(id: Uint32Array, at: number): void {
+    const gap = this.#find(id, at);
+    if (gap < 0) return;
+    const before = isFarAbove(id, at, this.#words, gap) ? this.#words.slice(gap, gap + END) : null;
+    copy(id, at, this.#words, gap);
+    if (before !== null) this.open(before, 0, id, at);
+  }
+
+  #find(id: Uint32Array, at: number): number {
+    if (this.#isIn(this.#recent, id, at)) return this.#recent;
+    const gap = this.#endingAfter(id, at);
+    if (!this.#isIn(gap, id, at)) return -1;
+    this.#recent = gap;
+    return gap;
+  }
+
+  #isIn(gap: number, id: Uint32Array, at: number): boolean {
+    const words = this.#words;
+    return gap < this.#end && greater(id, at, words, gap) && greater(words, gap + END, id, at);
+  }
+
+  #endingAfter(id: Uint32Array, at: number): number {
+    let from = 0;
+    for (let end = this.#end / GAP_WORDS; from < end; ) {
+      const middle = (from + end) >>> 1;
+      if (greater(this.#words, middle * GAP_WORDS + END, id, at)) end = middle;
+      else from = middle + 1;
+    }
+    return from * GAP_WORDS;
+  }
+
+  #leastUsed(): number {
+    const ageOf = (gap: number): number => (this.#uses - this.#words[gap + USED]!) >>> 0;
+    let oldest = 0;
+    for (let gap = 0; gap < this.#end; gap += GAP_WORDS)
+      if (ageOf(gap) > ageOf(oldest)) oldest = gap;
+    return oldest;
+  }
+
+  #drop(gap: number): void {
+    this.#words.copyWithin(gap, gap + GAP_WORDS, this.#end);
+    this.#end -= GAP_WORDS;
+  }
+}
+
+/**
+ * Ids in time order take 18 hours for such a step, so it comes from another source of ids, and the
+ * range below it may still be in use.
+ */
+export function isFarAbove(
+  id: Uint32Array,
+  at: number,
+  other: Uint32Array,
+  otherAt: number,
+): boolean {
+  return id[at + 3]! - other[otherAt + 3]! > 1_024;
+}
