@@ -26,15 +26,14 @@ export interface BooksCheck {
 const CLEARING_PARTY = 2n ** 64n - 1n;
 
 /**
- * The queries leave out the applied index, which idle entries raise too, and the way from an id to
- * its row, whose form depends on when each server has folded.
+ * The queries leave out the applied index, which idle entries raise too, and the indexes, whose form
+ * depends on when each server has folded. `row_sum` covers the entries of the history.
  */
 const TABLES = [
   'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',
   'SELECT timestamp, state, deadline, resolved FROM pending_row ORDER BY timestamp',
   'SELECT timestamp, amount FROM requested_row ORDER BY timestamp',
-  'SELECT bits, value, timestamp FROM user_data ORDER BY bits, value, timestamp',
-  'SELECT account, timestamp, balances FROM history ORDER BY account, timestamp',
+  'SELECT row_sum FROM meta',
   'SELECT other_unit, row FROM channel ORDER BY other_unit',
   'SELECT epoch, part, row FROM seal ORDER BY epoch, part',
   'SELECT sequence, row FROM event ORDER BY sequence',

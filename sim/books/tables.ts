@@ -9,6 +9,7 @@ import {
   DECISION_ROW_WORDS,
   EVENT_ROW_WORDS,
   EventRowWord,
+  Leg,
   PendingState,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
@@ -35,7 +36,7 @@ import {
   assertFold,
   wrongIndex,
 } from '../../server/core/books/fold.ts';
-import { hasOwnId, isPendingTransfer, sideOf } from '../../server/core/books/row.ts';
+import { hasOwnId, isPendingTransfer, legOf, sideOf } from '../../server/core/books/row.ts';
 import { assertScan, isInScan } from '../../server/core/books/scan.ts';
 import { addFold, NO_ROW_SUMS } from '../../server/core/books/sum.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
@@ -327,6 +328,7 @@ export class BooksTables {
     const rows: Uint32Array[] = [];
     for (let step = 0; step < end - first && rows.length < limit; step++) {
       const row = this.#copyOf(reversed ? end - 1 - step : first + step);
+      if (source.kind === 'userData' && legOf(row) === Leg.far) continue;
       if (isInScan(row, source)) rows.push(row);
     }
     return rows;

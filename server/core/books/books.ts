@@ -112,6 +112,7 @@ export interface ScanQuery {
     | { readonly kind: 'all' }
     /**
      * Transfers with this user data. The value is never 0, because only other values are indexed.
+     * The far sides of crossings may be left out.
      */
     | { readonly kind: 'userData'; readonly bits: 32 | 64 | 128; readonly value: bigint }
     /** Pending transfers that nothing has resolved. */

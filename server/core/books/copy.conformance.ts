@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Fold } from '../../../ledger/fold.ts';
-import { SLOT_COUNT } from '../../../ledger/layout.ts';
+import { HISTORY_ROW_WORDS, HistoryRowWord, SLOT_COUNT } from '../../../ledger/layout.ts';
 import { accountsOf, type BooksUnderTest, commit, transferIdsOf } from './books.conformance.ts';
 import { FoldMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
@@ -451,6 +451,13 @@ async function dump(books: Books): Promise<{ state: BooksState; tables: Map<numb
     tables.set(table, all);
   }
   reading.close();
+  // Only the entries of one account come in a fixed order.
+  const words = tables.get(CopyTable.history) ?? [];
+  const history = Array.from({ length: words.length / HISTORY_ROW_WORDS }, (_, i) =>
+    words.slice(i * HISTORY_ROW_WORDS, (i + 1) * HISTORY_ROW_WORDS),
+  );
+  history.sort((a, b) => a[HistoryRowWord.handle]! - b[HistoryRowWord.handle]!);
+  tables.set(CopyTable.history, history.flat());
   return { state, tables };
 }
 

@@ -91,12 +91,12 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     });
 
     const bits = [32, 64, 128] as const;
-    test.each(bits)('are found by their user data of %i bits, if they are transfers', (width) => {
+    test.each(bits)('are found by their user data of %i bits, in their home unit', (width) => {
       const values = new Set(rows.map((row) => userData(row, width)));
       values.delete(0n);
       expect(values.size).toBeGreaterThan(4);
       for (const value of values) {
-        const own = rows.filter((row) => isTransfer(row) && userData(row, width) === value);
+        const own = rows.filter((row) => legOf(row) < Leg.far && userData(row, width) === value);
         const source = { kind: 'userData', bits: width, value } as const;
         expect(books.scan({ source, ...ALL })).toEqual(own);
         expectScans(source, own);

@@ -9,7 +9,7 @@ import {
   TransferRowWord,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
-import { type BooksChunk, CopyTable, copyRowsMax } from '../../../core/books/copy.ts';
+import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../../core/books/copy.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
@@ -17,6 +17,8 @@ import { unsealRow } from '../file/sealed.ts';
 import { historyRow } from '../read/history-reader.ts';
 import { requestedRow } from '../read/row-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
+import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
 
 const BETWEEN = 'timestamp > ? AND timestamp <= ? ORDER BY timestamp';
 
@@ -30,7 +32,7 @@ const EVENTS = `SELECT sequence, row FROM event
  * The key of the table begins with the account, so new entries are searched account by account. The
  * search continues with `:account`, whose entries up to `:since` were read before.
  */
-const HISTORY = `SELECT account, timestamp & 0xffffffff, timestamp >> 32, balances
+const OLDER_HISTORY = `SELECT account, timestamp & 0xffffffff, timestamp >> 32, balances
   FROM temp.numbers CROSS JOIN history ON account = :account + i
     AND timestamp > CASE i WHEN 0 THEN :since ELSE :after END AND timestamp <= :upTo
   ORDER BY i, timestamp LIMIT ${copyRowsMax(CopyTable.history)}`;
@@ -87,9 +89,35 @@ export class CopyRows {
     }
   }
 
+  /** The entries of each account come in time order, as the sorted runs of the copy need them. */
   *history(after: bigint, upTo: bigint): Generator<BooksChunk> {
+    yield* this.#olderHistory(after, upTo);
+    const runs = new RunReader(this.#file.database);
+    const { entryWords, keyWords } = HISTORY;
+    let start: Uint32Array = new Uint32Array(keyWords);
+    // Merges may move entries between two reads, but their order stays.
+    const read = () => runs.from(HISTORY, start, copyRowsMax(CopyTable.history), after, upTo);
+    for (let quiet = 0; ; ) {
+      const entries = this.#file.reading('history', () => runs.reading(read));
+      if (entries.length === 0) return;
+      start = keyAfter(entries.subarray(-entryWords, keyWords - entryWords));
+      let end = 0;
+      for (let at = 0; at < entries.length; at += entryWords) {
+        const timestamp = timestampOf(HISTORY, entries, at);
+        if (timestamp <= after || timestamp > upTo) continue;
+        entries.copyWithin(end, at, at + entryWords);
+        end += entryWords;
+      }
+      const rows = historyRows(entries.subarray(0, end));
+      quiet = end > 0 ? 0 : quiet + 1;
+      if (end > 0) yield* chunksOf(CopyTable.history, rows);
+      else if (quiet % QUIET_SEARCHES === 0) yield { table: CopyTable.history, rows };
+    }
+  }
+
+  *#olderHistory(after: bigint, upTo: bigint): Generator<BooksChunk> {
     const { database } = this.#file;
-    const next = database.prepare(HISTORY).raw();
+    const next = database.prepare(OLDER_HISTORY).raw();
     const end = database.prepare('SELECT max(account) FROM history').pluck().get() as number | null;
     let quiet = 0;
     for (let account = 0, since = after; account <= (end ?? -1); ) {

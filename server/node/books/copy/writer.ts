@@ -25,20 +25,16 @@ import {
 import { sealRows } from '../file/sealed.ts';
 import { BulkTables } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
-import { BulkIds } from '../write/bulk-ids.ts';
+import { BulkIndexes } from '../write/bulk-indexes.ts';
 import { BulkPending } from '../write/bulk-pending.ts';
 import { BulkTransfers } from '../write/bulk-transfers.ts';
-import { BulkUserData } from '../write/bulk-user-data.ts';
 import type { CopyTask } from './messages.ts';
 import { readState } from './reader.ts';
 
 /** A backup of the file in force copies this many pages at a time. */
 const BACKUP_PAGES = 8_192;
 
-/**
- * Transfers are inserted in groups of this size: in the order of their ids they meet each page of
- * the index only once.
- */
+/** Transfers are inserted in groups of this size, each of which makes a sorted run. */
 const TRANSFERS_TOGETHER = 32_768;
 
 /** Rows of these tables change, so a part of a copy has none of them. */
@@ -55,10 +51,9 @@ export class CopyWriter {
   readonly #totals: CopyTotals;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
-  readonly #ids: BulkIds;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
-  readonly #userData: BulkUserData;
+  #indexes: BulkIndexes;
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
   #has: BooksState;
@@ -93,8 +88,7 @@ export class CopyWriter {
     this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
-    this.#ids = new BulkIds(database);
-    this.#userData = new BulkUserData(database);
+    this.#indexes = new BulkIndexes(database, this.#format);
     database.exec('BEGIN');
     this.#dropChanging();
     this.keep(this.#has);
@@ -140,10 +134,10 @@ export class CopyWriter {
         this.#pending.insertRequested(rows);
         break;
       case CopyTable.history:
-        this.#bulk.insertHistory(rows);
+        this.#indexes.insertHistory(rows);
         break;
       case CopyTable.burnt:
-        this.#ids.insertBurnt(rows, this.#format);
+        this.#indexes.insertBurnt(rows);
         break;
       case CopyTable.opened:
         this.#crossings.insertOpened(rows, this.#format);
@@ -180,10 +174,14 @@ export class CopyWriter {
   #writeMeta(state: BooksState): void {
     const { lastRowTimestamp: _, slots, ...meta } = state;
     const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
+    const former = this.#format;
+    const formatVersion = upgradeFormat(this.#database, former, state.ruleVersion);
+    if (formatVersion !== former) this.#indexes = new BulkIndexes(this.#database, formatVersion);
+    this.#indexes.save(state.transferCount);
     writeMeta(this.#database, {
       ...meta,
       clusterId: this.#clusterId,
-      formatVersion: upgradeFormat(this.#database, this.#format, state.ruleVersion),
+      formatVersion,
       epoch: epoch.get() as number,
       slots: slots && new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength),
     });
@@ -213,8 +211,7 @@ export class CopyWriter {
     this.#transfers = [];
     this.#transferRows = 0;
     this.#rows.insert(rows, this.#format);
-    this.#ids.insert(rows, this.#format);
-    this.#userData.insert(rows);
+    this.#indexes.insertTransfers(rows);
   }
 
   /** Inserts rows of a table whose key is one or two words of the row. */

@@ -87,11 +87,6 @@ export function u32Column(rows: Uint32Array, rowWords: number, word: number): Ui
   return column;
 }
 
-export function copyNumber(to: Uint32Array, row: number, from: Uint32Array, fromRow: number): void {
-  const words = NUMBER_BYTES / 4;
-  for (let word = 0; word < words; word++) to[row * words + word] = from[fromRow * words + word]!;
-}
-
 /** Copies the little-endian id at `from` as big-endian bytes. */
 export function putId(column: Uint32Array, row: number, words: Uint32Array, from: number): void {
   const at = row * (ID_BYTES / 4);
@@ -128,48 +123,4 @@ function makeFourDigits(): Uint32Array {
     bytes[value * 4 + 3] = 48 + (value % 10);
   }
   return words;
-}
-
-const KEY_BITS = 32;
-const DIGIT_BITS = 11;
-const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
-
-/**
- * Gives the order in which to insert `count` rows whose ids start at word 0 of each: roughly
- * ascending by id. The order spares the B-tree of ids a walk from page to page for each row, which
- * makes random ids four times as slow. A rough order does as well, so only the 32 highest bits in
- * which the upper halves differ are compared.
- */
-export function idOrder(rows: Uint32Array, rowWords: number, count: number): Uint32Array {
-  let lowest = Number.POSITIVE_INFINITY;
-  let highest = 0;
-  const halves = new Float64Array(count);
-  for (let row = 0; row < count; row++) {
-    const half = rows[row * rowWords + 3]! * 2 ** 32 + rows[row * rowWords + 2]!;
-    if (half < lowest) lowest = half;
-    if (half > highest) highest = half;
-    halves[row] = half;
-  }
-  const scale = Math.max(1, (highest - lowest) / (2 ** KEY_BITS - 1));
-  const keys = new Uint32Array(count);
-  let order: Uint32Array = new Uint32Array(count);
-  for (let row = 0; row < count; row++) {
-    keys[row] = (halves[row]! - lowest) / scale;
-    order[row] = row;
-  }
-  for (let shift = 0; shift < KEY_BITS; shift += DIGIT_BITS) order = byDigit(order, keys, shift);
-  return order;
-}
-
-/** This is one pass of a radix sort: rows whose keys have the same digit keep their order. */
-function byDigit(order: Uint32Array, keys: Uint32Array, shift: number): Uint32Array {
-  const starts = new Uint32Array(DIGIT_MASK + 2);
-  for (let row = 0; row < keys.length; row++) starts[((keys[row]! >>> shift) & DIGIT_MASK) + 1]!++;
-  for (let digit = 1; digit <= DIGIT_MASK; digit++) starts[digit]! += starts[digit - 1]!;
-  const sorted = new Uint32Array(order.length);
-  for (let at = 0; at < order.length; at++) {
-    const row = order[at]!;
-    sorted[starts[(keys[row]! >>> shift) & DIGIT_MASK]!++] = row;
-  }
-  return sorted;
 }

@@ -4,6 +4,7 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { RUN_TABLES } from './run-tables.ts';
 import { viewsOf } from './views.ts';
 
 /** Books begin in this format, which every release opens. All its rows of transfers are whole. */
@@ -38,6 +39,8 @@ const FORMATS = [
  *   handle, which is rowid - 1. Newer balances may be in account_change and account_block.
  * - pending_row: columns, because an index needs them. The CRC-32 is that of the packed row.
  * - user_data: the user data of transfers that is not zero. A value is as wide as its field.
+ * - From format 14 on, new entries of transfer_id, user_data and history go into sorted runs
+ *   (run-tables.ts) instead, except for burnt ids.
  * - opened, decision, channel, seal, event: the whole row, followed by its CRC-32.
  * - history.balances and requested_row.amount: the last words of the row, followed by the CRC-32 of
  *   the whole row.
@@ -182,7 +185,11 @@ export const UPGRADES = [
     tables: ACCOUNT_CHANGES,
   },
   { format: BLOCKS_FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.appendOnlyBooks, tables: ACCOUNT_BLOCKS },
+  {
+    format: FORMAT_VERSION,
+    ruleVersion: RuleVersion.appendOnlyBooks,
+    tables: ACCOUNT_BLOCKS + RUN_TABLES,
+  },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */

@@ -4,6 +4,7 @@ import { WORD_BYTES } from '../../../../ledger/layout.ts';
 import { equal, greater } from '../../../../ledger/u128.ts';
 import { BooksDamage } from '../file/checked-file.ts';
 import { idWords, putId } from '../file/columns.ts';
+import { prepared } from '../file/prepared.ts';
 import { COMPACT_FORMAT_VERSION, FORMAT_VERSION } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { ENTRY_TIMESTAMP, ENTRY_WORDS, placeAfter } from './entries.ts';
@@ -20,8 +21,8 @@ const CRC_BYTES = 4;
 type Stored = [lastId: Uint8Array, entries: Uint8Array];
 
 /**
- * Ids that come in time order are stored in runs: sorted entries, one row for many. The ranges of
- * two runs never overlap. An id is in a run or in the table transfer_id, and never moves.
+ * Formats 11 to 13 may have ids in this table: sorted entries, one row for many. The ranges of two
+ * rows never overlap. Nothing is added to it any more.
  */
 export class IdRuns {
   readonly #database: Database;
@@ -31,7 +32,7 @@ export class IdRuns {
 
   constructor(database: Database) {
     this.#database = database;
-    this.#hasRuns = database.prepare(HAS_RUNS).pluck();
+    this.#hasRuns = prepared(database, HAS_RUNS).pluck();
   }
 
   /** Gives the entries of the first run that ends at this id or later, or null. */
@@ -76,7 +77,7 @@ export class IdRuns {
 
   #statement(): Statement | null {
     if (this.#from === null && this.#hasRuns.get() === 1) {
-      this.#from = this.#database.prepare(FROM).raw();
+      this.#from = prepared(this.#database, FROM).raw();
     }
     return this.#from;
   }
@@ -91,14 +92,6 @@ export class IdRuns {
     const text = `the run up to id ${Buffer.from(lastId).toString('hex')} fails its CRC-32`;
     throw new BooksDamage(this.#database.name, RUNS_TABLE, text);
   }
-}
-
-/** Gives the value that is stored for a run: its entries, and their CRC-32. */
-export function sealRun(entries: Uint32Array): Uint8Array {
-  const sealed = Buffer.allocUnsafe(entries.byteLength + CRC_BYTES);
-  sealed.set(new Uint8Array(entries.buffer, entries.byteOffset, entries.byteLength));
-  sealed.writeUInt32LE(crc32(entries), entries.byteLength);
-  return sealed;
 }
 
 export function lastKeyOf(entries: Uint32Array): Buffer {

@@ -156,20 +156,22 @@ describe('damage that SQL could do is found too', () => {
 
   test.each([
     ['DELETE FROM transfer_row', 'is missing'],
+    ['DELETE FROM run_block', 'is missing'],
     ['UPDATE transfer_id SET timestamp = timestamp + 10000', 'is missing'],
     [
       'UPDATE transfer_id SET timestamp = (SELECT max(timestamp) FROM transfer_row)',
       'has another id',
     ],
   ])('%s, by a look-up', (sql, message) => {
-    // The ids of so few transfers stand in no run.
-    const fold = maker.next({ transfers: 3 });
-    const id = fold.transfers.slice(0, 4);
-    const writer = new BooksWriter(file, UNIT);
-    writer.commit(fold);
-    writer.close();
+    const ids = Uint32Array.of(...rows.subarray(0, 4), ...rows.subarray(40, 44));
+    // Earlier formats have ids in this table.
+    const id = Buffer.from(ids.buffer.slice(0, 16)).reverse().toString('hex');
+    change(
+      `INSERT INTO transfer_id VALUES (x'${id}', ${u64At(rows, TransferRowWord.rowTimestamp)}, 0)`,
+    );
+    expect(reading((reader) => reader.lookUp(ids))).not.toContain(null);
     change(sql);
-    expect(() => reading((reader) => reader.lookUp(id))).toThrow(message);
+    expect(() => reading((reader) => reader.lookUp(ids))).toThrow(message);
   });
 
   test('a page that SQLite itself calls malformed is named with its file', () => {

@@ -13,6 +13,8 @@ import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { putId, u64Of } from '../file/columns.ts';
 import { unsealRow } from '../file/sealed.ts';
+import { HISTORY, timestampOf } from '../runs/entries.ts';
+import { keyOf, type RunReader } from '../runs/reader.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** The lower byte of an account's flags lies here in its row. */
@@ -21,11 +23,14 @@ const FLAGS_AT = AccountWord.codeAndFlags * WORD_BYTES + 2;
 /** Reads the balances that accounts had, of which only some are stored. */
 export class HistoryReader {
   readonly #file: CheckedFile;
+  readonly #runs: RunReader;
+  readonly #count: Statement;
   readonly #account: Statement;
   readonly #from: Statement;
   readonly #newest: Statement;
 
-  constructor(file: CheckedFile) {
+  constructor(file: CheckedFile, runs: RunReader) {
+    this.#runs = runs;
     this.#file = file;
     const { database } = file;
     this.#account = database
@@ -38,6 +43,9 @@ export class HistoryReader {
       )
       .pluck()
       .safeIntegers();
+    this.#count = database
+      .prepare('SELECT count(*) FROM history WHERE account = ? AND timestamp >= ?')
+      .pluck();
     this.#newest = database
       .prepare(
         `SELECT timestamp & 0xffffffff, timestamp >> 32, balances FROM history
@@ -54,20 +62,53 @@ export class HistoryReader {
     if (from > TIMESTAMP_MAX) return null;
     const id = new Uint32Array(4);
     putId(id, 0, accountId, 0);
-    return this.#file.reading('history', () => {
+    return this.#reading(() => {
       const account = this.#account.get(id) as [rowid: number, flags: Uint8Array] | undefined;
       if (account === undefined) return null;
       const [rowid, flags] = account;
       const everyRow = (flags[0]! & AccountFlag.history) !== 0;
-      const skip = everyRow ? rows : Math.ceil(rows / HISTORY_EVERY);
-      return (this.#from.get(rowid - 1, from, skip) as bigint | undefined) ?? null;
+      const handle = rowid - 1;
+      let skip = everyRow ? rows : Math.ceil(rows / HISTORY_EVERY);
+      if (this.#runs.hasOlder('history')) {
+        const older = this.#from.get(handle, from, skip) as bigint | undefined;
+        if (older !== undefined) return older;
+        if (skip > 0) skip -= this.#count.get(handle, from) as number;
+      }
+      const entry = this.#find(handle, from, TIMESTAMP_MAX, skip, false);
+      return entry && timestampOf(HISTORY, entry, 0);
     });
   }
 
   /** Gives the account's newest entry at or before `timestamp`, or null. */
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
     const until = timestamp < TIMESTAMP_MAX ? timestamp : TIMESTAMP_MAX;
-    const found = this.#file.reading('history', () => this.#newest.get(handle, until));
+    return this.#reading(() => {
+      const entry = until < 0n ? null : this.#find(handle, 0n, until, 0, true);
+      if (entry === null) return this.#runs.hasOlder('history') ? this.#older(handle, until) : null;
+      return {
+        rowTimestamp: timestampOf(HISTORY, entry, 0),
+        balances: entry.slice(HISTORY.keyWords),
+      };
+    });
+  }
+
+  #reading<T>(read: () => T): T {
+    return this.#file.reading('history', () => this.#runs.reading(read));
+  }
+
+  #find(
+    handle: number,
+    from: bigint,
+    to: bigint,
+    skip: number,
+    reversed: boolean,
+  ): Uint32Array | null {
+    const [low, high] = [keyOf([handle], from), keyOf([handle], to)];
+    return this.#runs.find(HISTORY, { low, high, skip, limit: 1, reversed })[0] ?? null;
+  }
+
+  #older(handle: number, until: bigint): HistoryBalances | null {
+    const found = this.#newest.get(handle, until);
     if (found === undefined) return null;
     const [lo, hi, blob] = found as [number, number, Uint8Array];
     const row = historyRow(handle, lo, hi, blob);

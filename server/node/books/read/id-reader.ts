@@ -5,6 +5,8 @@ import { idColumn, idWords } from '../file/columns.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { ENTRY_WORDS, placeAfter } from '../ids/entries.ts';
 import { IdRuns, keyOf, RUNS_TABLE } from '../ids/runs.ts';
+import { IDS, keyAfter } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
 
 /** With a bare variable as its limit, SQLite would compile the statement anew for each call. */
 const AFTER = `SELECT CAST(group_concat(id, '') AS BLOB) FROM
@@ -16,12 +18,14 @@ const LAST_KEY = new Uint8Array(16).fill(0xff);
 /** Reads the ids that are taken, by transfers or burnt, in their order. */
 export class IdReader {
   readonly #file: CheckedFile;
-  readonly #runs: IdRuns;
+  readonly #runs: RunReader;
+  readonly #olderRuns: IdRuns;
   readonly #after: Statement;
 
-  constructor(file: CheckedFile) {
+  constructor(file: CheckedFile, runs: RunReader = new RunReader(file.database)) {
     this.#file = file;
-    this.#runs = new IdRuns(file.database);
+    this.#runs = runs;
+    this.#olderRuns = new IdRuns(file.database);
     this.#after = file.database.prepare(AFTER).pluck();
   }
 
@@ -30,33 +34,46 @@ export class IdReader {
     const file = this.#file;
     const stored = file.reading('transfer_id', () => file.database.prepare(GREATEST).pluck().get());
     const single = stored === null ? new Uint32Array(ID_WORDS) : idWords(stored as Uint8Array);
-    const inRun = file.reading(RUNS_TABLE, () => this.#runs.lastId());
-    return inRun !== null && greater(inRun, 0, single, 0) ? inRun : single;
+    const older = file.reading(RUNS_TABLE, () => this.#olderRuns.lastId()) ?? single;
+    const spans = file.reading('run_list', () => this.#runs.reading(() => this.#runs.spans(IDS)));
+    const lasts = spans.map(({ last }) => last.slice(0, ID_WORDS).reverse());
+    return [older, ...lasts].reduce((max, id) => (greater(id, 0, max, 0) ? id : max), single);
   }
 
   /** Gives at most `limit` ids after this one, or from the first on for null. */
   after(id: Uint32Array | null, limit: number): Uint32Array {
-    const inRuns = this.#file.reading(RUNS_TABLE, () => this.#inRunsAfter(id, limit));
-    // Singles beyond a full page of the runs would be read for nothing, and again with each page.
-    const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
-    const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
-    const singles = this.#singlesAfter(id, last, limit);
-    const ids = new Uint32Array(Math.min(limit * ID_WORDS, inRuns.length + singles.length));
-    for (let inRun = 0, single = 0, to = 0; to < ids.length; to += ID_WORDS) {
-      const isSingle =
-        inRun === inRuns.length ||
-        (single < singles.length && greater(inRuns, inRun, singles, single));
-      copy(isSingle ? singles : inRuns, isSingle ? single : inRun, ids, to);
-      if (isSingle) single += ID_WORDS;
-      else inRun += ID_WORDS;
-    }
-    return ids;
+    const read = (): Uint32Array => {
+      const older = this.#file.reading(RUNS_TABLE, () => this.#inOlderRunsAfter(id, limit));
+      const inRuns = merged(this.#inRunsAfter(id, limit), older, limit);
+      // Singles beyond a full page of the runs would be read for nothing, and again with each page.
+      const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
+      const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
+      return merged(inRuns, this.#singlesAfter(id, last, limit), limit);
+    };
+    return this.#file.reading('transfer_id', () => this.#runs.reading(read));
   }
 
   #inRunsAfter(id: Uint32Array | null, limit: number): Uint32Array {
     const ids = new Uint32Array(limit * ID_WORDS);
+    // No timestamp is as high as this one.
+    let start: Uint32Array =
+      id === null ? new Uint32Array(IDS.keyWords) : Uint32Array.of(...id.toReversed(), 2 ** 31, 0);
     let to = 0;
-    for (const run of this.#runs.from(id ?? new Uint32Array(ID_WORDS))) {
+    while (to < ids.length) {
+      const entries = this.#runs.from(IDS, start, (ids.length - to) / ID_WORDS);
+      if (entries.length === 0) break;
+      for (let at = 0; at < entries.length && to < ids.length; at += IDS.entryWords) {
+        for (let word = ID_WORDS - 1; word >= 0; word--) ids[to++] = entries[at + word]!;
+      }
+      start = keyAfter(entries.subarray(-IDS.keyWords));
+    }
+    return ids.subarray(0, to);
+  }
+
+  #inOlderRunsAfter(id: Uint32Array | null, limit: number): Uint32Array {
+    const ids = new Uint32Array(limit * ID_WORDS);
+    let to = 0;
+    for (const run of this.#olderRuns.from(id ?? new Uint32Array(ID_WORDS))) {
       for (let at = id ? placeAfter(run, id, 0) : 0; at < run.length; at += ENTRY_WORDS) {
         if (to === ids.length) return ids;
         copy(run, at, ids, to);
@@ -72,4 +89,16 @@ export class IdReader {
     // Turning all bytes of an id round is its own inverse.
     return idColumn(wordsOf((blob ?? new Uint8Array(0)) as Uint8Array), ID_WORDS);
   }
+}
+
+/** Gives the first `limit` ids of two ascending lists. */
+function merged(a: Uint32Array, b: Uint32Array, limit: number): Uint32Array {
+  const ids = new Uint32Array(Math.min(limit * ID_WORDS, a.length + b.length));
+  for (let inA = 0, inB = 0, to = 0; to < ids.length; to += ID_WORDS) {
+    const isB = inA === a.length || (inB < b.length && greater(a, inA, b, inB));
+    copy(isB ? b : a, isB ? inB : inA, ids, to);
+    if (isB) inB += ID_WORDS;
+    else inA += ID_WORDS;
+  }
+  return ids;
 }

@@ -21,10 +21,10 @@ export class BooksReader {
     this.#file = new CheckedFile(file);
     this.#rows = new RowReader(this.#file);
     this.#scans = new ScanReader(this.#file, this.#rows);
-    this.#history = new HistoryReader(this.#file);
+    this.#history = new HistoryReader(this.#file, this.#rows.runs);
     const { database } = this.#file;
     this.#index = database.prepare('SELECT applied_index FROM meta').pluck();
-    this.#ids = new IdReader(this.#file);
+    this.#ids = new IdReader(this.#file, this.#rows.runs);
   }
 
   get file(): string {

@@ -26,6 +26,8 @@ import {
 import { NUMBERS } from '../file/connection.ts';
 import { burntSeal, unsealRow } from '../file/sealed.ts';
 import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
+import { IDS, timestampOf } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
 import { PendingReader } from './pending-reader.ts';
 import { type RowSpan, StoredRows } from './stored-rows.ts';
 
@@ -46,7 +48,8 @@ const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 /** Finds transfer rows by id or by row timestamp, and adds the pending state to each. */
 export class RowReader {
   readonly pendings: PendingReader;
-  readonly #runs: IdRuns;
+  readonly runs: RunReader;
+  readonly #olderRuns: IdRuns;
   readonly #file: CheckedFile;
   readonly #lookUp: Statement;
   readonly #stored: StoredRows;
@@ -54,7 +57,8 @@ export class RowReader {
 
   constructor(file: CheckedFile) {
     this.pendings = new PendingReader(file);
-    this.#runs = new IdRuns(file.database);
+    this.runs = new RunReader(file.database);
+    this.#olderRuns = new IdRuns(file.database);
     this.#file = file;
     const { database } = file;
     this.#lookUp = database.prepare(LOOK_UP).raw();
@@ -64,6 +68,30 @@ export class RowReader {
 
   lookUp(ids: Uint32Array): LookUp[] {
     const results: LookUp[] = new Array(ids.length / 4).fill(null);
+    const read = (): void => {
+      this.#lookUpSingles(ids, results);
+      if (this.runs.hasOlder(RUNS_TABLE)) this.#lookUpInOlderRuns(ids, results);
+      this.#lookUpInRuns(ids, results);
+    };
+    this.#file.reading('transfer_id', () => this.runs.reading(read));
+    return results;
+  }
+
+  #lookUpInRuns(ids: Uint32Array, results: LookUp[]): void {
+    const low = new Uint32Array(IDS.keyWords);
+    const high = new Uint32Array(IDS.keyWords).fill(0xffff_ffff);
+    const search = { low, high, limit: 1, reversed: false };
+    for (let at = 0; at < ids.length; at += 4) {
+      if (results[at / 4] !== null) continue;
+      for (let word = 0; word < 4; word++) low[word] = high[word] = ids[at + 3 - word]!;
+      const [entry] = this.runs.find(IDS, search);
+      if (entry === undefined) continue;
+      const row = this.transferAt(timestampOf(IDS, entry, 0));
+      results[at / 4] = this.#ofId(row, ids, at, 'run_block');
+    }
+  }
+
+  #lookUpSingles(ids: Uint32Array, results: LookUp[]): void {
     for (const [from, count] of chunks(results.length, NUMBERS)) {
       const column = new Uint32Array(count * 4);
       for (let i = 0; i < count; i++) putId(column, i, ids, (from + i) * 4);
@@ -72,13 +100,15 @@ export class RowReader {
         results[from + found[0]] = this.#known(found, ids, (from + found[0]) * 4);
       }
     }
-    const timestamps = this.#file.reading(RUNS_TABLE, () => this.#runs.timestampsOf(ids, 4));
+  }
+
+  #lookUpInOlderRuns(ids: Uint32Array, results: LookUp[]): void {
+    const timestamps = this.#file.reading(RUNS_TABLE, () => this.#olderRuns.timestampsOf(ids, 4));
     for (let i = 0; i < results.length; i++) {
       const timestamp = u64At(timestamps, 2 * i);
       if (timestamp !== 0n)
         results[i] = this.#ofId(this.transferAt(timestamp), ids, i * 4, RUNS_TABLE);
     }
-    return results;
   }
 
   /** Gives the row booked at this timestamp. A missing row is damage. */

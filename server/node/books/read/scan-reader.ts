@@ -3,10 +3,14 @@ import { PendingState } from '../../../../ledger/layout.ts';
 import type { ScanQuery } from '../../../core/books/books.ts';
 import { assertScan, isInScan } from '../../../core/books/scan.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { timestampOf, USER_DATA } from '../runs/entries.ts';
+import { keyOf } from '../runs/reader.ts';
 import type { RowReader } from './row-reader.ts';
-import { TIMESTAMP_MAX } from './stored-rows.ts';
+import { type RowSpan, TIMESTAMP_MAX } from './stored-rows.ts';
 
-type Indexed = Exclude<ScanQuery['source']['kind'], 'all'>;
+type Source = Exclude<ScanQuery['source'], { kind: 'all' }>;
+type Indexed = Source['kind'];
+type Range = Required<RowSpan>;
 
 /** Each kind of scan that has an index finds the timestamps of its rows here, in order. */
 const SOURCES: Record<Indexed, string> = {
@@ -34,23 +38,57 @@ export class ScanReader {
     if (source.kind === 'all') {
       return this.#rows.rowsWithin({ from: fromTimestamp, to: toTimestamp, limit, reversed });
     }
-    const table = TABLES[source.kind];
+    const to = toTimestamp < TIMESTAMP_MAX ? toTimestamp : TIMESTAMP_MAX;
+    const range = { from: fromTimestamp, to, limit, reversed };
+    const read = (): Uint32Array[] =>
+      this.#rowsAt(
+        source,
+        source.kind === 'userData'
+          ? this.#withUserData(source, range)
+          : this.#inTable(source, range),
+      );
+    return this.#file.reading(TABLES[source.kind], () => this.#rows.runs.reading(read));
+  }
+
+  /** What the table has is older than all runs. */
+  #withUserData(source: Source & { kind: 'userData' }, range: Range): bigint[] {
+    const { runs } = this.#rows;
+    const { from, to, reversed } = range;
+    const index = USER_DATA[source.bits];
+    const value: number[] = [];
+    for (let shift = source.bits - 32; shift >= 0; shift -= 32) {
+      value.push(Number(BigInt.asUintN(32, source.value >> BigInt(shift))));
+    }
+    const inRuns = (limit: number): bigint[] =>
+      runs
+        .find(index, { low: keyOf(value, from), high: keyOf(value, to), limit, reversed })
+        .map((entry) => timestampOf(index, entry, 0));
+    if (!runs.hasOlder('user_data')) return inRuns(range.limit);
+    const inTable = (limit: number): bigint[] => this.#inTable(source, { ...range, limit });
+    const first = (reversed ? inRuns : inTable)(range.limit);
+    const left = range.limit - first.length;
+    return left === 0 ? first : first.concat((reversed ? inTable : inRuns)(left));
+  }
+
+  #inTable(source: Source, { from, to, limit, reversed }: Range): bigint[] {
     const bound = {
-      from: fromTimestamp,
-      to: toTimestamp < TIMESTAMP_MAX ? toTimestamp : TIMESTAMP_MAX,
+      from,
+      to,
       limit,
       ...(source.kind === 'userData' && {
         bits: source.bits,
         value: Buffer.from(source.value.toString(16).padStart(source.bits / 4, '0'), 'hex'),
       }),
     };
-    const statement = this.#statement(source.kind, reversed);
-    const all = this.#file.reading(table, () => statement.all(bound)) as bigint[];
-    return all.map((timestamp) => {
+    return this.#statement(source.kind, reversed).all(bound) as bigint[];
+  }
+
+  #rowsAt(source: Source, timestamps: readonly bigint[]): Uint32Array[] {
+    return timestamps.map((timestamp) => {
       const row = this.#rows.transferAt(timestamp);
       if (isInScan(row, source)) return row;
       throw this.#file.damage(
-        table,
+        TABLES[source.kind],
         `an entry leads to row ${timestamp}, which is none of its own`,
       );
     });
@@ -64,7 +102,7 @@ export class ScanReader {
     const statement = this.#file.database
       .prepare(
         `SELECT timestamp FROM ${SOURCES[kind]}
-         AND timestamp BETWEEN :from AND :to ORDER BY timestamp ${order} LIMIT :limit`,
+         AND timestamp BETWEEN :from AND :to ORDER BY timestamp ${order} LIMIT +:limit`,
       )
       .pluck()
       .safeIntegers();

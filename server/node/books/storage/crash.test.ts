@@ -8,7 +8,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { BURNT_ROW_WORDS, TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { accountsOf, idsOf, transferIdsOf } from '../../../core/books/books.conformance.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
+import { booksFile, openToRead } from '../file/connection.ts';
+import { readList } from '../runs/list.ts';
+import { MERGED_RUNS } from '../runs/writer.ts';
 import { CLUSTER, nextFold, UNIT } from '../testing/committing-child.ts';
+import { verifyBooks } from '../verify/verify.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
 
@@ -19,13 +23,16 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Starts the process that commits. `index()` is the last index that it has reported as done. */
-function start(last: number): {
+function start(
+  last: number,
+  dieIn = 0,
+): {
   child: ChildProcess;
   index: () => number;
   exited: Promise<unknown>;
 } {
   const script = join(import.meta.dirname, '../testing/committing-child.ts');
-  const child = spawn(process.execPath, [script, folder, String(last)], {
+  const child = spawn(process.execPath, [script, folder, String(last), String(dieIn)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   let output = '';
@@ -56,6 +63,28 @@ test('kill -9 between and inside commits leaves whole commits, and every one tha
     await thread.close();
     before = stands;
   }
+});
+
+test('kill -9 in the middle of a merge loses no entry, and the merge goes on afterwards', async () => {
+  const file = booksFile(folder, UNIT);
+  const isMerging = (): boolean => {
+    const database = openToRead(file);
+    const { runs } = readList(database);
+    database.close();
+    return runs.transfer_id!.some((run) => run.inputs.length > 0);
+  };
+  // The eighth commit begins a merge that takes three, and the process dies within the ninth.
+  const killed = start(10_000, MERGED_RUNS + 1);
+  await killed.exited;
+  expect([killed.child.signalCode, killed.index(), isMerging()]).toEqual([
+    'SIGKILL',
+    MERGED_RUNS,
+    true,
+  ]);
+  expect(verifyBooks(file, () => {}).difference).toBe(null);
+  await start(MERGED_RUNS + 3).exited;
+  expect(isMerging()).toBe(false);
+  expect(verifyBooks(file, () => {}).difference).toBe(null);
 });
 
 function assertWhole(books: SqliteBooks, index: number): void {

@@ -13,11 +13,13 @@ import {
   OpenRowWord,
   PendingRowWord,
   RequestedRowWord,
+  RuleVersion,
   TransferRowWord,
   TransferWord,
 } from '../../../../ledger/layout.ts';
 import { FoldMaker, sealRows } from '../../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
+import { groupIds } from '../testing/id-runs.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
@@ -38,11 +40,16 @@ function write(spoil: (fold: Fold) => void): void {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new FoldMaker(UNIT, { seed: 3 });
-  writer.commit(maker.next({ accounts: 9, transfers: 500, burnt: 2 }));
+  // The first fold fills the tables of earlier formats.
+  const first = maker.next({ accounts: 9, transfers: 500, burnt: 2 });
+  writer.commit({ ...first, ruleVersion: RuleVersion.rowBlocks });
   const second = maker.next({ transfers: 500, burnt: 2 });
   spoil(second);
   writer.commit(second);
   writer.close();
+  const database = new Sqlite(file);
+  groupIds(database, 100);
+  database.close();
 }
 
 beforeAll(() => {
@@ -199,6 +206,10 @@ describe('rows that are lost, or were never written', () => {
       'DELETE FROM transfer_id WHERE burnt = (SELECT max(burnt) FROM transfer_id)',
       'meta',
     ],
+    ['a block of a run', newest('run_block', 'place'), 'run_block'],
+    ['a segment of a run', newest('run_segment', 'rowid'), 'run_segment'],
+    ['the list of runs', 'DELETE FROM run_list', 'run_list'],
+    ['a block of no run', "INSERT INTO run_block VALUES (9999, x'00')", 'run_block'],
     ['pending_row', newest('pending_row', 'timestamp'), 'pending_row'],
     ['requested_row', newest('requested_row', 'timestamp'), 'meta'],
     ['user_data', newest('user_data', 'bits, value, timestamp'), 'user_data'],

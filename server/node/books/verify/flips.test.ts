@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { AccountRowWord } from '../../../../ledger/layout.ts';
+import { AccountRowWord, RuleVersion } from '../../../../ledger/layout.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { wordsOf } from '../file/sealed.ts';
+import { groupIds } from '../testing/id-runs.ts';
 import { addChanges } from '../write/balance-rows.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyFile } from './verify.ts';
@@ -26,18 +27,16 @@ beforeAll(() => {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new FoldMaker(UNIT, { seed: 6 });
-  for (const size of [
-    { accounts: 6, transfers: 40, burnt: 2 },
-    { transfers: 30 },
-    { transfers: 8 },
-  ]) {
-    writer.commit(maker.next(size));
-  }
+  // The first fold fills the tables of earlier formats.
+  const first = maker.next({ accounts: 6, transfers: 40, burnt: 2 });
+  writer.commit({ ...first, ruleVersion: RuleVersion.rowBlocks });
+  for (const transfers of [30, 8]) writer.commit(maker.next({ transfers }));
   writer.close();
   database = new Sqlite(file);
   database.pragma('journal_mode = MEMORY');
   database.pragma('synchronous = OFF');
   addWaitingChanges();
+  groupIds(database, 20);
   checked = new CheckedFile(file);
 });
 if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
@@ -66,6 +65,9 @@ const KEYS: Record<string, readonly string[]> = {
   transfer_row: ['timestamp'],
   transfer_id: ['id'],
   transfer_id_run: ['last_id'],
+  run_list: ['transfer_count'],
+  run_segment: ['run', 'last_key'],
+  run_block: ['place'],
   pending_row: ['timestamp'],
   requested_row: ['timestamp'],
   user_data: ['bits', 'value', 'timestamp'],

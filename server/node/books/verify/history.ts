@@ -6,8 +6,10 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { historyRow } from '../read/history-reader.ts';
+import { HISTORY, historyRows } from '../runs/entries.ts';
 import { mustEqualBalances, type VerifiedAccounts } from './accounts.ts';
 import { differ, mustEqual } from './difference.ts';
+import type { RunCheck } from './runs.ts';
 
 const TABLE = 'history';
 
@@ -18,12 +20,14 @@ const TABLE = 'history';
 export class HistoryCheck {
   readonly #file: CheckedFile;
   readonly #accounts: VerifiedAccounts;
+  readonly #runs: RunCheck;
   readonly #at: Statement;
   #expected = 0;
   /** The sum of the entries' checksums, to be compared with `meta`. */
   sum = 0;
 
-  constructor(file: CheckedFile, accounts: VerifiedAccounts) {
+  constructor(file: CheckedFile, accounts: VerifiedAccounts, runs: RunCheck) {
+    this.#runs = runs;
     this.#file = file;
     this.#accounts = accounts;
     this.#at = file.database
@@ -36,12 +40,9 @@ export class HistoryCheck {
    * now.
    */
   check(handle: AccountHandle, lo: number, hi: number): void {
-    const timestamp = u64Of(lo, hi);
-    const blob = this.#file.reading(TABLE, () => this.#at.get(handle, timestamp));
-    const name = `account ${handle} at ${timestamp}`;
-    if (blob === undefined) differ(TABLE, name, 'an entry', 'none');
-    const row = historyRow(handle, lo, hi, blob as Uint8Array);
-    if (row === null) differ(TABLE, name, 'an entry that fits its CRC-32', 'one that fails it');
+    const name = `account ${handle} at ${u64Of(lo, hi)}`;
+    const entry = this.#runs.find(HISTORY, Uint32Array.of(handle, hi, lo));
+    const row = entry === undefined ? this.#inTable(handle, lo, hi, name) : historyRows(entry);
     mustEqualBalances(TABLE, name, this.#accounts.balances(handle), row, HistoryRowWord.balances);
     this.#expected += 1;
     this.sum = addSums(this.sum, historySum(row));
@@ -49,9 +50,18 @@ export class HistoryCheck {
 
   finish(): void {
     const count = this.#file.database.prepare('SELECT count(*) FROM history').pluck();
-    const found = this.#file.reading(TABLE, () => count.get() as number);
+    const found =
+      this.#file.reading(TABLE, () => count.get() as number) + this.#runs.count(HISTORY);
     if (found !== this.#expected) this.#nameLost();
     mustEqual(TABLE, 'number of entries', this.#expected, found);
+  }
+
+  #inTable(handle: AccountHandle, lo: number, hi: number, name: string): Uint32Array {
+    const blob = this.#file.reading(TABLE, () => this.#at.get(handle, u64Of(lo, hi)));
+    if (blob === undefined) differ(TABLE, name, 'an entry', 'none');
+    const row = historyRow(handle, lo, hi, blob as Uint8Array);
+    if (row === null) differ(TABLE, name, 'an entry that fits its CRC-32', 'one that fails it');
+    return row;
   }
 
   /**
@@ -72,7 +82,8 @@ export class HistoryCheck {
       for (const [handle, entries] of all) {
         const known = handle < this.#accounts.count;
         const expected = known ? this.#accounts.historyCount(handle as AccountHandle) : 0;
-        mustEqual(TABLE, `number of entries of account ${handle}`, expected, entries);
+        if (entries > expected)
+          differ(TABLE, `number of entries of account ${handle}`, expected, entries);
         last = handle;
       }
     }

@@ -1,5 +1,12 @@
 import type { Statement } from 'better-sqlite3';
-import { BURNT_ROW_WORDS, BurntRowWord } from '../../../../ledger/layout.ts';
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../../ledger/layout.ts';
+import { copyWords } from '../../../../ledger/words.ts';
 import { hasOwnId, sameId } from '../../../core/books/row.ts';
 import { addSums, burntSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
@@ -7,11 +14,13 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { chunks, idAt, idColumn, idWords, slice, u64Of } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { burntSeal } from '../file/sealed.ts';
-import { ENTRY_TIMESTAMP, ENTRY_WORDS, entriesOf } from '../ids/entries.ts';
+import { ENTRY_TIMESTAMP, ENTRY_WORDS } from '../ids/entries.ts';
 import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
 import { StoredRows } from '../read/stored-rows.ts';
+import { IDS, putKey } from '../runs/entries.ts';
 import type { RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
+import type { RunCheck } from './runs.ts';
 import { idText } from './words.ts';
 
 const TABLE = 'transfer_id';
@@ -32,32 +41,51 @@ type Found = [i: number, burnt: number, lo: number, hi: number];
 export class IdCheck {
   readonly #file: CheckedFile;
   readonly #find: Statement;
-  readonly #runs: IdRuns;
+  readonly #runs: RunCheck;
+  readonly #olderRuns: IdRuns;
   #expected = 0;
   /** The sum of the burnt ids' checksums, known after `finish`. */
   burntSum = 0;
 
-  constructor(file: CheckedFile) {
+  constructor(file: CheckedFile, runs: RunCheck) {
     this.#file = file;
-    this.#runs = new IdRuns(file.database);
+    this.#runs = runs;
+    this.#olderRuns = new IdRuns(file.database);
     this.#find = file.database.prepare(FIND).raw();
   }
 
   check({ rows }: RowChunk): void {
-    const entries = entriesOf(rows);
+    const entries = this.#notInRuns(rows);
     for (const [from, count] of chunks(entries.length / ENTRY_WORDS, NUMBERS)) {
       this.#checkSome(slice(entries, ENTRY_WORDS, from, count));
     }
-    this.#expected += entries.length / ENTRY_WORDS;
   }
 
   finish(burntCount: number): void {
     const count = this.#file.database.prepare('SELECT count(*) FROM transfer_id WHERE burnt = 0');
     const singles = this.#file.reading(TABLE, () => count.pluck().get() as number);
-    const found = singles + this.#file.reading(RUNS_TABLE, () => this.#countRuns());
+    const found =
+      singles + this.#file.reading(RUNS_TABLE, () => this.#countRuns()) + this.#runs.count(IDS);
     if (found !== this.#expected) this.#nameLost();
     mustEqual(TABLE, 'number of transfers', this.#expected, found);
     this.#checkBurnt(burntCount);
+  }
+
+  /** Gives entries for those transfers that the tables of earlier formats must have. */
+  #notInRuns(rows: Uint32Array): Uint32Array {
+    const entries = new Uint32Array((rows.length / TRANSFER_ROW_WORDS) * ENTRY_WORDS);
+    const key = new Uint32Array(IDS.keyWords);
+    let to = 0;
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      if (!hasOwnId(rows, at)) continue;
+      this.#expected += 1;
+      putKey(IDS, rows, at, TransferWord.id, key, 0);
+      if (this.#runs.find(IDS, key) !== undefined) continue;
+      copyWords(rows, at + TransferWord.id, entries, to, 4);
+      copyWords(rows, at + TransferRowWord.rowTimestamp, entries, to + ENTRY_TIMESTAMP, 2);
+      to += ENTRY_WORDS;
+    }
+    return entries.subarray(0, to);
   }
 
   #checkSome(entries: Uint32Array): void {
@@ -66,7 +94,7 @@ export class IdCheck {
     const all = this.#file.reading(TABLE, () => this.#find.all(bound)) as Found[];
     const singles = new Map(all.map((entry) => [entry[0], entry]));
     const inRuns = this.#file.reading(RUNS_TABLE, () =>
-      this.#runs.timestampsOf(entries, ENTRY_WORDS),
+      this.#olderRuns.timestampsOf(entries, ENTRY_WORDS),
     );
     for (let i = 0, at = 0; i < count; i++, at += ENTRY_WORDS) {
       const [lo, hi] = [inRuns[2 * i]!, inRuns[2 * i + 1]!];
@@ -87,7 +115,7 @@ export class IdCheck {
 
   #countRuns(): number {
     let count = 0;
-    for (const run of this.#runs.from(new Uint32Array(4))) count += run.length / ENTRY_WORDS;
+    for (const run of this.#olderRuns.from(new Uint32Array(4))) count += run.length / ENTRY_WORDS;
     return count;
   }
 

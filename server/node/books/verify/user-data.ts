@@ -1,33 +1,20 @@
 import type { Statement } from 'better-sqlite3';
-import { WORD_BYTES } from '../../../../ledger/layout.ts';
-import { isTransfer } from '../../../core/books/row.ts';
+import { Leg, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../../ledger/layout.ts';
+import { isTransfer, legOf } from '../../../core/books/row.ts';
+import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import {
-  chunks,
-  copyNumber,
-  ID_BYTES,
-  idOrder,
-  NUMBER_BYTES,
-  numberAt,
-  putId,
-} from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { StoredRows } from '../read/stored-rows.ts';
-import {
-  rowsWithUserData,
-  USER_DATA_FIELDS,
-  type UserDataColumns,
-  userDataColumns,
-  valueAt,
-} from '../write/bulk-user-data.ts';
+import { compare, putKey, USER_DATA, USER_DATA_FIELDS } from '../runs/entries.ts';
+import { userDataBytes } from '../write/bulk-indexes.ts';
 import { type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
+import type { RunCheck } from './runs.ts';
 
 const TABLE = 'user_data';
+const ZERO = new Uint32Array(4);
 
-const FIND = `SELECT i FROM temp.numbers CROSS JOIN user_data
-  ON bits = :bits AND value = ${valueAt('values')} AND timestamp = ${numberAt('timestamps')}
-  WHERE i < :count`;
+const FIND = 'SELECT 1 FROM user_data WHERE bits = ? AND value = ? AND timestamp = ?';
 
 /**
  * The order is that of the key. It begins with the width of the field, so that a few entries never
@@ -41,50 +28,48 @@ type Entry = [bits: bigint, value: Uint8Array, timestamp: bigint];
 /** Checks that every transfer with user data is found by it, and that there is no other entry. */
 export class UserDataCheck {
   readonly #file: CheckedFile;
+  readonly #runs: RunCheck;
   readonly #find: Statement;
   #expected = 0;
 
-  constructor(file: CheckedFile) {
+  constructor(file: CheckedFile, runs: RunCheck) {
     this.#file = file;
+    this.#runs = runs;
     this.#find = file.database.prepare(FIND).pluck();
   }
 
   check({ rows }: RowChunk): void {
-    const offsets = rowsWithUserData(rows);
-    if (offsets.length === 0) return;
     for (const { bits, word } of USER_DATA_FIELDS) {
-      const columns = userDataColumns(rows, offsets, bits, word);
-      const order = idOrder(columns.values, ID_BYTES / WORD_BYTES, columns.total);
-      for (const [from, count] of chunks(columns.total, NUMBERS)) {
-        this.#checkSome(rows, bits, columns, order.subarray(from, from + count));
+      const index = USER_DATA[bits];
+      const key = new Uint32Array(index.keyWords);
+      for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+        if (!isTransfer(rows, at)) continue;
+        putKey(index, rows, at, word, key, 0);
+        if (compare(key, 0, ZERO, 0, index.valueWords) === 0) continue;
+        // The far side of a crossing has an entry only if it was written before format 14.
+        const isOptional = this.#runs.hasRuns && legOf(rows, at) === Leg.far;
+        const isInRun = !isOptional && this.#runs.find(index, key) !== undefined;
+        const value = isInRun ? null : userDataBytes(rows, at + word, bits);
+        if (value === null || this.#isInTable(bits, value, rows, at)) this.#expected += 1;
+        else if (!isOptional) {
+          const name = `user_data_${bits} ${value.toString('hex')}`;
+          differ(TABLE, name, `an entry for ${rowName(rows, at)}`, 'no entry');
+        }
       }
-      this.#expected += columns.total;
     }
   }
 
   finish(): void {
     const count = this.#file.database.prepare('SELECT count(*) FROM user_data').pluck();
-    const found = this.#file.reading(TABLE, () => count.get() as number);
+    let found = this.#file.reading(TABLE, () => count.get() as number);
+    for (const index of Object.values(USER_DATA)) found += this.#runs.count(index);
     if (found !== this.#expected) this.#nameLost();
     mustEqual(TABLE, 'number of entries', this.#expected, found);
   }
 
-  #checkSome(rows: Uint32Array, bits: number, columns: UserDataColumns, order: Uint32Array): void {
-    const count = order.length;
-    const values = new Uint32Array((count * ID_BYTES) / WORD_BYTES);
-    const timestamps = new Uint32Array((count * NUMBER_BYTES) / WORD_BYTES);
-    for (const [i, entry] of order.entries()) {
-      putId(values, i, columns.values, (entry * ID_BYTES) / WORD_BYTES);
-      copyNumber(timestamps, i, columns.timestamps, entry);
-    }
-    const bound = { bits, values, timestamps, count };
-    const found = this.#file.reading(TABLE, () => this.#find.all(bound)) as number[];
-    if (found.length === count) return;
-    const known = new Set(found);
-    const missing = order.find((_, i) => !known.has(i))!;
-    const value = Buffer.from(values.buffer, order.indexOf(missing) * ID_BYTES, bits / 8);
-    const key = `user_data_${bits} ${value.toString('hex')}`;
-    differ(TABLE, key, `an entry for ${rowName(rows, columns.offsets[missing]!)}`, 'no entry');
+  #isInTable(bits: number, value: Buffer, rows: Uint32Array, at: number): boolean {
+    const timestamp = BigInt.asIntN(64, u64At(rows, at + TransferRowWord.rowTimestamp));
+    return this.#file.reading(TABLE, () => this.#find.get(bits, value, timestamp)) !== undefined;
   }
 
   /**
@@ -111,7 +96,5 @@ export class UserDataCheck {
 function isOf(bits: number, value: Uint8Array, row: Uint32Array | null): boolean {
   const field = USER_DATA_FIELDS.find((each) => each.bits === bits);
   if (field === undefined || row === null || !isTransfer(row)) return false;
-  const from = field.word * WORD_BYTES;
-  const own = new Uint8Array(row.buffer).slice(from, from + bits / 8).reverse();
-  return Buffer.from(own).equals(value);
+  return userDataBytes(row, field.word, bits)?.equals(value) ?? false;
 }

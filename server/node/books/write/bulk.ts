@@ -4,8 +4,6 @@ import {
   AccountRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
-  HISTORY_ROW_WORDS,
-  HistoryRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { u64At } from '../../../core/words.ts';
@@ -18,18 +16,15 @@ import {
   putId,
   slice,
   u32Column,
-  u64Column,
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { sealRows } from '../file/sealed.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
-const SEALED_HISTORY_BYTES = (HISTORY_ROW_WORDS + 1) * WORD_BYTES;
 const SEALED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
-const BALANCES_AT = HistoryRowWord.balances * WORD_BYTES;
 
 /**
  * An account keeps its id and its handle for ever. The update changes no row that says otherwise,
@@ -39,11 +34,6 @@ const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
   SELECT ${numberAt('numbers')} + 1, ${idAt('ids')}, substr(:rows, i * ${ACCOUNT_BYTES} + 1, ${ACCOUNT_BYTES})
   FROM temp.numbers WHERE i < :count
   ON CONFLICT (rowid) DO UPDATE SET row = excluded.row WHERE id = excluded.id`;
-
-const INSERT_HISTORY = `INSERT OR FAIL INTO history (account, timestamp, balances)
-  SELECT ${numberAt('numbers')}, ${numberAt('second')},
-    substr(:rows, i * ${SEALED_HISTORY_BYTES} + 1 + ${BALANCES_AT}, ${SEALED_HISTORY_BYTES - BALANCES_AT})
-  FROM temp.numbers WHERE i < :count`;
 
 /** Events are numbered without a gap, so the number of the first gives those of the others. */
 const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
@@ -56,12 +46,10 @@ const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
  */
 export class BulkTables {
   readonly #accounts: Statement;
-  readonly #history: Statement;
   readonly #events: Statement;
 
   constructor(database: Database) {
     this.#accounts = database.prepare(PUT_ACCOUNTS);
-    this.#history = database.prepare(INSERT_HISTORY);
     this.#events = database.prepare(INSERT_EVENTS);
   }
 
@@ -86,21 +74,6 @@ export class BulkTables {
         count,
       });
       if (changes !== count) throw new Error('an account changed its id');
-    }
-  }
-
-  insertHistory(rows: Uint32Array): void {
-    const total = rows.length / HISTORY_ROW_WORDS;
-    const handles = u32Column(rows, HISTORY_ROW_WORDS, HistoryRowWord.handle);
-    const timestamps = u64Column(rows, HISTORY_ROW_WORDS, HistoryRowWord.rowTimestamp);
-    const sealed = sealRows(rows, HISTORY_ROW_WORDS);
-    for (const [from, count] of chunks(total, NUMBERS)) {
-      this.#history.run({
-        numbers: slice(handles, NUMBER_WORDS, from, count),
-        second: slice(timestamps, NUMBER_WORDS, from, count),
-        rows: slice(sealed, HISTORY_ROW_WORDS + 1, from, count),
-        count,
-      });
     }
   }
 

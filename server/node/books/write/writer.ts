@@ -34,10 +34,9 @@ import { BalanceBlocks } from './balance-blocks.ts';
 import { takeInChanges, updateAccounts } from './balance-rows.ts';
 import { BulkTables } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
-import { BulkIds } from './bulk-ids.ts';
+import { BulkIndexes } from './bulk-indexes.ts';
 import { BulkPending } from './bulk-pending.ts';
 import { BulkTransfers } from './bulk-transfers.ts';
-import { BulkUserData } from './bulk-user-data.ts';
 
 /**
  * Another program holds a lock on the file. Nothing was done, so the same call can be made again
@@ -54,10 +53,8 @@ export class BooksWriter {
   readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
-  readonly #ids: BulkIds;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
-  readonly #userData: BulkUserData;
   readonly #accountCount: Statement;
   readonly #putChannel: Statement;
   readonly #putSeal: Statement;
@@ -76,10 +73,8 @@ export class BooksWriter {
     this.#wal = new WalUpkeep(database);
     this.#bulk = new BulkTables(database);
     this.#rows = new BulkTransfers(database);
-    this.#ids = new BulkIds(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
-    this.#userData = new BulkUserData(database);
     this.#accountCount = database
       .prepare('SELECT coalesce(max(rowid), 0) FROM account_row')
       .pluck();
@@ -128,12 +123,14 @@ export class BooksWriter {
     const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
     this.#writeAccounts(fold, known, formatVersion);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
-    this.#ids.insert(fold.transfers, formatVersion);
-    this.#userData.insert(fold.transfers);
+    const transferCount = meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
+    const indexes = new BulkIndexes(this.#database, formatVersion);
+    indexes.insertTransfers(fold.transfers);
+    indexes.insertBurnt(fold.burnt);
+    indexes.insertHistory(fold.history);
+    indexes.save(transferCount);
     this.#pending.putPendings(fold.pendings);
     this.#pending.insertRequested(fold.requested);
-    this.#ids.insertBurnt(fold.burnt, formatVersion);
-    this.#bulk.insertHistory(fold.history);
     const decisions = this.#writeCrossings(fold, formatVersion);
     const { seals, slots } = fold;
     if (seals.length > 0) this.#writeSeals(seals);
@@ -147,7 +144,7 @@ export class BooksWriter {
       lastTimestamp: fold.lastTimestamp,
       digest: fold.digest,
       ruleVersion: fold.ruleVersion,
-      transferCount: meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS,
+      transferCount,
       requestedCount: meta.requestedCount + fold.requested.length / REQUESTED_ROW_WORDS,
       burntCount: meta.burntCount + fold.burnt.length / BURNT_ROW_WORDS,
       decisionCount: meta.decisionCount + decisions,

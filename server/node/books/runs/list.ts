@@ -1,0 +1,67 @@
+import { crc32 } from 'node:zlib';
+import type { Database } from 'better-sqlite3';
+import { BooksDamage } from '../file/checked-file.ts';
+import { prepared } from '../file/prepared.ts';
+import { type Key, keyAfter } from './entries.ts';
+
+/**
+ * A run has entries of one index in the order of their keys. Of two entries with the same value,
+ * the older one is never in the later run.
+ */
+export interface Run {
+  readonly number: number;
+  count: number;
+  first: number[];
+  last: number[];
+  /** These are the high words of the least and the greatest timestamp. */
+  readonly since: number;
+  readonly until: number;
+  /** While these are being merged into the run, they have its entries after `last`. */
+  inputs: Run[];
+}
+
+/** The list has the runs of each index by its name, oldest first. */
+export interface RunList {
+  /** No number is given to a run or a block twice. */
+  nextNumber: number;
+  readonly runs: Record<string, Run[]>;
+}
+
+/** A span is the part of a run that has not been merged into another: its keys from `start` on. */
+export interface Span {
+  readonly run: Run;
+  readonly start: Uint32Array;
+  readonly last: Uint32Array;
+}
+
+const READ = 'SELECT list, crc, transfer_count = (SELECT transfer_count FROM meta) FROM run_list';
+
+export function readList(database: Database): RunList {
+  const rows = prepared(database, READ).raw().all() as [unknown, number, number][];
+  const [list, crc, isCurrent] = rows[0] ?? [];
+  const damage = (text: string) => new BooksDamage(database.name, 'run_list', text);
+  if (rows.length !== 1) throw damage(`it has ${rows.length} rows instead of one`);
+  if (typeof list !== 'string' || crc32(list) !== crc) throw damage('its row fails its CRC-32');
+  if (isCurrent !== 1) throw damage('its row is of another commit than that of table meta');
+  return JSON.parse(list) as RunList;
+}
+
+/** SQLite writes no page if the row stays as it is. */
+export function writeList(database: Database, list: RunList, transferCount: number): void {
+  const text = JSON.stringify(list);
+  const sql = 'UPDATE run_list SET transfer_count = ?, list = ?, crc = ?';
+  prepared(database, sql).run(transferCount, text, crc32(text));
+}
+
+/** Gives the spans that have all entries of these runs. For each value they are in time order. */
+export function spansOf(runs: readonly Run[]): Span[] {
+  return runs.flatMap((run) => [spanOf(run, run.first), ...inputSpans(run)]);
+}
+
+export function inputSpans({ inputs, last }: Run): Span[] {
+  return inputs.map((input) => spanOf(input, last.length === 0 ? input.first : keyAfter(last)));
+}
+
+function spanOf(run: Run, start: Key): Span {
+  return { run, start: Uint32Array.from(start), last: Uint32Array.from(run.last) };
+}

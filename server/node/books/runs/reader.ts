@@ -1,0 +1,184 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { isAppendOnly, readMeta } from '../file/schema.ts';
+import { BLOCK_ENTRIES, type Block } from './block.ts';
+import { compare, INDEXES, type Index, type Key, keyAfter } from './entries.ts';
+import { readList, type Span, spansOf } from './list.ts';
+import { type Fence, hashOf } from './segment.ts';
+import { SegmentCache } from './segment-cache.ts';
+import { RunStore } from './store.ts';
+
+const NO_SPANS: readonly Span[] = [];
+
+/** The search is for entries of one value, with keys from `low` through `high`. */
+export interface Search {
+  readonly low: Uint32Array;
+  readonly high: Uint32Array;
+  /** So many entries are passed over first. */
+  readonly skip?: number;
+  readonly limit: number;
+  readonly reversed: boolean;
+}
+
+/** Timestamps must be below 2^63. */
+export function keyOf(value: Key, timestamp: bigint): Uint32Array {
+  const key = new Uint32Array(value.length + 2);
+  for (let word = 0; word < value.length; word++) key[word] = value[word]!;
+  key[value.length] = Number(timestamp >> 32n);
+  key[value.length + 1] = Number(timestamp & 0xffff_ffffn);
+  return key;
+}
+
+/**
+ * Finds entries in the sorted runs of all indexes. Books of a format before 14 have none. Merges
+ * delete what they have read, so all other methods must be called within `reading`.
+ */
+export class RunReader {
+  readonly #database: Database;
+  readonly #begin: Statement;
+  readonly #end: Statement;
+  readonly #appliedIndex: Statement;
+  /** The spans are those of this commit. */
+  #seenIndex: unknown = null;
+  #spans = new Map<Index, Span[]>();
+  /** The search under way has yet to pass over so many entries. */
+  #skip = 0;
+  #store: RunStore | null = null;
+  #cache: SegmentCache | null = null;
+  /** Keys that are asked for together often lie together. */
+  #lastBlock: { readonly place: number; readonly block: Block } | null = null;
+  /** Once the books have runs, tables that are empty stay so. */
+  readonly #isEmpty = new Map<string, boolean>();
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#begin = database.prepare('BEGIN');
+    this.#end = database.prepare('COMMIT');
+    this.#appliedIndex = database.prepare('SELECT applied_index FROM meta').pluck();
+  }
+
+  /** Runs `read` on one state of the file. */
+  reading<T>(read: () => T): T {
+    const isOwn = !this.#database.inTransaction;
+    if (isOwn) this.#begin.run();
+    try {
+      const index = this.#appliedIndex.get();
+      if (index !== this.#seenIndex) this.#load();
+      this.#seenIndex = index;
+      return read();
+    } finally {
+      if (isOwn && this.#database.inTransaction) this.#end.run();
+    }
+  }
+
+  /** False if this table of earlier formats need not be asked. Its entries are older than all runs. */
+  hasOlder(table: 'user_data' | 'history' | 'transfer_id_run'): boolean {
+    if (this.#store === null) return true;
+    if (!this.#isEmpty.has(table)) {
+      const row = this.#database.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get();
+      this.#isEmpty.set(table, row === undefined);
+    }
+    return !this.#isEmpty.get(table);
+  }
+
+  spans(index: Index): readonly Span[] {
+    return this.#spans.get(index) ?? NO_SPANS;
+  }
+
+  /** Gives the entries that are found, oldest first unless the search is reversed. */
+  find(index: Index, search: Search): Uint32Array[] {
+    const { low, high, limit, reversed } = search;
+    const { keyWords, valueWords } = index;
+    const spans = this.spans(index);
+    const hash = hashOf(index, low, 0);
+    const found: Uint32Array[] = [];
+    this.#skip = search.skip ?? 0;
+    for (let i = 0; i < spans.length && found.length < limit; i++) {
+      const span = spans[reversed ? spans.length - 1 - i : i]!;
+      const { run, start, last } = span;
+      if (run.until < low[valueWords]! || run.since > high[valueWords]!) continue;
+      const from = compare(low, 0, start, 0, keyWords) < 0 ? start : low;
+      const to = compare(high, 0, last, 0, keyWords) > 0 ? last : high;
+      if (compare(from, 0, to, 0, keyWords) > 0) continue;
+      this.#findIn(index, span, from, to, hash, search, found);
+    }
+    return found;
+  }
+
+  /**
+   * Gives the next entries from the key `start` on, sorted: about `count` of them, and at least one
+   * if there is any. Runs may be left out if they have no timestamp from `since` to `until`.
+   */
+  from(
+    index: Index,
+    start: Uint32Array,
+    count: number,
+    since = 0n,
+    until = 2n ** 63n,
+  ): Uint32Array {
+    const spans = this.spans(index)
+      .filter(({ run }) => run.until >= since >> 32n && run.since <= until >> 32n)
+      .map((span) =>
+        compare(span.start, 0, start, 0, index.keyWords) < 0 ? { ...span, start } : span,
+      );
+    const slice = this.#store?.slice(index, spans, Math.ceil(count / BLOCK_ENTRIES));
+    if (!slice) return new Uint32Array(0);
+    return this.#store!.entries(index, [...slice.ending, ...slice.crossing], slice.last).slice();
+  }
+
+  #findIn(
+    index: Index,
+    { run }: Span,
+    from: Uint32Array,
+    to: Uint32Array,
+    hash: number,
+    { limit, reversed }: Search,
+    found: Uint32Array[],
+  ): void {
+    const { keyWords, entryWords } = index;
+    const step = reversed ? -1 : 1;
+    for (let key = reversed ? to : from; ; ) {
+      const segment = this.#cache!.segment(index, run, key);
+      for (let at = segment.reaching(key); at >= 0 && at < segment.count; at += step) {
+        const fence = segment.fence(at);
+        const { words, firstAt, lastAt } = fence;
+        const isBefore = compare(words, lastAt, from, 0, keyWords) < 0;
+        const isAfter = compare(words, firstAt, to, 0, keyWords) > 0;
+        if (!isBefore && !isAfter && fence.mayHave(hash)) {
+          const block = this.#block(index, fence);
+          const begin = block.countBelow(from, false);
+          const end = block.countBelow(to, true);
+          const skipped = Math.min(this.#skip, end - begin);
+          this.#skip -= skipped;
+          for (let i = skipped; i < end - begin; i++) {
+            const entry = reversed ? end - 1 - i : begin + i;
+            found.push(new Uint32Array(entryWords));
+            block.unpack(entry, entry + 1, found.at(-1)!, 0);
+            if (found.length === limit) return;
+          }
+        }
+        if (reversed && compare(words, firstAt, from, 0, keyWords) <= 0) return;
+        if (!reversed && compare(words, lastAt, to, 0, keyWords) >= 0) return;
+      }
+      key = reversed ? segment.before : keyAfter(segment.last);
+      if (compare(key, 0, from, 0, keyWords) < 0) return;
+      if (reversed && compare(key, 0, run.first, 0, keyWords) < 0) return;
+    }
+  }
+
+  #block(index: Index, fence: Fence): Block {
+    const { place } = fence;
+    if (this.#lastBlock?.place !== place) {
+      this.#lastBlock = { place, block: this.#store!.block(index, fence) };
+    }
+    return this.#lastBlock.block;
+  }
+
+  #load(): void {
+    if (this.#store === null && !isAppendOnly(readMeta(this.#database).formatVersion)) return;
+    const { runs } = readList(this.#database);
+    this.#store ??= new RunStore(this.#database);
+    this.#cache ??= new SegmentCache(this.#store);
+    this.#spans = new Map(INDEXES.map((index) => [index, spansOf(runs[index.name] ?? [])]));
+    this.#cache.keepOnly([...this.#spans.values()].flat().map(({ run }) => run));
+  }
+}

@@ -1,0 +1,156 @@
+import { crc32 } from 'node:zlib';
+import { compare, type Index, type Key } from './entries.ts';
+
+/** Two segments fill a page. */
+export const SEGMENT_BLOCKS = 20;
+/** A full block has 8 bits for each entry, so its filter passes about one absent value in 40. */
+const FILTER_WORDS = 32;
+const FILTER_PROBES = 4;
+const PROBE_FACTOR = 0x9e37_79b1;
+
+/**
+ * A fence describes a block: its last key, its first key, its place (two words), its number of
+ * entries, and a Bloom filter of its values.
+ */
+export function fenceWords({ keyWords }: Index): number {
+  return 2 * keyWords + 3 + FILTER_WORDS;
+}
+
+export function fenceOf(index: Index, entries: Uint32Array, place: number): Fence {
+  const { keyWords, entryWords } = index;
+  const words = new Uint32Array(fenceWords(index));
+  for (let i = 0; i < keyWords; i++) {
+    words[i] = entries[entries.length - entryWords + i]!;
+    words[keyWords + i] = entries[i]!;
+  }
+  words[2 * keyWords] = place / 2 ** 32;
+  words[2 * keyWords + 1] = place;
+  words[2 * keyWords + 2] = entries.length / entryWords;
+  const filter = 2 * keyWords + 3;
+  for (let at = 0; at < entries.length; at += entryWords) {
+    let hash = hashOf(index, entries, at);
+    for (let i = 0; i < FILTER_PROBES; i++, hash = Math.imul(hash, PROBE_FACTOR)) {
+      words[filter + (hash >>> 27)]! |= 1 << (hash >>> 22);
+    }
+  }
+  return new Fence(index, words, 0);
+}
+
+/** Hashes the value of an entry. Stored filters rest on this, so it must never change. */
+export function hashOf({ valueWords }: Index, entries: Uint32Array, at: number): number {
+  let hash = 0;
+  for (let i = 0; i < valueWords; i++) {
+    hash = Math.imul(hash ^ entries[at + i]!, 0x85eb_ca6b);
+    hash ^= hash >>> 15;
+  }
+  return Math.imul(hash, 0xc2b2_ae35);
+}
+
+export class Fence {
+  readonly words: Uint32Array;
+  /** The last and the first key of the block lie here in `words`. */
+  readonly lastAt: number;
+  readonly firstAt: number;
+  readonly #placeAt: number;
+
+  constructor({ keyWords }: Index, words: Uint32Array, at: number) {
+    this.words = words;
+    this.lastAt = at;
+    this.firstAt = at + keyWords;
+    this.#placeAt = at + 2 * keyWords;
+  }
+
+  get last(): Uint32Array {
+    return this.words.subarray(this.lastAt, this.firstAt);
+  }
+
+  get first(): Uint32Array {
+    return this.words.subarray(this.firstAt, this.#placeAt);
+  }
+
+  get place(): number {
+    return this.words[this.#placeAt]! * 2 ** 32 + this.words[this.#placeAt + 1]!;
+  }
+
+  get count(): number {
+    return this.words[this.#placeAt + 2]!;
+  }
+
+  mayHave(valueHash: number): boolean {
+    const filter = this.#placeAt + 3;
+    for (let i = 0, hash = valueHash; i < FILTER_PROBES; i++) {
+      if ((this.words[filter + (hash >>> 27)]! & (1 << (hash >>> 22))) === 0) return false;
+      hash = Math.imul(hash, PROBE_FACTOR);
+    }
+    return true;
+  }
+}
+
+/**
+ * A segment has the last key of the segment before it in its run (zeros for the first), the fences
+ * of its blocks, and a CRC-32 that starts from the run's number. So it tells which keys it answers
+ * for, and a lost segment shows.
+ */
+export function packSegment(
+  index: Index,
+  run: number,
+  before: Key,
+  fences: readonly Fence[],
+): Uint32Array {
+  const each = fenceWords(index);
+  const words = new Uint32Array(index.keyWords + fences.length * each + 1);
+  words.set(before);
+  for (const [i, { words: from, lastAt }] of fences.entries()) {
+    words.set(from.subarray(lastAt, lastAt + each), index.keyWords + i * each);
+  }
+  words[words.length - 1] = crc32(words.subarray(0, -1), run >>> 0);
+  return words;
+}
+
+export class Segment {
+  readonly words: Uint32Array;
+  readonly count: number;
+  readonly lastAt: number;
+  readonly #index: Index;
+
+  constructor(index: Index, words: Uint32Array) {
+    this.#index = index;
+    this.words = words;
+    this.count = (words.length - index.keyWords - 1) / fenceWords(index);
+    this.lastAt = words.length - 1 - fenceWords(index);
+  }
+
+  get before(): Uint32Array {
+    return this.words.subarray(0, this.#index.keyWords);
+  }
+
+  get last(): Uint32Array {
+    return this.words.subarray(this.lastAt, this.lastAt + this.#index.keyWords);
+  }
+
+  /** True if the run's first entry at or after the key is in this segment. */
+  answersFor(key: Key): boolean {
+    const { words } = this;
+    const { keyWords } = this.#index;
+    if (compare(words, this.lastAt, key, 0, keyWords) < 0) return false;
+    return compare(words, 0, key, 0, keyWords) < 0 || this.before.every((word) => word === 0);
+  }
+
+  fence(block: number): Fence {
+    const index = this.#index;
+    return new Fence(index, this.words, index.keyWords + block * fenceWords(index));
+  }
+
+  /** Gives the number of the first block that ends at the key or later. */
+  reaching(key: Key): number {
+    const { keyWords } = this.#index;
+    const each = fenceWords(this.#index);
+    let from = 0;
+    for (let end = this.count; from < end; ) {
+      const middle = (from + end) >>> 1;
+      if (compare(this.words, keyWords + middle * each, key, 0, keyWords) < 0) from = middle + 1;
+      else end = middle;
+    }
+    return from;
+  }
+}

@@ -1,0 +1,126 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { BooksDamage } from '../file/checked-file.ts';
+import { prepared } from '../file/prepared.ts';
+import { wordsOf } from '../file/sealed.ts';
+import { Block, fitsCrc } from './block.ts';
+import { compare, type Index, type Key, keyAfter } from './entries.ts';
+import type { Run, Span } from './list.ts';
+import { type Fence, Segment } from './segment.ts';
+import { sortEntries } from './sort.ts';
+
+const SEGMENT = `SELECT fences FROM run_segment WHERE run = ? AND last_key >= ?
+  ORDER BY last_key LIMIT 1`;
+
+/** A slice has the blocks of several spans with keys from some start through `last`. */
+export interface Slice {
+  /** These end within the slice, in the order of their last keys. */
+  readonly ending: Part[];
+  /** These go on after it. */
+  readonly crossing: Part[];
+  readonly last: Uint32Array;
+  /** No entry follows. */
+  readonly isLast: boolean;
+}
+
+/** The entries of the block count from `start` on. */
+export interface Part {
+  readonly fence: Fence;
+  readonly start: Uint32Array;
+}
+
+/**
+ * Reads segments and blocks. Whatever the list or a segment names must be there and fit its CRC-32,
+ * or this throws `BooksDamage`. The caller must be in the transaction in which it read the list.
+ */
+export class RunStore {
+  readonly #file: string;
+  readonly #segment: Statement;
+  readonly #block: Statement;
+
+  constructor(database: Database) {
+    this.#file = database.name;
+    this.#segment = prepared(database, SEGMENT).pluck();
+    this.#block = prepared(database, 'SELECT entries FROM run_block WHERE place = ?').pluck();
+  }
+
+  /** The key must not be beyond the run's last one. */
+  segment(index: Index, { number }: Run, key: Key): Segment {
+    const bytes = this.#segment.get(number, keyBytes(key));
+    const isSound = bytes instanceof Buffer && fitsCrc(bytes, number);
+    const segment = isSound ? new Segment(index, wordsOf(bytes)) : null;
+    if (segment?.answersFor(key)) return segment;
+    const fault = bytes === undefined || isSound ? 'is missing' : 'fails its CRC-32';
+    const name = `the segment of run ${number} for ${index.name} ${keyBytes(key).toString('hex')}`;
+    throw new BooksDamage(this.#file, 'run_segment', `${name} ${fault}`);
+  }
+
+  block(index: Index, { place, count }: Fence): Block {
+    const bytes = this.#block.get(place);
+    if (bytes instanceof Buffer && fitsCrc(bytes, place)) return new Block(index, bytes, count);
+    const fault = bytes === undefined ? 'is missing' : 'fails its CRC-32';
+    throw new BooksDamage(this.#file, 'run_block', `block ${place} of ${index.name} ${fault}`);
+  }
+
+  *segments(index: Index, { run, start, last }: Span): Generator<Segment> {
+    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
+      const segment = this.segment(index, run, key);
+      yield segment;
+      key = keyAfter(segment.last);
+    }
+  }
+
+  *parts(index: Index, span: Span): Generator<Part, undefined> {
+    const { start } = span;
+    for (const segment of this.segments(index, span)) {
+      for (let block = segment.reaching(start); block < segment.count; block++) {
+        yield { fence: segment.fence(block), start };
+      }
+    }
+  }
+
+  /** Gives the first slice of the spans, in which so many blocks end, or null if they are empty. */
+  slice(index: Index, spans: readonly Span[], blocks: number): Slice | null {
+    const { keyWords } = index;
+    const sources = spans.map((span) => this.parts(index, span));
+    const heads = sources.map((source) => source.next().value);
+    const ending: Part[] = [];
+    while (ending.length < blocks) {
+      let least = -1;
+      for (let i = 0; i < heads.length; i++) {
+        if (heads[i] && (least < 0 || endsBefore(index, heads[i]!, heads[least]!))) least = i;
+      }
+      if (least < 0) break;
+      ending.push(heads[least]!);
+      heads[least] = sources[least]!.next().value;
+    }
+    const last = ending.at(-1)?.fence.last;
+    if (last === undefined) return null;
+    const left = heads.filter((head) => head !== undefined);
+    const crossing = left.filter(({ fence }) => compare(fence.first, 0, last, 0, keyWords) <= 0);
+    return { ending, crossing, last, isLast: left.length === 0 };
+  }
+
+  /** Gives the entries of these parts through the key `last`, sorted, as `sortEntries` does. */
+  entries(index: Index, parts: readonly Part[], last: Key): Uint32Array {
+    const count = parts.reduce((sum, { fence }) => sum + fence.count, 0);
+    const entries = new Uint32Array(count * index.entryWords);
+    let to = 0;
+    for (const { fence, start } of parts) {
+      const block = this.block(index, fence);
+      const from = block.countBelow(start, false);
+      to = block.unpack(from, Math.max(from, block.countBelow(last, true)), entries, to);
+    }
+    return sortEntries(index, entries.subarray(0, to));
+  }
+}
+
+function endsBefore({ keyWords }: Index, { fence: a }: Part, { fence: b }: Part): boolean {
+  return compare(a.words, a.lastAt, b.words, b.lastAt, keyWords) < 0;
+}
+
+/** Gives a key in the form in which SQLite compares it. */
+export function keyBytes(key: Key): Buffer {
+  const bytes = Buffer.allocUnsafe(key.length * 4);
+  for (let word = 0; word < key.length; word++) bytes.writeUInt32BE(key[word]!, word * 4);
+  return bytes;
+}
