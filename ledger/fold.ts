@@ -87,6 +87,7 @@ export interface BooksImage {
   readonly membership: Uint8Array | null;
   /** The unit is not initialised while this is null. */
   readonly slots: Uint16Array | null;
+  readonly accountCount: number;
   /** All accounts come in the order of their handles, in pieces of any whole number of rows. */
   readonly accounts: Iterable<Uint32Array>;
   readonly opened: Uint32Array;
@@ -119,6 +120,7 @@ export function emptyImage(unit: number): BooksImage {
     ruleVersion: RuleVersion.first,
     membership: null,
     slots: null,
+    accountCount: 0,
     accounts: [],
     opened: new Uint32Array(0),
     decisions: new Uint32Array(0),

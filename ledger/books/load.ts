@@ -23,6 +23,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
     invariant(image.slots.length === SLOT_COUNT, 'the books hold a short slot table');
     state.slots = image.slots.slice();
   }
+  state.accounts.reserve(image.accountCount);
   for (const rows of image.accounts) state.accounts.load(rows);
   state.lastRowLo = Number(image.lastRowTimestamp & 0xffff_ffffn) | 0;
   state.lastRowHi = Number(image.lastRowTimestamp >> 32n);

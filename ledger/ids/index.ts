@@ -75,6 +75,15 @@ export class IdIndex {
     return this.#slots[(hash & this.#mask) * SLOT_WORDS]!;
   }
 
+  /** Gives an empty index the table that it would have after growing to this size. */
+  reserve(size: number): void {
+    invariant(this.#size === 0 && this.#old === null, 'an index that is in use was sized anew');
+    let capacity = CAPACITY_MIN;
+    while (size * 2 >= capacity) capacity *= 2;
+    this.#slots = new Int32Array(capacity * SLOT_WORDS);
+    this.#mask = capacity - 1;
+  }
+
   /** Adds an id that is absent. */
   add(hash: number, value: number): void {
     // The table is at most half full, so that probes stay short and end at an empty slot.

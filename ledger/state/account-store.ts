@@ -83,8 +83,11 @@ export class AccountStore {
 
   /** Returns the account with that id, or NO_ACCOUNT. */
   find(words: Uint32Array, at: number): AccountHandle {
+    return this.#findByHash(this.#index.hashOf(words, at), words, at);
+  }
+
+  #findByHash(hash: number, words: Uint32Array, at: number): AccountHandle {
     const index = this.#index;
-    const hash = index.hashOf(words, at);
     for (let slot = index.first(hash); slot !== NONE; slot = index.next(hash, slot)) {
       const handle = (index.valueAt(slot) - 1) as AccountHandle;
       if (this.hasId(handle, words, at)) return handle;
@@ -284,6 +287,11 @@ export class AccountStore {
     return to;
   }
 
+  /** Spares an empty store the growth of its index while it is loaded. */
+  reserve(count: number): void {
+    this.#index.reserve(count);
+  }
+
   /** Takes in accounts of the books. They come in the order of their handles. */
   load(rows: Uint32Array): void {
     const index = this.#index;
@@ -331,8 +339,9 @@ export class AccountStore {
       this.#pages.push(new Uint32Array(PAGE_ROWS * HOT_WORDS));
       this.#coldPages.push(new Uint32Array(PAGE_ROWS * COLD_WORDS));
     }
-    invariant(this.find(record, at) < 0, 'two accounts have one id');
-    this.#index.add(this.#index.hashOf(record, at), handle + 1);
+    const hash = this.#index.hashOf(record, at);
+    invariant(this.#findByHash(hash, record, at) < 0, 'two accounts have one id');
+    this.#index.add(hash, handle + 1);
     const page = this.pageOf(handle);
     const row = this.offsetOf(handle);
     copy(record, at + AccountWord.id, page, row + HotWord.id);

@@ -103,6 +103,7 @@ export class MemoryBooks {
   image(): BooksImage {
     return {
       ...this.#image,
+      accountCount: this.#accounts.length,
       accounts: this.#accounts.map((row) => row.slice()),
       opened: join(this.#opened),
       decisions: join(this.#decisions),

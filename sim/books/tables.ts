@@ -144,6 +144,7 @@ export class BooksTables {
       ruleVersion: this.#ruleVersion,
       membership: this.#membership,
       slots: this.#slots?.slice() ?? null,
+      accountCount: this.#accountIdRows.count,
       accounts: this.#accountPieces(this.#index),
       ...this.#crossings.image(),
       seals: this.#seals.slice(),

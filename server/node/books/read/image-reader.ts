@@ -59,6 +59,7 @@ export function readImage(
       seals: readSeals(file),
       maxTransferId: new IdReader(file).greatest(),
       lastRowTimestamp: readLastRowTimestamp(file),
+      accountCount: countAccounts(file),
       accounts: readAccounts(file, () => assertIndex('accounts')),
       timeouts: pendings.timeouts(() => assertIndex('timeouts')),
     };
@@ -66,11 +67,15 @@ export function readImage(
   return file.reading('meta', read);
 }
 
+function countAccounts(file: CheckedFile): number {
+  const count = file.database.prepare('SELECT coalesce(max(rowid), 0) FROM account_row').pluck();
+  return file.reading('account_row', () => count.get() as number);
+}
+
 export function* readAccounts(file: CheckedFile, assertIndex: () => void): Generator<Uint32Array> {
-  const last = file.database.prepare('SELECT max(rowid) FROM account_row').pluck();
   const piece = file.database.prepare(ACCOUNT_PIECE).pluck();
   const begin = file.database.transaction(() => {
-    const total = (last.get() as number | null) ?? 0;
+    const total = countAccounts(file);
     return { total, balances: new NewestBalances(file, total) };
   });
   const { total, balances } = file.reading('account_row', begin);

@@ -7,8 +7,8 @@ import { CHANGES_TABLE, ChangeOverlay } from '../file/account-changes.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { hasAccountChanges, isAppendOnly, readMeta } from '../file/schema.ts';
 
-const PIECE_SHIFT = 14;
-/** Accounts are read in pieces of this many, which take 2.25 MiB and lie in one group. */
+const PIECE_SHIFT = 12;
+/** Accounts are read in pieces of this many, which fit in the cache and lie in one group. */
 export const PIECE_ROWS = 1 << PIECE_SHIFT;
 /** An entry with two balances below 2^32 takes this many words, with its widths. */
 const USUAL_WORDS = 7;
