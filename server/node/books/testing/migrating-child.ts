@@ -49,7 +49,7 @@ if (process.argv[1] === import.meta.filename) {
   const [folder, last] = process.argv.slice(2) as [string, string];
   const commits = [...OLDER_RULES.keys()].map((format) => prepare(folder, format, Number(last)));
   const next = (): void => (commits.pop() ?? (() => process.kill(process.pid, 'SIGKILL')))();
-  const exec = Sqlite.prototype.exec;
+  const exec = Reflect.get(Sqlite.prototype, 'exec');
   Sqlite.prototype.exec = function (this: Sqlite.Database, sql: string): Sqlite.Database {
     if (sql === 'COMMIT') next();
     return exec.call(this, sql);

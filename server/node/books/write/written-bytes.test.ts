@@ -25,7 +25,7 @@ const ACCOUNTS = 1_000_000 / SCALE;
 const BATCH = 100;
 const BYTES_MAX = 400;
 
-/** A unit without crossings, in which anybody pays anybody. */
+/** A unit without crossings, in which anybody pays anybody with a random reference. */
 class Unit {
   readonly file = newFile();
   readonly #writer: BooksWriter;
@@ -73,6 +73,7 @@ class Unit {
       words[at + TransferWord.creditAccountId] =
         1 + ((debit + 1 + noise.below(ACCOUNTS - 1)) % ACCOUNTS);
       words[at + TransferWord.amount] = 1 + noise.below(100_000);
+      words.set([noise.next(), noise.next()], at + TransferWord.userData64);
     }
     this.#apply(createTransfersSubBatch(words, BATCH));
   }
