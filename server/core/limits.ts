@@ -24,7 +24,7 @@ export const UNFOLDED_BYTES_MAX = 64 << 20;
 export const UNFOLDED_BYTES_SLOW = 32 << 20;
 /**
  * The books get a commit when this much is unfolded, or after FOLD_AGE_MS, if none is under way.
- * A commit rewrites every account that has changed, so large ones cost less a transfer. Larger ones
+ * A commit has a busy account only once, so large ones cost less a transfer. Larger ones
  * than this save little, and hold up the logic thread for longer than a full batch does.
  */
 export const FOLD_BYTES = 8 << 20;

@@ -11,9 +11,8 @@ import { BooksDamage } from './checked-file.ts';
 import { crc32OfWords } from './crc32.ts';
 import { wordsOf } from './sealed.ts';
 
-// In large books each changed account lies in a page of its own, so a commit would write fifty times
-// the bytes that have changed. Such changes wait in the table account_change, where they lie together.
-// An account stands as its newest change says, and as account_row says only if it has none.
+// Older releases let changes of accounts wait in the table account_change. The newest change of an
+// account hides its row in account_row. This release only empties the table (write/balance-rows.ts).
 
 export const CHANGES_TABLE = 'account_change';
 
