@@ -457,7 +457,7 @@ async function dump(books: Books): Promise<{ state: BooksState; tables: Map<numb
     words.slice(i * HISTORY_ROW_WORDS, (i + 1) * HISTORY_ROW_WORDS),
   );
   history.sort((a, b) => a[HistoryRowWord.handle]! - b[HistoryRowWord.handle]!);
-  tables.set(CopyTable.history, history.flat());
+  if (history.length > 0) tables.set(CopyTable.history, history.flat());
   return { state, tables };
 }
 
