@@ -15,6 +15,7 @@ import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/syste
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 import { initJoiner, type JoinFlags } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { addFounder, withServices } from './service-flags.ts';
@@ -49,7 +50,7 @@ export function register(program: Command): void {
       '[CITY/]ZONE=HOST[:PORT], once for each server; without it a terminal is asked',
       (place, places?: string[]) => [...(places ?? []), place],
     )
-    .option('--units <n>', 'shards of the books, for good', '4')
+    .option('--units <n>', `shards of the books, for good. ${ONE_UNIT_ADVICE}`, DEFAULT_UNITS)
     .addOption(new Option('--copies <n>', 'of each unit (default: 3)').choices(['3', '5']))
     .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
@@ -72,11 +73,12 @@ export function register(program: Command): void {
       if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
       if (given.id !== undefined) throw new MisuseError('--id goes with --join');
       checkEmpty(folder);
-      init(folder, await completed(given));
+      const hasUnits = command.getOptionValueSource('units') !== 'default';
+      init(folder, await completed(given, hasUnits));
     });
 }
 
-async function completed(given: GivenFlags): Promise<Flags> {
+async function completed(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
   const { server, administrator = [DEFAULT_ADMINISTRATOR] } = given;
   if (server !== undefined) return { ...given, server, administrator };
   if (!process.stdin.isTTY) {
@@ -92,6 +94,7 @@ async function completed(given: GivenFlags): Promise<Flags> {
     input: process.stdin,
     output: process.stderr,
     administrators: given.administrator,
+    units: hasUnits ? given.units : undefined,
     checkCluster: check,
   });
   return { ...given, ...answers };

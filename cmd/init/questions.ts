@@ -4,7 +4,9 @@ import { isAddress } from '../../server/core/address.ts';
 import { configSchema } from '../../server/node/config/schema.ts';
 import { checkPlaces } from '../../tools/init/configs.ts';
 import { InterruptedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { addAdministrator } from '../access/administrators.ts';
+import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 
 export const DEFAULT_ADMINISTRATOR = 'admin';
 
@@ -20,14 +22,16 @@ export interface Questions {
   readonly output: Writable;
   /** The administrator is asked for only if there is none yet. */
   readonly administrators: readonly string[] | undefined;
+  /** The units are asked for only if no flag has given them. */
+  readonly units: string | undefined;
   /** Throws `MisuseError` if these servers make no cluster. */
   readonly checkCluster: (places: readonly string[]) => void;
 }
 
-/** Gives the answers in the form of the flags `--server` and `--administrator`. */
+/** Gives the answers in the form of the flags `--server`, `--administrator` and `--units`. */
 export async function askForLayout(
   questions: Questions,
-): Promise<{ server: string[]; administrator: readonly string[] }> {
+): Promise<{ server: string[]; administrator: readonly string[]; units: string }> {
   const { input, output, administrators, checkCluster } = questions;
   const terminal = createInterface({ input, output });
   const lines = terminal[Symbol.asyncIterator]();
@@ -65,7 +69,7 @@ export async function askForLayout(
       (await ask(`First administrator (Enter for ${DEFAULT_ADMINISTRATOR})`, (name) =>
         addAdministrator(name || DEFAULT_ADMINISTRATOR),
       ));
-    return { server, administrator };
+    return { server, administrator, units: questions.units ?? (await askForUnits(ask, output)) };
   } finally {
     terminal.close();
   }
@@ -95,6 +99,16 @@ async function askForPlaces(ask: Ask, checkCluster: Questions['checkCluster']): 
     });
     places.push(place);
   }
+}
+
+function askForUnits(ask: Ask, output: Writable): Promise<string> {
+  output.write(
+    `Units are the shards of the books, and their number never changes.\n${ONE_UNIT_ADVICE}\n`,
+  );
+  return ask(
+    `Units (Enter for ${DEFAULT_UNITS})`,
+    (answer) => `${parseWhole('the number of units', answer || DEFAULT_UNITS, 256, 1)}`,
+  );
 }
 
 function checkedZone(zone: string): string {

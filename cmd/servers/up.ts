@@ -11,6 +11,7 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
+import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
@@ -32,7 +33,11 @@ export function register(program: Command): void {
     .command('up')
     .description('run three zones on this machine until Ctrl-C; gRPC on 7401, 7402 and 7403')
     .option('--data <dir>', 'where the zones keep their data', 'evenkeel-data')
-    .option('--units <n>', 'shards of the books, fixed when the folder is first used', '4')
+    .option(
+      '--units <n>',
+      `shards of the books, fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
+      DEFAULT_UNITS,
+    )
     .option('--port <n>', 'the first gRPC port; others lie up to 32 above it', `${DEFAULT_PORT}`)
     .option('--drill', 'open control sockets, so that links can be cut and slowed')
     .option(
