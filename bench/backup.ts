@@ -11,7 +11,7 @@ import { until } from '../live/until.ts';
 import { refuseNone } from './accounts.ts';
 import { startTimed } from './command.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
-import { loadCount, openLoad } from './runner/load.ts';
+import { drawTransfer, loadCount, openLoad } from './runner/load.ts';
 import { afterSeconds, sendDuring } from './runner/loops.ts';
 import { type Latency, latencyOf, round } from './runner/timings.ts';
 import { inTurns } from './runner/turns.ts';
@@ -54,7 +54,6 @@ export interface BackupBenchReport {
   readonly wrong: readonly string[];
 }
 
-const CROSSINGS = 0.3;
 /** The command would run on another machine. Here it takes only what the servers leave. */
 const NICENESS = 19;
 
@@ -107,13 +106,13 @@ async function backUp(
 ) {
   const { progress, transfers, seconds, signal } = options;
   progress(`${transfers} transfers`);
-  const load = await openLoad(clients, { accounts: options.accounts, crossings: CROSSINGS });
+  const load = await openLoad(clients, { accounts: options.accounts });
   await loadCount(load, transfers);
   await cluster.seal(SETTLE_MS_MAX);
   const booked: bigint[] = [];
   // The customers are in the two zones of the city.
   const pay = async (number: number): Promise<void> => {
-    const transfer = load.accounts.transfer(CROSSINGS);
+    const transfer = drawTransfer(load);
     refuseNone([await clients[number % 2]!.transfer(transfer)]);
     booked.push(transfer.id);
   };

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import type { EvenkeelClient } from '../client/index.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { TREASURY_ID } from './accounts.ts';
 import { startTimed } from './command.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
 import { loadCount, openLoad } from './runner/load.ts';
@@ -53,7 +52,9 @@ async function measure(
 ): Promise<ExportBenchReport> {
   const { progress, transfers, dataDir, evenkeel, signal } = options;
   progress(`${transfers} transfers`);
-  await loadCount(await openLoad(clients, options), transfers);
+  const load = await openLoad(clients, options);
+  await loadCount(load, transfers);
+  const [treasuryId] = load.payments.treasuryIds;
   const [server] = cluster.servers;
   const asking = (...args: string[]) =>
     run([...evenkeel, 'audit', ...args, '--servers', server!.address], signal);
@@ -68,7 +69,7 @@ async function measure(
   const before = residentMib(server!.pid!);
   const [exported, most] = await withPeakMib([server!.pid!], LOOK_MS, asking('export', all));
   progress('exporting a statement');
-  const statementExported = await asking('export', statement, '--account', `${TREASURY_ID}`);
+  const statementExported = await asking('export', statement, '--account', `${treasuryId}`);
   progress('verifying');
   return {
     transfers,

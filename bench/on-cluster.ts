@@ -18,7 +18,7 @@ export function onCluster<T>(
   options: OnClusterOptions,
   more: Pick<
     LocalClusterOptions,
-    'zones' | 'grows' | 'drill' | 'overrides' | 'tls' | 'administrators'
+    'zones' | 'grows' | 'drill' | 'overrides' | 'tls' | 'administrators' | 'metrics'
   >,
   work: (cluster: LocalCluster, clients: readonly EvenkeelClient[]) => Promise<T>,
 ): Promise<T> {

@@ -3,6 +3,7 @@ import type { Views } from '../live/checks/views.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
 import { SETTLE_MS_MAX } from './on-cluster.ts';
+import { serversCpuSeconds } from './usage.ts';
 
 /** Servers seal this often by default. */
 export const SEAL_EVERY_SECONDS = 600;
@@ -25,4 +26,23 @@ export async function settle(cluster: LocalCluster, views: Views): Promise<void>
       return answer.ok && !UNSIGNED.test(await answer.text());
     });
   }
+}
+
+/**
+ * Settles and seals after a run of so many seconds. Gives the servers' CPU seconds so far, of which
+ * the seal counts at the run's share, and the time from level books until all was sealed and signed.
+ */
+export async function settleAndSeal(
+  cluster: LocalCluster,
+  views: Views,
+  seconds: number,
+): Promise<{ readonly cpuSeconds: number; readonly auditMs: number }> {
+  await views.untilLevel(SETTLE_MS_MAX);
+  const levelMs = performance.now();
+  await settle(cluster, views);
+  const settled = serversCpuSeconds(cluster);
+  await cluster.seal(SETTLE_MS_MAX);
+  const seal = serversCpuSeconds(cluster) - settled;
+  const cpuSeconds = settled + (seal * seconds) / SEAL_EVERY_SECONDS;
+  return { cpuSeconds, auditMs: performance.now() - levelMs };
 }

@@ -2,9 +2,10 @@ import { Views } from '../live/checks/views.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
-import { crossingsOfRandomPairs } from './peers/workload.ts';
+import { layoutOf } from './peers/workload.ts';
 import { loadAtRate, loadFully, openLoad } from './runner/load.ts';
-import { type Latency, latencyOf, round, timed } from './runner/timings.ts';
+import { type Latency, latencyOf, round } from './runner/timings.ts';
+import { NO_TIMED_SEALS, settleAndSeal } from './settle.ts';
 import { diskBytes, serversCpuSeconds } from './usage.ts';
 
 export interface BenchOptions extends OnClusterOptions {
@@ -35,7 +36,7 @@ export interface BenchReport {
   readonly latency_at_per_second: number;
   /** The latency at that rate, from the time each request was due. */
   readonly latency_ms: Latency;
-  /** The CPU time of all servers, without the client. */
+  /** The CPU time of all servers, without the client, and with the run's share of a seal. */
   readonly cpu_seconds_per_million: number;
   /** The bytes that one replica takes for its log and books. */
   readonly bytes_on_disk_per_transfer: number;
@@ -51,8 +52,8 @@ const LATENCY_LOAD = 0.7;
 
 /** Measures durable transfers through gRPC on servers that it starts. */
 export function benchTransfers(options: BenchOptions): Promise<BenchReport> {
-  const overrides = { audit: { enabled: options.audit } };
-  return onCluster(options, { zones: options.zones, overrides }, (cluster) =>
+  const overrides = { audit: { ...NO_TIMED_SEALS, enabled: options.audit } };
+  return onCluster(options, { zones: options.zones, overrides, metrics: true }, (cluster) =>
     measure(options, cluster),
   );
 }
@@ -60,8 +61,7 @@ export function benchTransfers(options: BenchOptions): Promise<BenchReport> {
 async function measure(options: BenchOptions, cluster: LocalCluster): Promise<BenchReport> {
   const { zones, batch, units, accounts, bundles, seconds, progress } = options;
   progress(`opening ${accounts} accounts`);
-  // A single unit has no other to cross to.
-  const crossings = units === 1 ? 0 : (options.crossings ?? crossingsOfRandomPairs(units));
+  const { crossings } = layoutOf(units, accounts, options.crossings);
   const load = await openLoad(clientsOf(cluster, { bundles }), { accounts, batch, crossings });
   const views = new Views(cluster);
   progress(`warming up for ${WARM_UP_SECONDS} s`);
@@ -72,9 +72,8 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   progress(`as many as it takes, for ${seconds} s`);
   const before = usage(cluster);
   const { answered, perSecond } = await loadFully(load, seconds);
-  await views.untilLevel(SETTLE_MS_MAX);
-  const sealing = await timed(() => cluster.seal(SETTLE_MS_MAX));
-  const after = usage(cluster);
+  const { cpuSeconds, auditMs } = await settleAndSeal(cluster, views, seconds);
+  const after = { ...usage(cluster), cpu: cpuSeconds };
 
   const latencyPerSecond = options.latencyPerSecond ?? Math.round(perSecond * LATENCY_LOAD);
   // Requests that are not answered as fast as they fall due would fill the memory.
@@ -99,7 +98,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
     latency_ms: latencyOf(tookMs),
     cpu_seconds_per_million: round(((after.cpu - before.cpu) / answered) * 1e6),
     bytes_on_disk_per_transfer: Math.round((after.disk - before.disk) / zones / answered),
-    audit_behind_ms: options.audit ? Math.round(sealing.ms) : 0,
+    audit_behind_ms: options.audit ? Math.round(auditMs) : 0,
   };
 }
 

@@ -1,6 +1,7 @@
 import { mustBeOnDisk, type OnClusterOptions } from './on-cluster.ts';
-import { layoutOf, type Plan, type Run } from './peers/report.ts';
+import type { Plan, Run } from './peers/report.ts';
 import { measureInTurns } from './peers/run.ts';
+import { layoutOf } from './peers/workload.ts';
 import { IN_FLIGHT_BATCHES, IN_FLIGHT_SINGLE } from './runner/load.ts';
 import { mean, round, standardError } from './runner/timings.ts';
 

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { EvenkeelClient } from '../../client/index.ts';
-import type { BenchAccounts } from '../accounts.ts';
+import { Payments } from '../peers/workload.ts';
 import { LargeClients } from './load.ts';
 
 it('asks for no more than rate times seconds when it cannot send that fast', async () => {
   const unanswered = () => new Promise(() => {});
   const client = { transfer: unanswered, createTransfers: unanswered } as unknown as EvenkeelClient;
-  const accounts = { transfer: () => ({}) } as unknown as BenchAccounts;
-  const large = new LargeClients({ clients: [client, client], accounts, batch: 1, crossings: 0 });
+  const payments = new Payments([[1n, 2n, 3n]], 0);
+  const large = new LargeClients({ clients: [client, client], payments, batch: 1 });
   await large.offer(1e9, 1_500.5 / 1e9);
   expect(large.count.asked).toBe(1_501);
 });

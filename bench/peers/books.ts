@@ -5,7 +5,10 @@ import { BATCH, type Payments, type Sums } from './workload.ts';
 const IN_FLIGHT = 4;
 
 /** Opens the accounts, pays their deposits, and proves that their limits are in force. */
-export async function openBooks(session: Session, payments: Payments): Promise<void> {
+export async function openBooks(
+  session: Omit<Session, 'settle'>,
+  payments: Payments,
+): Promise<void> {
   await session.createAccounts(payments.treasuryIds, false);
   await inBatches(payments, async (customers, caller) => {
     const ids = customers.map((customer) => payments.idOf(customer));

@@ -3,15 +3,7 @@ import type { Latency } from '../runner/timings.ts';
 import { type ThreadUsage, threadUsageBy } from '../threads.ts';
 import type { Usage } from './processes.ts';
 import type { System } from './systems/system.ts';
-import { crossingsOfRandomPairs, type Workload } from './workload.ts';
-
-/** A cluster of Evenkeel, with the load that depends on its units. */
-export interface Layout {
-  readonly units: number;
-  /** This is a multiple of `units`. */
-  readonly accounts: number;
-  readonly crossings: number;
-}
+import type { Layout, Workload } from './workload.ts';
 
 /** The peers get the load of the plan's own layout. */
 export interface Plan extends Layout {
@@ -150,15 +142,6 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
       clientCpuUs: sum('clientCpuUs') / sum('transfers'),
     },
     ...(runs[0]!.threads && { threadsPerTransfer: threadUsageBy(ofThreads) }),
-  };
-}
-
-/** Without a share of `crossings` anybody pays anybody. */
-export function layoutOf(units: number, accounts: number, crossings: number | null): Layout {
-  return {
-    units,
-    accounts: Math.max(2, Math.ceil(accounts / units)) * units,
-    crossings: units === 1 ? 0 : (crossings ?? crossingsOfRandomPairs(units)),
   };
 }
 

@@ -2,14 +2,12 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { resolve } from 'node:path';
-import { accountsByUnit } from '../accounts.ts';
 import { mustBeOnDisk, type OnClusterOptions } from '../on-cluster.ts';
 import { inTurns } from '../runner/turns.ts';
 import { Contender } from './contender.ts';
 import {
   type Contest,
   contestOf,
-  type Layout,
   type Measured,
   type PeersReport,
   type Plan,
@@ -21,7 +19,7 @@ import { findPostgres } from './systems/postgres.ts';
 import { startSqlite } from './systems/sqlite.ts';
 import type { Site, Start, System } from './systems/system.ts';
 import { findTigerBeetle } from './systems/tigerbeetle.ts';
-import { Payments } from './workload.ts';
+import { type Layout, type Payments, paymentsOn } from './workload.ts';
 
 export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
   readonly plan: Plan;
@@ -88,8 +86,7 @@ export function measureInTurns(
       const site = newSite();
       tell(`starting servers: ${cluster.name}`);
       const evenkeel = await startEvenkeel(site, cluster);
-      const ids = () => accountsByUnit(evenkeel.topology, cluster.accounts / cluster.units + 1);
-      loads.push(() => new Payments(ids(), cluster.crossings));
+      loads.push(() => paymentsOn(evenkeel.topology, cluster));
       await enter(evenkeel, site, loads.at(-1)!());
     }
     for (const start of peers) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { crossingsOfRandomPairs, drawMany, Payments, type Shape } from './workload.ts';
+import { drawMany, layoutOf, Payments, type Shape } from './workload.ts';
 
 /** The tens of an id are its unit, whose treasury ends with 0. */
 const IDS = [10n, 20n, 30n, 40n].map((first) => [first, first + 1n, first + 2n, first + 3n]);
@@ -13,7 +13,7 @@ const drawn = (kind: 'between' | 'toHot', crossings = 0.1) =>
 
 it.each([
   [0.1, 200],
-  [crossingsOfRandomPairs(4), 1_500],
+  [layoutOf(4, 12, null).crossings, 1_500],
 ])('draws the same transfers for every system, %s of them between units', (share, crossings) => {
   const transfers = drawn('between', share);
   expect(drawn('between', share)).toEqual(transfers);

@@ -1,4 +1,5 @@
-import { id } from '../../client/index.ts';
+import { id, type Topology } from '../../client/index.ts';
+import { accountsByUnit } from '../accounts.ts';
 
 export const WORKLOADS = {
   batches: 'full batches between random accounts',
@@ -33,9 +34,27 @@ export interface Sums {
   readonly credits: bigint;
 }
 
-/** Gives the share of transfers between units when anybody pays anybody. */
-export function crossingsOfRandomPairs(units: number): number {
-  return 1 - 1 / units;
+/** A cluster of Evenkeel, with the load that depends on its units. */
+export interface Layout {
+  readonly units: number;
+  /** This is a multiple of `units`. */
+  readonly accounts: number;
+  /** The share of transfers between units. */
+  readonly crossings: number;
+}
+
+/** Without a share of `crossings` anybody pays anybody. */
+export function layoutOf(units: number, accounts: number, crossings: number | null): Layout {
+  return {
+    units,
+    accounts: Math.max(2, Math.ceil(accounts / units)) * units,
+    crossings: units === 1 ? 0 : (crossings ?? 1 - 1 / units),
+  };
+}
+
+/** Gives the payments of a layout on this cluster. */
+export function paymentsOn(topology: Topology, { units, accounts, crossings }: Layout): Payments {
+  return new Payments(accountsByUnit(topology, 1 + accounts / units), crossings);
 }
 
 /** Draws the transfers of one system, and keeps the books that the system must then have. */
@@ -63,8 +82,9 @@ export class Payments {
     this.#crossings = idsByUnit.length === 1 ? 0 : crossings;
     this.#numbers = new Float64Array(this.customers * FIELDS);
     this.#ids = new BigUint64Array(this.#numbers.buffer);
-    for (const [customer, customerId] of idsByUnit.flatMap((ids) => ids.slice(1)).entries()) {
-      this.#ids[customer * FIELDS + Field.id] = customerId;
+    for (let customer = 0; customer < this.customers; customer += 1) {
+      const ids = idsByUnit[Math.floor(customer / this.#perUnit)]!;
+      this.#ids[customer * FIELDS + Field.id] = ids[1 + (customer % this.#perUnit)]!;
     }
   }
 

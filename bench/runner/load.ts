@@ -1,24 +1,26 @@
-import type { CallOptions, EvenkeelClient } from '../../client/index.ts';
-import { BenchAccounts, refuseNone } from '../accounts.ts';
+import type { CallOptions, EvenkeelClient, NewTransfer } from '../../client/index.ts';
+import { refuseNone } from '../accounts.ts';
+import { openBooks } from '../peers/books.ts';
+import { sessionOf, transferOf } from '../peers/systems/evenkeel.ts';
+import { drawMany, layoutOf, type Payments, paymentsOn } from '../peers/workload.ts';
 import { afterSeconds, closedLoop, sendAtRate, type Throughput } from './loops.ts';
 import type { Timings } from './timings.ts';
 
 /** Random transfers between the accounts of a bench. The clients take turns to send them. */
 export interface Load {
   readonly clients: readonly EvenkeelClient[];
-  readonly accounts: BenchAccounts;
+  readonly payments: Payments;
   /** How many transfers a request has; 1 stands for single-transfer messages on streams. */
   readonly batch: number;
-  /** The share of transfers between units. */
-  readonly crossings: number;
 }
 
-interface LoadOptions extends Partial<Pick<Load, 'batch' | 'crossings'>> {
+interface LoadOptions extends Partial<Pick<Load, 'batch'>> {
   readonly accounts: number;
+  /** The share of transfers between units. Without one anybody pays anybody. */
+  readonly crossings?: number | null;
 }
 
 export const BATCH_MAX = 8_190;
-export const CROSSINGS = 0.1;
 /** This many requests over all clients are unanswered while the most is asked for. */
 export const IN_FLIGHT_SINGLE = 6_000;
 export const IN_FLIGHT_BATCHES = 12;
@@ -26,9 +28,25 @@ export const IN_FLIGHT_BATCHES = 12;
 /** Creates the accounts of a load. */
 export async function openLoad(
   clients: readonly EvenkeelClient[],
-  { accounts, batch = BATCH_MAX, crossings = CROSSINGS }: LoadOptions,
+  options: LoadOptions,
 ): Promise<Load> {
-  return { clients, accounts: await BenchAccounts.create(clients[0]!, accounts), batch, crossings };
+  const load = await knownLoad(clients, options);
+  await openBooks(sessionOf(clients), load.payments);
+  return load;
+}
+
+/** Makes a load on the accounts that `openLoad` has created. */
+export async function knownLoad(
+  clients: readonly EvenkeelClient[],
+  { accounts, batch = BATCH_MAX, crossings = null }: LoadOptions,
+): Promise<Load> {
+  const topology = await clients[0]!.topology();
+  const layout = layoutOf(topology.units.length, accounts, crossings);
+  return { clients, payments: paymentsOn(topology, layout), batch };
+}
+
+export function drawTransfer({ payments }: Load): NewTransfer {
+  return payments.between(transferOf);
 }
 
 /** Books as much as the servers take. */
@@ -58,12 +76,12 @@ export function loadAtRate(load: Load, perSecond: number, seconds: number): Prom
 
 /** Books one request through the client whose turn it is, and returns its number of transfers. */
 export async function book(load: Load, turn: number, options?: CallOptions): Promise<number> {
-  const { clients, accounts, batch, crossings } = load;
+  const { clients, payments, batch } = load;
   const client = clients[turn % clients.length]!;
   if (batch === 1) {
-    refuseNone([await client.transfer(accounts.transfer(crossings), options)]);
+    refuseNone([await client.transfer(drawTransfer(load), options)]);
   } else {
-    const transfers = Array.from({ length: batch }, () => accounts.transfer(crossings));
+    const transfers = drawMany(payments.between, transferOf, batch);
     refuseNone(await client.createTransfers(transfers, options));
   }
   return batch;

@@ -1,17 +1,16 @@
 import { workerData } from 'node:worker_threads';
 import { EvenkeelClient } from '../../client/index.ts';
-import { BenchAccounts, RefusedError } from '../accounts.ts';
-import { book, CROSSINGS } from './load.ts';
+import { RefusedError } from '../accounts.ts';
+import { book, drawTransfer, knownLoad } from './load.ts';
 import type { SmallClientTask } from './small-client.ts';
 import { runLoadThread } from './thread.ts';
 
 const task = workerData as SmallClientTask;
 const client = new EvenkeelClient({ addresses: task.addresses });
-const accounts = await BenchAccounts.known(client, task.accounts);
-const load = { clients: [client], accounts, batch: 1, crossings: CROSSINGS };
+const load = await knownLoad([client], { accounts: task.accounts, batch: 1 });
 
 async function lookUp(): Promise<void> {
-  const found = await client.lookupAccounts([accounts.transfer(0).debitAccountId!]);
+  const found = await client.lookupAccounts([drawTransfer(load).debitAccountId!]);
   if (found.length !== 1) throw new RefusedError('account_not_found');
 }
 

@@ -1,7 +1,7 @@
 import { type AccessBenchReport, benchAccess, type Loss } from '../../bench/access.ts';
 import { BATCH_MAX } from '../../bench/runner/load.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { LOAD, whole } from './flags.ts';
+import { SMALL_LOAD, whole } from './flags.ts';
 import { count, preset } from './preset.ts';
 
 export const access = preset({
@@ -14,7 +14,7 @@ export const access = preset({
     ]),
     rounds: whole('--rounds', 'how often all are measured in turn', 10, [2, 1_000]),
     seconds: whole('--seconds', 'how long each measurement takes', 5, [1, 3_600]),
-    ...LOAD,
+    ...SMALL_LOAD,
   },
   run: benchAccess,
   describe,

@@ -10,7 +10,7 @@ export const exportBooks = preset({
     units: UNITS,
     accounts: whole(
       '--accounts',
-      'how many accounts share them; one more pays each once',
+      'how many accounts share them; one more in each unit pays each of its own once',
       10_000,
       ACCOUNTS_RANGE,
     ),
@@ -19,12 +19,12 @@ export const exportBooks = preset({
   describe,
 });
 
-function describe(report: ExportBenchReport): string {
+function describe(report: ExportBenchReport, { units }: { readonly units: number }): string {
   const { transfers, accounts, verify, statement_verify: statement } = report;
   const of = ({ seconds, mib_max }: typeof verify) => `${seconds} s, ${mib_max} MiB`;
   return [
     `${transfers} transfers exported in ${of(report.export)} (its server took ${report.server_mib_more} MiB more), ${report.bundle_mb} MB`,
     `  verified in ${of(verify)}`,
-    `  a statement with ${accounts} counterparts: exported in ${of(report.statement_export)}, verified in ${of(statement)}`,
+    `  a statement with ${Math.ceil(accounts / units)} counterparts: exported in ${of(report.statement_export)}, verified in ${of(statement)}`,
   ].join('\n');
 }

@@ -1,6 +1,6 @@
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
@@ -59,17 +59,11 @@ export const UNITS_MAX = 64;
 export const UNITS = whole('--units', 'shards of the books', 4, [1, UNITS_MAX]);
 export const MANY_UNITS = whole('--units', 'shards of the books', 4, [1, 256]);
 export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
-export const LOAD = {
-  units: UNITS,
-  accounts: whole('--accounts', 'how many accounts share the load evenly', 10_000, ACCOUNTS_RANGE),
-};
-/** The benches that give the speed of transfers have as many accounts as a bank. */
-export const BANK_ACCOUNTS = whole(
-  '--accounts',
-  'how many accounts share the load evenly',
-  1_000_000,
-  ACCOUNTS_RANGE,
-);
+const accounts = (fallback: number): Flag<number> =>
+  whole('--accounts', 'how many accounts share the load evenly', fallback, ACCOUNTS_RANGE);
+export const LOAD = { units: UNITS, accounts: accounts(1_000_000) };
+/** A bench of rights or queues has few accounts, whose cost would only hide what it measures. */
+export const SMALL_LOAD = { units: UNITS, accounts: accounts(10_000) };
 export const CROSSINGS = flag(
   '--crossings <share>',
   'share of transfers between units, 0 to 1 (default: that of random pairs, 0.75 with four units)',
@@ -104,4 +98,11 @@ function writable(name: string, file: string): string {
   if (file === '' || file.endsWith('/') || statSync(file, { throwIfNoEntry: false })?.isDirectory())
     throw new MisuseError(`${name}: '${file}' is a folder, name a file`);
   return file;
+}
+
+/** Gives the entry point of another checkout. */
+export function mainIn(name: string, folder: string): string {
+  const main = resolve(folder, 'cmd/main.ts');
+  if (existsSync(main)) return main;
+  throw new MisuseError(`${name}: '${folder}' has no cmd/main.ts, name a checkout of Evenkeel`);
 }

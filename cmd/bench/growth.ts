@@ -5,12 +5,13 @@ import {
   type GrowthReport,
   STATEMENT_ROWS,
 } from '../../bench/growth.ts';
-import { LOAD, whole } from './flags.ts';
+import { flag, LOAD, mainIn, whole } from './flags.ts';
 import { count, preset } from './preset.ts';
 
 export const growth = preset({
   name: 'growth',
-  description: 'rate, duplicates, statements and starts with large books, against empty ones',
+  description:
+    'rate, reads, memory and starts with large books, against empty ones or another checkout',
   flags: {
     transfers: whole(
       '--transfers',
@@ -21,6 +22,12 @@ export const growth = preset({
     rounds: whole('--turns', 'how often each of the two is measured', 5, [1, 100]),
     seconds: whole('--seconds', 'how long the rate is measured in a turn', 10, [1, 3_600]),
     ...LOAD,
+    otherMain: flag(
+      '--checkout <dir>',
+      'compare with equally large books of this checkout, which has its packages',
+      null,
+      mainIn,
+    ),
   },
   run: benchGrowth,
   describe,
@@ -30,15 +37,22 @@ function describe(report: GrowthReport): string {
   const line = (name: string, empty: string, grown: string): string =>
     `${name.padEnd(32)}${empty.padStart(12)}${grown.padStart(15)}`;
   const figure = (name: string, key: keyof GrowthFigures): string =>
-    line(name, count(report.empty[key]), count(report.grown[key]));
+    line(name, count((report.other ?? report.empty)![key]), count(report.grown[key]));
   return [
-    line('transfers in the books', count(EMPTY_TRANSFERS), count(report.transfers)),
+    ...(report.other ? [line('', 'the other', 'this checkout')] : []),
+    line(
+      'transfers in the books',
+      count(report.other ? report.transfers : EMPTY_TRANSFERS),
+      count(report.transfers),
+    ),
     figure('transfers/s', 'transfers_per_second'),
     figure("server's CPU a transfer, us", 'cpu_us_per_transfer'),
     figure('a duplicate in a batch, us', 'duplicate_us'),
     figure(`a statement of ${STATEMENT_ROWS} rows, ms`, 'statement_ms'),
+    figure('a look-up by user data, ms', 'lookup_ms'),
+    figure('memory an account, bytes', 'memory_bytes_per_account'),
     figure('a start, ms', 'start_ms'),
-    `  rate of the large books against the empty ones, by turn: ${report.rate_ratios.join(', ')}`,
-    `  filled in ${report.fill_seconds} s, ${report.books_bytes_per_transfer} bytes of books a transfer`,
+    `  the right rate over the left one, by turn: ${report.rate_ratios.join(', ')}`,
+    `  filled in ${report.fill_seconds} s, ${report.books_bytes_per_transfer} bytes of books a transfer, with the accounts`,
   ].join('\n');
 }

@@ -1,7 +1,7 @@
 import { benchOverload, type OverloadReport } from '../../bench/overload/run.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { flag, LOAD, whole } from './flags.ts';
+import { flag, SMALL_LOAD, whole } from './flags.ts';
 import { count, latencyText, preset } from './preset.ts';
 
 export const overload = preset({
@@ -18,7 +18,7 @@ export const overload = preset({
       null,
       parseCores,
     ),
-    ...LOAD,
+    ...SMALL_LOAD,
   },
   run: benchOverload,
   describe,

@@ -1,24 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { pageOf } from '../../bench/peers/page.ts';
-import { layoutOf, type Plan } from '../../bench/peers/report.ts';
+import type { Plan } from '../../bench/peers/report.ts';
 import { benchPeers } from '../../bench/peers/run.ts';
 import { TURNS_MIN } from '../../bench/peers/tables.ts';
 import { reportMarkdown, reportText } from '../../bench/peers/text.ts';
-import { BATCH, WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
+import { BATCH, layoutOf, WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
 import { COMMAND } from '../../package/command.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import {
-  asGiven,
-  BANK_ACCOUNTS,
-  CROSSINGS,
-  FOLDER,
-  flag,
-  PAGE,
-  toggle,
-  UNITS_MAX,
-  whole,
-} from './flags.ts';
+import { asGiven, CROSSINGS, FOLDER, flag, LOAD, PAGE, toggle, UNITS_MAX, whole } from './flags.ts';
 import { preset } from './preset.ts';
 
 const WORKLOAD_NAMES = Object.keys(WORKLOADS) as Workload[];
@@ -96,7 +86,7 @@ export const peers = preset({
       4,
       parseUnits,
     ),
-    accounts: BANK_ACCOUNTS,
+    accounts: LOAD.accounts,
     ...FOLDER,
     markdown: toggle('--markdown', 'the tables as Markdown', ['json']),
     page: PAGE,

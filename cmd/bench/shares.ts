@@ -1,7 +1,7 @@
 import { BATCH_MAX } from '../../bench/runner/load.ts';
 import { benchShares, type Comparison, type SharesReport } from '../../bench/shares.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { LOAD, whole } from './flags.ts';
+import { SMALL_LOAD, whole } from './flags.ts';
 import { count, latencyText, preset } from './preset.ts';
 
 export const shares = preset({
@@ -17,7 +17,7 @@ export const shares = preset({
     ),
     rounds: whole('--rounds', 'how often both are measured in turn', 3, [1, 100]),
     seconds: whole('--seconds', 'how long each measurement takes', 10, [1, 3_600]),
-    ...LOAD,
+    ...SMALL_LOAD,
   },
   run: benchShares,
   describe,

@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { BATCH_MAX } from '../../bench/runner/load.ts';
 import { benchVersus, type Ratio, type VersusReport } from '../../bench/versus.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { BANK_ACCOUNTS, BUNDLES, CROSSINGS, flag, UNITS, whole } from './flags.ts';
+import { BUNDLES, CROSSINGS, flag, LOAD, mainIn, whole } from './flags.ts';
 import { count, preset } from './preset.ts';
 
 export const versus = preset({
@@ -19,8 +17,7 @@ export const versus = preset({
       [1, BATCH_MAX],
     ),
     bundles: BUNDLES,
-    units: UNITS,
-    accounts: BANK_ACCOUNTS,
+    ...LOAD,
     crossings: CROSSINGS,
     rounds: whole('--rounds', 'how often both are measured in turn', 4, [2, 1_000]),
     seconds: whole('--seconds', 'how long each measurement takes', 30, [1, 3_600]),
@@ -34,12 +31,6 @@ export const versus = preset({
   },
   describe,
 });
-
-function mainIn(name: string, folder: string): string {
-  const main = resolve(folder, 'cmd/main.ts');
-  if (existsSync(main)) return main;
-  throw new MisuseError(`${name}: '${folder}' has no cmd/main.ts, name a checkout of Evenkeel`);
-}
 
 function describe(report: VersusReport): string {
   const row = (name: string, ours: number, other: number, ratio: Ratio): string[] => [

@@ -12,7 +12,7 @@ const bench = (words: string) => run(onTestFinished, ['bench', ...words.split(' 
 const benchDay = (flags: string) => bench(`day ${flags}`);
 
 test('bench measures latency at the rate that is asked for, also without bundles', async () => {
-  const end = await bench('--zones 1 --seconds 1 --rate 500 --no-bundles --json');
+  const end = await bench('--zones 1 --accounts 100 --seconds 1 --rate 500 --no-bundles --json');
   expect(end.code, end.stderr + end.stdout).toBe(0);
   const report = JSON.parse(end.stdout) as BenchReport;
   expect(report).toMatchObject({ bundles: false, latency_at_per_second: 500 });
@@ -20,7 +20,7 @@ test('bench measures latency at the rate that is asked for, also without bundles
 }, 60_000);
 
 test('bench refuses a rate that the servers have not reached', async () => {
-  const end = await bench('--zones 1 --seconds 1 --rate 1000000 --no-bundles');
+  const end = await bench('--zones 1 --accounts 100 --seconds 1 --rate 1000000 --no-bundles');
   expect([end.code, end.stdout]).toEqual([2, '']);
   expect(end.stderr).toContain('so 1000000 have no latency');
 }, 60_000);
@@ -31,10 +31,11 @@ test('bench says that options before a subcommand have no effect', async () => {
 });
 
 test('bench versus compares with another checkout, and refuses a folder that is none', async () => {
-  const sizes = '--batch 100 --accounts 100 --rounds 2 --seconds 1';
+  const sizes = '--no-bundles --accounts 100 --rounds 2 --seconds 1';
   const end = await bench(`versus --checkout ${CHECKOUT} ${sizes} --json`);
   expect(end.code, end.stderr + end.stdout).toBe(0);
-  expect((JSON.parse(end.stdout) as VersusReport).ratio.mean).toBeGreaterThan(0);
+  const { ratio, rate_ratio, settled_ratio } = JSON.parse(end.stdout) as VersusReport;
+  for (const { mean } of [ratio, rate_ratio, settled_ratio]) expect(mean).toBeGreaterThan(0);
   const refused = await bench(`versus --checkout ${tempFolder(onTestFinished)}`);
   expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('no cmd/main.ts')]);
 }, 120_000);
@@ -104,6 +105,8 @@ const PRESETS: Readonly<Record<string, string>> = {
     'feed_name alone beside_stalled_target catching_up following',
   [`growth ${FEW} --transfers 100000 --turns 1 --seconds 1`]:
     'transfers fill_seconds books_bytes_per_transfer empty grown rate_ratios',
+  [`growth ${FEW} --transfers 100000 --turns 1 --seconds 1 --checkout ${CHECKOUT}`]:
+    'transfers fill_seconds books_bytes_per_transfer other grown rate_ratios',
   'institutions --institutions 2':
     'institutions loans open_ms close_one_seconds rows_compared close_all_seconds work_all_seconds check_all_seconds wrong ok',
   'machine --accounts 100 --batches 4 --grow-to 1024':

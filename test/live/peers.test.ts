@@ -20,14 +20,22 @@ test(
     const { TIGERBEETLE } = process.env;
     const hasPostgres = postgresFolder() !== undefined;
     const { code, stdout, stderr } = await run(onTestFinished, [
-      ...`bench peers ${SHORT} --rates 10 --sqlite --json`.split(' '),
+      ...`bench peers ${SHORT} --rates 10 --units 4,1 --sqlite --json`.split(' '),
       `--data=${folder}`,
       `--report=${page}`,
       ...(TIGERBEETLE ? ['--tigerbeetle', TIGERBEETLE] : []),
       ...(hasPostgres ? ['--postgres'] : []),
     ]);
     expect(code, stderr).toBe(0);
-    const { results } = (JSON.parse(stdout) as PeersReport).contests[0]!;
+    const { plan, contests } = JSON.parse(stdout) as PeersReport;
+    expect(plan).toMatchObject({ crossings: 0.75, otherLayouts: [{ units: 1, crossings: 0 }] });
+    expect(contests[1]!.systems.slice(1)).toEqual(contests[0]!.systems.slice(1));
+    for (const { systems } of contests) {
+      const { seal, threads, seconds } = systems[0]!.runs[0]!;
+      expect(seal!.share).toBe(seconds / 600);
+      for (const used of Object.values(threads!)) expect(used).toBeGreaterThan(0);
+    }
+    const { results } = contests[0]!;
     expect(results.map(({ system }) => system)).toEqual([
       'Evenkeel',
       ...(TIGERBEETLE ? ['TigerBeetle'] : []),

@@ -16,7 +16,13 @@ import { diskBytes } from '../../usage.ts';
 import { drawMany, type Shape } from '../workload.ts';
 import { type Session, type Site, type System, WAIT_MS_MAX } from './system.ts';
 
-const shape: Shape<NewTransfer> = (id, debitAccountId, creditAccountId, amount, userData64) => ({
+export const transferOf: Shape<NewTransfer> = (
+  id,
+  debitAccountId,
+  creditAccountId,
+  amount,
+  userData64,
+) => ({
   id,
   debitAccountId,
   creditAccountId,
@@ -77,7 +83,7 @@ export async function startEvenkeel(
         const addresses = addressesFrom(cluster, leaderIds[i % leaderIds.length]!);
         return new EvenkeelClient({ addresses, bundles });
       });
-      return sessionOf(clients, () => settle(cluster, views));
+      return { ...sessionOf(clients), settle: () => settle(cluster, views) };
     },
   };
 }
@@ -96,7 +102,7 @@ async function areLeadersSpread(
   return areWell && areLed && Math.max(...led) - Math.min(...led) <= 1;
 }
 
-function sessionOf(clients: readonly EvenkeelClient[], untilSettled: Session['settle']): Session {
+export function sessionOf(clients: readonly EvenkeelClient[]): Omit<Session, 'settle'> {
   const first = clients[0]!;
   return {
     async createAccounts(ids, hasLimit) {
@@ -107,13 +113,12 @@ function sessionOf(clients: readonly EvenkeelClient[], untilSettled: Session['se
     },
     async bookBatch(draw, count, caller) {
       const client = clients[caller % clients.length]!;
-      const results = await client.createTransfers(drawMany(draw, shape, count));
+      const results = await client.createTransfers(drawMany(draw, transferOf, count));
       return results.reduce((sum, { ok }) => sum + Number(ok), 0);
     },
     async bookOne(draw, caller) {
-      return Number((await clients[caller % clients.length]!.transfer(draw(shape))).ok);
+      return Number((await clients[caller % clients.length]!.transfer(draw(transferOf))).ok);
     },
-    settle: untilSettled,
     async sums(ids) {
       const accounts = await first.lookupAccounts(ids);
       return accounts.map((of) => ({
