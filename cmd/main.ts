@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 
 // The functions of the ledger machine call many small ones. With more inlining than by default they
-// apply a tenth more transfers (docs/performance.md). The compiler reads these flags once code is
-// hot.
+// apply a tenth more transfers. The compiler reads these flags once code is hot.
 setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
 setFlagsFromString('--max-inlined-bytecode-size=800');
 
