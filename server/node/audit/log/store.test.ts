@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
 import { afterAll, describe, expect, it } from 'vitest';
 import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { MemoryHashes } from '../../../../ledger/audit/memory-hashes.ts';
@@ -9,6 +10,7 @@ import { addLeaves, rootAt } from '../../../../ledger/audit/tree.ts';
 import { newestEpoch } from '../export/period.ts';
 import type { LoggedUnit } from './entries.ts';
 import { AuditStore, StoreVersion } from './store.ts';
+import { RECENT_TILES_MAX } from './tile-store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-audit-store-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -228,4 +230,36 @@ it('refuses a file of another secret, and one that is no database', () => {
   open(file).close();
   writeFileSync(file, 'x'.repeat(10_000));
   expect(() => open(file)).toThrow(/not a database/);
+});
+
+it.each([
+  [StoreVersion.regions, false],
+  [StoreVersion.compact, true],
+])('version %i compresses states: %s, for older releases read them as they are', (version, is) => {
+  const file = newFile();
+  const store = open(file);
+  store.upgrade(version);
+  store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
+  store.close();
+  const database = new Sqlite(file);
+  expect(database.prepare('SELECT length(states) < 3 * 128 FROM states').pluck().get()).toBe(+is);
+  database.close();
+});
+
+it('holds a limited number of leaves in memory, and none before the newest checkpoint', () => {
+  const store = open(newFile());
+  store.upgrade(StoreVersion.compact);
+  const { tiles } = store;
+  const hashedAgain: number[] = [];
+  tiles.hashLeaves = (from, to) => {
+    hashedAgain.push(from / 256);
+    return new Uint8Array((to - from) * 32);
+  };
+  tiles.write(0, 0, new Uint8Array((RECENT_TILES_MAX + 1) * 256 * 32));
+  tiles.read(0, 0, 1);
+  expect(hashedAgain).toEqual([0]);
+  store.addCheckpoint({ size: 10 * 256, timestamp: 5, note: 'signed' });
+  for (const tile of [8, 9, 10]) tiles.read(0, tile * 256, 1);
+  expect(hashedAgain).toEqual([0, 8]);
+  store.close();
 });
