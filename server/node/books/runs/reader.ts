@@ -7,6 +7,8 @@ import { type Fence, hashOf } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { RunStore } from './store.ts';
 
+/** A unit's reader keeps segments up to this size, which is enough for 12 million entries. */
+const SEGMENT_CACHE_BYTES = 16 << 20;
 const NO_SPANS: readonly Span[] = [];
 
 /** The search is for entries of one value, with keys from `low` through `high`. */
@@ -177,7 +179,7 @@ export class RunReader {
     if (this.#store === null && !isAppendOnly(readMeta(this.#database).formatVersion)) return;
     const { runs } = readList(this.#database);
     this.#store ??= new RunStore(this.#database);
-    this.#cache ??= new SegmentCache(this.#store);
+    this.#cache ??= new SegmentCache(this.#store, SEGMENT_CACHE_BYTES);
     this.#spans = new Map(INDEXES.map((index) => [index, spansOf(runs[index.name] ?? [])]));
     this.#cache.keepOnly([...this.#spans.values()].flat().map(({ run }) => run));
   }

@@ -1,13 +1,15 @@
 import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { createSchema, readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
 import { BLOCK_ENTRIES } from './block.ts';
 import { compare, IDS, type Index, keyAfter, USER_DATA } from './entries.ts';
-import { readList } from './list.ts';
+import { type Run, readList } from './list.ts';
 import { keyOf, RunReader } from './reader.ts';
+import { SegmentCache } from './segment-cache.ts';
 import { sortEntries } from './sort.ts';
+import { RunStore } from './store.ts';
 import { MERGED_RUNS, RunWriter, SLICE_BLOCKS_MIN } from './writer.ts';
 
 const INDEX = USER_DATA[64];
@@ -113,6 +115,26 @@ test('merges leave the blocks of ascending ids as they are, beside a random one 
   for (let commit = 0; commit < 12; commit++) add(2_048);
   expect(runs()[0]).toMatchObject({ count: 8 * 2_048, inputs: [] });
   expect(readList(database).nextNumber).toBeLessThan((1.25 * 12 * 2_048) / BLOCK_ENTRIES);
+});
+
+test('a full cache of segments gives up those of large runs for those of small ones', () => {
+  const { database, add, runs } = indexOf(INDEX, (n) => [scatter(n), n]);
+  add(10_000);
+  add(3_000);
+  const [large, small] = runs() as [Run, Run];
+  const store = new RunStore(database);
+  const cache = new SegmentCache(store, 9_000);
+  const read = vi.spyOn(store, 'segment');
+  const readsOf = (run: Run): number => {
+    read.mockClear();
+    for (let key: Uint32Array = new Uint32Array(4); compare(key, 0, run.last, 0, 4) <= 0; ) {
+      key = keyAfter(cache.segment(INDEX, run, key).last);
+    }
+    return read.mock.calls.length;
+  };
+  expect([large, large, small, small, large, small].map(readsOf)).toEqual([4, 1, 2, 0, 3, 0]);
+  cache.keepOnly([large]);
+  expect([large, large].map(readsOf)).toEqual([2, 1]);
 });
 
 describe('an id that the runs have', () => {

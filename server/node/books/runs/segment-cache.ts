@@ -3,9 +3,6 @@ import type { Run } from './list.ts';
 import type { Segment } from './segment.ts';
 import type { RunStore } from './store.ts';
 
-/** A unit's reader keeps segments up to this size, which is enough for 12 million entries. */
-export const SEGMENT_CACHE_BYTES = 16 << 20;
-
 /** The segments ascend. `tops` has the first word of each one's last key, for a quick search. */
 interface Kept {
   run: Run;
@@ -14,15 +11,17 @@ interface Kept {
 }
 
 /**
- * Keeps the segments that were read, so that most runs are ruled out without SQLite. Segments never
+ * Keeps the segments that were read, up to a size, so that most runs are ruled out without SQLite. Segments never
  * change. Those of small runs save the most reads for their size, so large runs give way to them.
  */
 export class SegmentCache {
   readonly #store: RunStore;
   readonly #runs = new Map<number, Kept>();
+  readonly #bytesMax: number;
   #bytes = 0;
 
-  constructor(store: RunStore) {
+  constructor(store: RunStore, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#store = store;
   }
 
@@ -32,7 +31,7 @@ export class SegmentCache {
     const at = reaching(index, kept, key);
     if (kept.segments[at]?.answersFor(key)) return kept.segments[at];
     const segment = this.#store.segment(index, run, key);
-    if (this.#bytes >= SEGMENT_CACHE_BYTES && !this.#dropLargerThan(run)) return segment;
+    if (this.#bytes >= this.#bytesMax && !this.#dropLargerThan(run)) return segment;
     kept.segments.splice(at, 0, segment);
     kept.tops.splice(at, 0, segment.words[segment.lastAt]!);
     this.#bytes += segment.words.byteLength;
