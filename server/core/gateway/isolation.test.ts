@@ -232,7 +232,7 @@ describe('a post without accounts', () => {
       outcomes.add(
         calls
           .flatMap((call) => names(cluster.finish(call))!)
-          .sort()
+          .sort((x, y) => x!.localeCompare(y!))
           .join(),
       );
     }
