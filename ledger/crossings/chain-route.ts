@@ -81,6 +81,8 @@ export function hasTested(state: LedgerState, members: Members, unit: number): b
     const last = doubtingUnit(members.doubt);
     return state.unit === last || (unit !== last && unit < state.unit);
   }
+  // A chain that begins without a debit account may be sent to any unit, and fails there.
+  if (isNobodys(members.words, debitHome(members.words, members.at))) return false;
   const first = firstUnitOf(state, members);
   return unit === first || (state.unit !== first && unit < state.unit);
 }

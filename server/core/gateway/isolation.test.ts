@@ -218,6 +218,19 @@ describe('a post without accounts', () => {
     }
   });
 
+  it.each([1, 2, 3])('does so at the head of a chain that goes on in unit %i', (unit) => {
+    const { book } = setUp();
+    const debit = accountIn(unit, 0);
+    const lost = post(pay(a, b, 1n));
+    expect(book(...chain(lost, pay(debit, c, 0n)))).toEqual([
+      'pending_transfer_not_found',
+      'linked_event_failed',
+    ]);
+    for (const local of [pay(a, c, 0n), pay(b, d, 0n), pay(e, foreign, 0n)]) {
+      expect(book({ ...local, id: lost.id })).toEqual(['id_already_failed']);
+    }
+  });
+
   it('is booked by no try once another has missed its hold', () => {
     const outcomes = new Set<string>();
     for (let seed = 1; seed <= 60; seed += 1) {
