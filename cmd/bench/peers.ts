@@ -81,8 +81,8 @@ export const peers = preset({
     ),
     crossings: CROSSINGS,
     units: flag(
-      '--units <list>',
-      'shards of the books; 4,1 compares both with the same runs of the peers',
+      '--units <n>',
+      'shards of the books; a list such as 4,1 compares both with the same runs of the peers',
       4,
       parseUnits,
     ),
