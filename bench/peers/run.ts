@@ -36,7 +36,8 @@ export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'comm
 export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   const { plan, dataDir, tigerbeetle } = options;
   mustBeOnDisk(dataDir);
-  const areRunsAlike = plan.workloads.length === 1 && plan.rates.length === 0;
+  const hasOpenLoops = plan.workloads.includes('callers') && plan.rates.length > 0;
+  const areRunsAlike = plan.workloads.length === 1 && !hasOpenLoops;
   const servers = [
     ...(tigerbeetle === null
       ? []
