@@ -1,7 +1,7 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { isAppendOnly, readMeta } from '../file/schema.ts';
 import { BLOCK_ENTRIES, type Block } from './block.ts';
-import { compare, INDEXES, type Index, type Key, keyAfter } from './entries.ts';
+import { compare, INDEXES, type Index, type Key, keyAfter, timestampOf } from './entries.ts';
 import { readList, type Span, spansOf } from './list.ts';
 import { type Fence, hashOf } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
@@ -10,6 +10,8 @@ import { RunStore } from './store.ts';
 /** A unit's reader keeps segments up to this size, which is enough for 12 million entries. */
 const SEGMENT_CACHE_BYTES = 16 << 20;
 const NO_SPANS: readonly Span[] = [];
+/** All timestamps are lower. */
+const TIME_END = 2n ** 63n;
 
 /** The search is for entries of one value, with keys from `low` through `high`. */
 export interface Search {
@@ -21,7 +23,7 @@ export interface Search {
   readonly reversed: boolean;
 }
 
-/** Timestamps must be below 2^63. */
+/** Timestamps must not be above 2^63. */
 export function keyOf(value: Key, timestamp: bigint): Uint32Array {
   const key = new Uint32Array(value.length + 2);
   for (let word = 0; word < value.length; word++) key[word] = value[word]!;
@@ -108,21 +110,21 @@ export class RunReader {
 
   /**
    * Gives the next entries from the key `start` on, sorted: about `count` of them, and at least one
-   * if there is any. Runs may be left out if they have no timestamp from `since` to `until`.
+   * if there is any. Entries may be left out unless their timestamps are from `since` to `until`.
    */
-  from(
-    index: Index,
-    start: Uint32Array,
-    count: number,
-    since = 0n,
-    until = 2n ** 63n,
-  ): Uint32Array {
+  from(index: Index, start: Uint32Array, count: number, since = 0n, until = TIME_END): Uint32Array {
     const spans = this.spans(index)
       .filter(({ run }) => run.until >= since >> 32n && run.since <= until >> 32n)
       .map((span) =>
         compare(span.start, 0, start, 0, index.keyWords) < 0 ? { ...span, start } : span,
       );
-    const slice = this.#store?.slice(index, spans, Math.ceil(count / BLOCK_ENTRIES));
+    // A large run spans years, and a copy of books asks it for one short period after another.
+    const next = (key: Uint32Array): Uint32Array => {
+      const timestamp = timestampOf(index, key, 0);
+      if (timestamp >= since && timestamp < until) return keyAfter(key);
+      return keyOf(key.subarray(0, index.valueWords), timestamp < since ? since : TIME_END);
+    };
+    const slice = this.#store?.slice(index, spans, Math.ceil(count / BLOCK_ENTRIES), next);
     if (!slice) return new Uint32Array(0);
     return this.#store!.entries(index, [...slice.ending, ...slice.crossing], slice.last).slice();
   }

@@ -97,6 +97,27 @@ test.each<[string, (n: number) => number[]]>([
   expect([merging > 0, isMerging()]).toEqual([true, false]);
 });
 
+test('a short period is read without the blocks before and after it', () => {
+  const { reader, all, add, isMerging } = indexOf(INDEX, (n) => [0, n % 3]);
+  for (let commit = 0; commit < MERGED_RUNS; commit++) add(3_000);
+  expect(isMerging()).toBe(true);
+  const timeOf = ([, , high, low]: number[]): bigint => (BigInt(high!) << 32n) | BigInt(low!);
+  for (const first of [0, 383, 11_000, 23_500]) {
+    const wanted = all.slice(first, first + 500);
+    const [since, until] = [timeOf(wanted[0]!), timeOf(wanted.at(-1)!)];
+    const read: number[][] = [];
+    for (let start: Uint32Array = new Uint32Array(4); ; ) {
+      const piece = reader.reading(() => reader.from(INDEX, start, 2_000, since, until));
+      if (piece.length === 0) break;
+      for (let at = 0; at < piece.length; at += 4) read.push([...piece.subarray(at, at + 4)]);
+      start = keyAfter(piece.subarray(-4));
+    }
+    const within = read.filter((entry) => timeOf(entry) >= since && timeOf(entry) <= until);
+    expect(within.join()).toBe(wanted.sort(byKey).join());
+    expect(read.length).toBeLessThan(20 * BLOCK_ENTRIES);
+  }
+});
+
 test('a commit does a bounded part of each merge, and runs stay few', () => {
   const { database, add, runs } = indexOf(INDEX, (n) => [scatter(n), n]);
   for (let commit = 0; commit < 80; commit++) {

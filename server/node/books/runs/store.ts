@@ -28,6 +28,9 @@ export interface Part {
   readonly start: Uint32Array;
 }
 
+/** Gives the least key that is wanted after this one. Blocks in between are not read. */
+export type NextKey = (key: Uint32Array) => Uint32Array;
+
 /**
  * Reads segments and blocks. Whatever the list or a segment names must be there and fit its CRC-32,
  * or this throws `BooksDamage`. The caller must be in the transaction in which it read the list.
@@ -69,19 +72,21 @@ export class RunStore {
     }
   }
 
-  *parts(index: Index, span: Span): Generator<Part, undefined> {
-    const { start } = span;
-    for (const segment of this.segments(index, span)) {
-      for (let block = segment.reaching(start); block < segment.count; block++) {
-        yield { fence: segment.fence(block), start };
-      }
+  *parts(index: Index, span: Span, next: NextKey = keyAfter): Generator<Part, undefined> {
+    const { run, start, last } = span;
+    let segment: Segment | null = null;
+    for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
+      if (!segment?.answersFor(key)) segment = this.segment(index, run, key);
+      const fence: Fence = segment.fence(segment.reaching(key));
+      yield { fence, start };
+      key = next(fence.last);
     }
   }
 
   /** Gives the first slice of the spans, in which so many blocks end, or null if they are empty. */
-  slice(index: Index, spans: readonly Span[], blocks: number): Slice | null {
+  slice(index: Index, spans: readonly Span[], blocks: number, next?: NextKey): Slice | null {
     const { keyWords } = index;
-    const sources = spans.map((span) => this.parts(index, span));
+    const sources = spans.map((span) => this.parts(index, span, next));
     const heads = sources.map((source) => source.next().value);
     const ending: Part[] = [];
     while (ending.length < blocks) {
