@@ -22,6 +22,7 @@ import { madeUpLogs, type UnitBooks } from '../server/node/audit/testing/made-up
 import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
 import { BooksReader } from '../server/node/books/read/reader.ts';
+import { rowsIn } from '../server/node/books/testing/made-books.ts';
 import { verifyBooks } from '../server/node/books/verify/verify.ts';
 import { BooksWriter } from '../server/node/books/write/writer.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
@@ -31,6 +32,8 @@ import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { EVER } from './random-world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
+/** Several blocks then have only records of the older rules. */
+const BLOCK_BYTES = 16 << 10;
 
 it.each(OLD_RULES)(
   `books of rules %i that go on by the newest rules verify, export and restore (seed ${seed})`,
@@ -81,7 +84,7 @@ it.each(OLD_RULES)(
       const crossings = units.map(({ plain }) => plain.sealedCrossings);
       const registry = { ledgers: [], fourEyes: false, grants: [] };
       yield* await Promise.resolve(
-        inPieces(exportCut(logs, { fromEpoch, epoch, crossings, registry })),
+        inPieces(exportCut(logs, { fromEpoch, epoch, crossings, registry }, BLOCK_BYTES)),
       );
     }
     const onProgress = () => {};
@@ -102,6 +105,8 @@ it.each(OLD_RULES)(
       const all = { source: { kind: 'all' }, ...EVER, toTimestamp: seal.timestamp } as const;
       expect(is.scan(all).map(booked)).toEqual(was.scan(all).map(booked));
       for (const reader of [was, is]) reader.close();
+      // The records of older rules are restored in the newest format too, so their ids are in runs.
+      expect(rowsIn(file, 'SELECT count(*) FROM transfer_id WHERE burnt = 0')).toEqual([[0n]]);
     }
   },
 );

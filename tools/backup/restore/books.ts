@@ -4,6 +4,7 @@ import type { Membership } from '../../../consensus/types.ts';
 import { AUDIT_RECORD_WORDS } from '../../../ledger/audit-layout.ts';
 import { crossingsForBooks } from '../../../ledger/backup/crossings.ts';
 import { Rebuild } from '../../../ledger/backup/rebuild.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { booksFile, prepareFile } from '../../../server/node/books/file/connection.ts';
 import { verifyBooks } from '../../../server/node/books/verify/verify.ts';
 import { BooksWriter } from '../../../server/node/books/write/writer.ts';
@@ -40,7 +41,8 @@ export async function restoreBooks(chain: Chain, options: BooksOptions): Promise
   for (const unit of chain.units) {
     const file = booksFile(folder, unit);
     prepareFile(file, unit, clusterId);
-    const writer = new BooksWriter(file, unit);
+    // Years of records may be of older rules, whose formats are many times slower to write.
+    const writer = new BooksWriter(file, unit, { formatRules: RuleVersion.last });
     try {
       const rebuild = new Rebuild(unit, randomInt(2 ** 31));
       for await (const block of chain.blocksOf(unit)) {

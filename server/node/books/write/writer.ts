@@ -49,6 +49,7 @@ export class BooksLocked extends Error {
 /** Writes one unit's file, in the storage thread. */
 export class BooksWriter {
   readonly #unit: number;
+  readonly #formatRules: number;
   readonly #database: Database;
   readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
@@ -62,9 +63,13 @@ export class BooksWriter {
   /** Books of a format before 14 lack the tables that this needs. */
   #balances: BalanceBlocks | null = null;
 
-  /** Throws `BooksLocked` while another program has locked the file. */
-  constructor(file: string, unit: number) {
+  /**
+   * Throws `BooksLocked` while another program has locked the file. The books get the format of each
+   * fold's rules, or that of `formatRules` if it is newer.
+   */
+  constructor(file: string, unit: number, { formatRules = 0 }: { formatRules?: number } = {}) {
     this.#unit = unit;
+    this.#formatRules = formatRules;
     const database = unlessLocked(() => openToWrite(file));
     // Waiting for a lock here would hold up all other units.
     database.pragma('busy_timeout = 0');
@@ -120,7 +125,8 @@ export class BooksWriter {
     if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
     const known = this.#accountCount.get() as number;
     assertDenseHandles(fold, known);
-    const formatVersion = upgradeFormat(this.#database, meta.formatVersion, fold.ruleVersion);
+    const rules = Math.max(fold.ruleVersion, this.#formatRules);
+    const formatVersion = upgradeFormat(this.#database, meta.formatVersion, rules);
     this.#writeAccounts(fold, known, formatVersion);
     const sum = this.#rows.insert(fold.transfers, formatVersion);
     const transferCount = meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
