@@ -42,11 +42,11 @@ function describe({ costs, errors }: Calibration, { out }: { readonly out: strin
       .map(([name, us]) => `  ${name.padEnd(20)} ${us}`)
       .join('\n');
   return [
-    `a server's logic thread (missed by ${errors.logic * 100} % on average)`,
+    `a server's logic thread (missed by ${(errors.logic * 100).toFixed(1)} % on average)`,
     all(costs.logic),
-    `its storage thread (${errors.storage * 100} %)`,
+    `its storage thread (${(errors.storage * 100).toFixed(1)} %)`,
     all(costs.storage),
-    `a client (${errors.client * 100} %)`,
+    `a client (${(errors.client * 100).toFixed(1)} %)`,
     all(costs.client),
     `the disk: a write ${median(costs.disk.writeUs)} us at the median, a sync ${median(costs.disk.syncUs)} us`,
     `written to ${out}`,
