@@ -309,7 +309,7 @@ describe('a runner of several institutions', () => {
       return errors.mock.calls.join('\n');
     } finally {
       for (const spy of [listed, errors, lines]) spy.mockRestore();
-      process.exitCode = 0;
+      process.exitCode = undefined;
     }
   }
 
