@@ -187,6 +187,8 @@ function trySearch(state: LedgerState, members: Members, member: number): number
   const event = members.event + member;
   if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
   const known = statusOfId(state, stored, 0, event);
+  // Another try has booked it. This route could not tell when, so the gateway must ask its home unit.
+  if (known === S.exists) return InternalStatus.refusal_gone;
   if (known !== OK) return known;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
   if (pending === Known.row || pending === Known.open) return InternalStatus.refusal_gone;
