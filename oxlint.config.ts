@@ -4,7 +4,7 @@ const SERVER = ['server/node', 'server/core', 'consensus', 'ledger'];
 
 /**
  * Which part of the house may import which, besides itself. Imports run one way.
- * docs/architecture.md says what the parts are; test/house.ts keeps the rules that no linter has.
+ * docs/concepts/architecture.md says what the parts are; test/house.ts keeps the rules that no linter has.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   proto: [],

@@ -10,7 +10,7 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
 /** These tests start real servers, packages or containers, and have commands of their own. */
 const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
 
-/** `npm run slow` runs these, and `npm test` all others (docs/testing.md). */
+/** `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
 const SLOW = [
   // Real sockets, threads, files and processes.
   'server/node/**/*.test.ts',

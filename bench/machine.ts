@@ -28,7 +28,7 @@ export interface MachineBenchReport {
 }
 
 const UNIT = 1;
-/** The servers' default, which docs/configuration.md tells under residentTransfers. */
+/** The servers' default, which docs/reference/configuration.md tells under residentTransfers. */
 const RESIDENT_TRANSFERS_MAX = 131_072;
 const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
 /** The compiler may still be at work on the code during so many batches. */

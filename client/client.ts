@@ -458,7 +458,7 @@ export class EvenkeelClient {
   /**
    * Adds a zone, in which servers may then be added. This call and those up to `survive` resolve
    * once the change is decided: copies and leaders follow by themselves. A refusal changes nothing,
-   * and its text begins with a reason that docs/rooms.md lists.
+   * and its text begins with a reason that docs/operate/change.md lists.
    */
   addZone(zone: NewZone, options: CallOptions = {}): Promise<void> {
     return this.#change('AddZone', () => encodeAddZone(zone), options);

@@ -1,10 +1,10 @@
-/** Compares `docs/consensus-scenarios.md` with the tests and transcripts that it names. */
+/** Compares `consensus/scenarios.md` with the tests and transcripts that it names. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const ROOT = dirname(import.meta.dirname);
-const DOC = 'docs/consensus-scenarios.md';
+const DOC = 'consensus/scenarios.md';
 
 interface Scenario {
   readonly id: string;

@@ -2,7 +2,7 @@
 #
 #   evenkeel init deploy/cluster --server a=evenkeel-a --server b=evenkeel-b --server c=evenkeel-c
 #
-# docs/deployment.md has the other steps.
+# docs/operate/deploy.md has the other steps.
 name: evenkeel
 
 x-container: &container

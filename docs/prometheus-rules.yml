@@ -1,4 +1,4 @@
-# Alarms for Prometheus; docs/operations.md tells what to do about each. Names are those of server/node/metrics/metrics.ts, and
+# Alarms for Prometheus; docs/operate/troubleshoot.md tells what to do about each. Names are those of server/node/metrics/metrics.ts, and
 # rules.test.ts beside it shows when each alarm sounds.
 #
 # `job` is what your scrape configuration calls the servers. Two clusters in one Prometheus need jobs of their own, or a label
@@ -109,7 +109,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s; at 0.5 s it leads no more"
       - alert: EvenkeelCertificateExpires
-        # A server works out these times from the life of each certificate (docs/tls.md). Servers up to 0.2.0 give only the end.
+        # A server works out these times from the life of each certificate (docs/operate/security.md). Servers up to 0.2.0 give only the end.
         expr: (evenkeel_tls_certificate_warning_timestamp_seconds or evenkeel_tls_certificate_expiry_timestamp_seconds - 30 * 86400) < time()
         labels: { severity: ticket }
         annotations:

@@ -1,5 +1,5 @@
 /**
- * These are the forms of the audit log as little-endian 32-bit words; docs/audit-format.md says
+ * These are the forms of the audit log as little-endian 32-bit words; docs/reference/audit-format.md says
  * what they mean. They are frozen: what is hashed once must hash the same for ever.
  */
 

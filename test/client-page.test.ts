@@ -10,8 +10,8 @@ const ROOT = dirname(import.meta.dirname);
 const PATHS = checkoutFiles(ROOT, 'all').filter((path) => /^client\/[^/]+\.ts$/.test(path));
 const PAGE = clientPage(readSources(ROOT, PATHS));
 
-it('docs/client.md says what the source of the client says', async () => {
-  await expect(PAGE).toMatchFileSnapshot(join(ROOT, 'docs/client.md'));
+it('docs/reference/client.md says what the source of the client says', async () => {
+  await expect(PAGE).toMatchFileSnapshot(join(ROOT, 'docs/reference/client.md'));
 });
 
 it('has examples that compile', () => {

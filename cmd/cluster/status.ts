@@ -16,7 +16,7 @@ import { layoutLines, layoutReport } from './layout-text.ts';
 import { NoServerError } from './reach.ts';
 import { standstillTexts } from './standstill.ts';
 
-/** The clock of a healthy server may be behind others by up to this much: docs/operations.md. */
+/** The clock of a healthy server may be behind others by up to this much: docs/operate/troubleshoot.md. */
 const AHEAD_MS_MIN = 1_000;
 
 const EXIT_CODES = `
@@ -201,7 +201,7 @@ export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): str
   return `${what} has had no checkpoint for ${Math.round(unsignedMs / 1_000)} s: servers of two zones have to sign it`;
 }
 
-/** docs/operations.md says what the operator can do about it. */
+/** docs/operate/troubleshoot.md says what the operator can do about it. */
 export function recoveryText(recovery: TopologyRecovery): string {
   const { unitId, lastIndex, heldIndex, goalIndex, leaderServerId } = recovery;
   const what = unitId === 0 ? 'the registry' : `unit ${unitId}`;

@@ -29,7 +29,7 @@ const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const config = (folder: string) => JSON.parse(read(`${folder}/config.json`));
 
 it('writes the three configurations that the manual shows', async () => {
-  const manual = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../docs/operate/troubleshoot.md', import.meta.url), 'utf8');
   const [, flags, first] = /evenkeel init retail (.*?[^\\])\n.*?```json(.*?)```/s.exec(manual)!;
   await init('retail', flags!);
   const { clusterId } = config('retail/hz1-1');

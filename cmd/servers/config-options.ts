@@ -9,7 +9,7 @@ export interface ConfigFlags {
 
 /** Adds the options that give a server's configuration: its file, and a flag for each setting. */
 export function withConfig(command: Command): Command {
-  command.requiredOption('--config <file>', 'JSON; docs/configuration.md lists what it holds');
+  command.requiredOption('--config <file>', 'JSON; docs/reference/configuration.md lists what it holds');
   for (const { flag, schema, env } of configFields()) {
     const { type } = unwrapped(schema);
     const value = type === 'boolean' ? '' : type === 'array' ? ' <json>' : ' <value>';

@@ -1,5 +1,5 @@
 # Three zones with a server each: `kubectl apply -k deploy/kubernetes`. Name your image here, and
-# your zones in zones/. docs/deployment.md has the other steps.
+# your zones in zones/. docs/operate/deploy.md has the other steps.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: evenkeel

@@ -21,7 +21,7 @@
  * which the *-code.ts files generate.
  *
  * The caller feeds records in order, stores hashes and seals, and keeps the keys
- * (server/node/audit/). What is hashed is frozen: docs/audit-format.md specifies it.
+ * (server/node/audit/). What is hashed is frozen: docs/reference/audit-format.md specifies it.
  */
 import {
   AUDIT_RECORD_WORDS,
@@ -52,7 +52,7 @@ import { bytesOf, SumNodeWord } from './sum-node.ts';
 import { rootAt } from './tree.ts';
 
 export interface AuditLogOptions {
-  /** The key has 32 bytes, and makes the salts (docs/audit-format.md). */
+  /** The key has 32 bytes, and makes the salts (docs/reference/audit-format.md). */
   readonly saltKey: Uint8Array;
   /** Hashes of what comes after the image are written again. */
   readonly hashes: HashStore;

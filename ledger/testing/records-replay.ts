@@ -8,7 +8,7 @@ type Effect = readonly [pending: number, posted: number];
 
 /**
  * All balances of a unit follow from the records of its audit log alone, by the table in
- * docs/audit-format.md.
+ * docs/reference/audit-format.md.
  */
 export class RecordsReplay {
   /** Accounts are in the order of their creation. */

@@ -21,7 +21,7 @@
  *
  * plain-transfer.ts is a fast path that repeats the rules and the booking for a transfer without
  * flags. It books exactly what the general path would, or does nothing. Whoever adds a rule or
- * changes a row must look there too. docs/transfers.md describes the rules for users.
+ * changes a row must look there too. docs/develop/transfers.md describes the rules for users.
  */
 import type { AccountHandle } from '../handle.ts';
 import { Leg, TransferFlag, TransferWord } from '../layout.ts';

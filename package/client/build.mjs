@@ -9,4 +9,4 @@ await compile(here('tsconfig.json'));
 await compile(here('tsconfig.cjs.json'));
 writeFileSync(here('dist/cjs/package.json'), '{ "type": "commonjs" }\n');
 cpSync(here('../../LICENSE'), here('LICENSE'));
-cpSync(here('../../docs/client.md'), here('README.md'));
+cpSync(here('../../docs/reference/client.md'), here('README.md'));

@@ -1,5 +1,5 @@
 /**
- * These are the limits of one server. docs/limits.md lists what each bounds, and who is pushed
+ * These are the limits of one server. docs/reference/limits.md lists what each bounds, and who is pushed
  * back.
  */
 

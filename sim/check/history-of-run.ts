@@ -75,7 +75,7 @@ export class RunHistory implements History {
 
   /**
    * Nothing is promised of the results of imports, of ids that are shared by unrelated accounts, or
-   * of what began under older rules (docs/guarantees.md); nor then of what takes an id of theirs.
+   * of what began under older rules (docs/concepts/guarantees.md); nor then of what takes an id of theirs.
    */
   #outsidePromise(all: readonly Sent[]): ReadonlySet<Sent> {
     const ids = new Set<bigint>();

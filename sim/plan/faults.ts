@@ -99,7 +99,7 @@ const ORDERS = [
 ] as const;
 
 /**
- * Everything that can go wrong in a run. docs/drills.md explains each kind, docs/simulator.md tells
+ * Everything that can go wrong in a run. docs/operate/drills.md explains each kind, docs/internals/simulator.md tells
  * how to add one.
  */
 export const FAULT = z.discriminatedUnion('kind', [

@@ -1,7 +1,7 @@
 import type { Report } from './report.ts';
 import type { Check } from './verdict.ts';
 
-/** Machines read a run as one line. Null is a time that never came, see docs/drills.md. */
+/** Machines read a run as one line. Null is a time that never came, see docs/operate/drills.md. */
 export interface JsonReport {
   readonly drill: string;
   readonly seed: number;

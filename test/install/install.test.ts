@@ -1,4 +1,4 @@
-// Installs Evenkeel as README.md and docs/install.md say, and uses it. EVENKEEL_SEED draws one Node
+// Installs Evenkeel as README.md and docs/operate/deploy.md say, and uses it. EVENKEEL_SEED draws one Node
 // and one source. With EVENKEEL_EXHAUSTIVE=1 all are tried, and no command is shortened.
 import { expect, test } from 'vitest';
 import { forFile, tempFolder } from '../live/support/defer.ts';

@@ -25,7 +25,7 @@ import { seededRandom } from './support/seed.ts';
 
 const LEDGER = 756;
 const CASH = 1n;
-const PAGE = readFileSync(new URL('../../docs/dual-run.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/operate/migrate.md', import.meta.url), 'utf8');
 const [ADD_LEDGER, HISTORY, CLOSE, TRIAL_BALANCE, FROZEN, CLOSE_OF_REST, ...OTHERS] =
   PAGE.match(/(?<=^ +evenkeel ).*/gm)!;
 

@@ -93,7 +93,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
     });
 
     it("answers the manual's reports as the ledger does", async () => {
-      const manual = readFileSync(new URL('../../docs/feed.md', import.meta.url), 'utf8');
+      const manual = readFileSync(new URL('../../docs/operate/feeds.md', import.meta.url), 'utf8');
       const reports = [...manual.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
       const [account] = await ledger.client.lookupAccounts([
         (await ledger.rows()).findLast(({ debited }) => debited > 0n)!.debit_account_id!,

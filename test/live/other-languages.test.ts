@@ -18,7 +18,7 @@ import { groupMembers } from './support/processes.ts';
 /** With empty caches nearly all of this goes into downloads and compilers. */
 const BUDGET_MS = 400_000;
 const ROOT = join(import.meta.dirname, '../..');
-const PAGE = readFileSync(join(ROOT, 'docs/clients.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'docs/develop/clients.md'), 'utf8');
 const ADDRESSES_OF_UP = /127\.0\.0\.1:7401\S*/g;
 
 /** Each language has a line of shell that succeeds if the machine has what the page asks for. */
@@ -114,7 +114,7 @@ test.for(LANGUAGES)(
   'the example in %s books each payment once, through a lost answer and a killed leader',
   { timeout: BUDGET_MS },
   async ([language, probe], { skip }) => {
-    skip(!succeeds(probe), `this machine lacks the ${language} that docs/clients.md asks for`);
+    skip(!succeeds(probe), `this machine lacks the ${language} that docs/develop/clients.md asks for`);
     const { cluster, client } = await start();
     const link = await linkTo(cluster.addresses[0]!);
     const example = runExample(language, [link.address, ...cluster.addresses]);

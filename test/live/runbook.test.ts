@@ -24,7 +24,7 @@ type Shell = (line: string) => Promise<{ code: number | null; said: string }>;
 
 /** Reads the numbered steps of the page: where each is typed, and its lines. */
 function stepsOf(heading: string): { isOnServers: boolean; lines: string[] }[] {
-  const page = readFileSync(join(CHECKOUT, 'docs/operations.md'), 'utf8');
+  const page = readFileSync(join(CHECKOUT, 'docs/operate/troubleshoot.md'), 'utf8');
   const [section] = new RegExp(`^## ${heading}$.*?^#`, 'ms').exec(page)!;
   return section
     .split(/^\*\*\d+\. /m)

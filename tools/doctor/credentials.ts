@@ -11,7 +11,7 @@ import { endingSoon } from '../../server/node/tls/expiry.ts';
 import type { ServerTls } from '../../server/node/tls/server-tls.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
-const RENEW = "put in a new pair, as from 'evenkeel cert server' (docs/tls.md)";
+const RENEW = "put in a new pair, as from 'evenkeel cert server' (docs/operate/security.md)";
 
 interface Credentials {
   /** This is null without TLS, and if no other server would take the certificate. */
@@ -29,7 +29,7 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
   try {
     tls = await openTls(config, () => {});
   } catch (error) {
-    findings.push(fail('certificates', reasonOf(error), 'mend the files of tls (docs/tls.md)'));
+    findings.push(fail('certificates', reasonOf(error), 'mend the files of tls (docs/operate/security.md)'));
   }
   if (tls !== null) findings.push(certificateFinding(tls), nameFinding(config, tls));
   try {

@@ -7,7 +7,7 @@ import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
 /** A server's warnings at its start begin with these words. */
 const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
   'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
-  'no TLS yet': ['exposure', 'set tls (docs/tls.md)'],
+  'no TLS yet': ['exposure', 'set tls (docs/operate/security.md)'],
   drill: ['exposure', 'take drill and controlPort out'],
   links: ['configuration', 'take links out'],
   audit: ['configuration', 'set audit.secretFile'],
@@ -18,7 +18,7 @@ function warnings(config: ServerConfig, wanted: Check): Finding[] {
   return warningsOf(config).flatMap((text) => {
     const [check, hint] = WARNINGS[text.split(':')[0]!] ?? [
       'configuration',
-      'see docs/configuration.md',
+      'see docs/reference/configuration.md',
     ];
     return check === wanted ? [warn(check, text, hint)] : [];
   });
@@ -51,7 +51,7 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
       : knowing.some(({ topology }) => topology.access?.inForce === true);
   if (tls !== undefined && !hasRights) {
     const text = 'every client with a certificate may read, book and administer';
-    findings.push(warn('exposure', text, 'put rights in force (docs/access.md)'));
+    findings.push(warn('exposure', text, 'put rights in force (docs/operate/security.md)'));
   }
   const open = [listen, peerListen, metricsListen, consoleListen].filter(
     (one) => one !== undefined && !isLoopback(one),

@@ -52,7 +52,7 @@ function taken(text: string): Finding {
 }
 
 function unready(text: string): Finding {
-  return warn('ports', `this server runs, but is ${text}`, 'see Probes in docs/operations.md');
+  return warn('ports', `this server runs, but is ${text}`, 'see Probes in docs/operate/troubleshoot.md');
 }
 
 /** Listens at any free port of each host: the server's own might be wanted by a start just now. */

@@ -75,7 +75,7 @@ function answerFindings(
       fail(
         'servers',
         `${name} and this one refuse each other: ${reason}`,
-        'see docs/operations.md',
+        'see docs/operate/troubleshoot.md',
       ),
     );
   if (topology.units.length !== config.units) {

@@ -10,7 +10,7 @@ export class MisuseError extends Error {
   override readonly name = 'MisuseError';
 }
 
-/** What programs learn of an error besides its text: docs/scripting.md. */
+/** What programs learn of an error besides its text: docs/develop/scripting.md. */
 export interface ErrorFacts {
   /** Scripts rely on this, so it never changes. The default is the code of the cause. */
   readonly code?: string | undefined;

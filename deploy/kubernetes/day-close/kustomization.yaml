@@ -1,5 +1,5 @@
 # For a cluster with institutions: add `day-close` to the resources of ../kustomization.yaml.
-# docs/bank.md has the other steps.
+# docs/develop/bank.md has the other steps.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

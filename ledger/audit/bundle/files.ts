@@ -12,7 +12,7 @@
  * in memory. The caller adds each file's parts in order, and signs once at the end.
  *
  * The cuts of a backup travel in the same parts, under a manifest of the same form. Verifiers that
- * auditors already have read these bytes, so the forms must not change. docs/audit-format.md
+ * auditors already have read these bytes, so the forms must not change. docs/reference/audit-format.md
  * specifies them under "Bundles".
  */
 import { createHash, type Hash } from 'node:crypto';
@@ -21,7 +21,7 @@ import type { SignerKey } from '../key.ts';
 import { formatNote, signText } from '../note.ts';
 import type { BundlePart } from './request.ts';
 
-// Some files of a bundle have a form of their own, which docs/audit-format.md tells under
+// Some files of a bundle have a form of their own, which docs/reference/audit-format.md tells under
 // "Bundles".
 
 /**

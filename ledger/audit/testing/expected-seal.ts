@@ -2,7 +2,7 @@ import { createCipheriv } from 'node:crypto';
 import { leafHash, nodeHash, sha256 } from '../hash.ts';
 import { COLUMNS, type MadeAccount } from './made-books.ts';
 
-// What docs/audit-format.md says of salts, states and totals is written down here as it stands
+// What docs/reference/audit-format.md says of salts, states and totals is written down here as it stands
 // there.
 
 type Bytes = Uint8Array;

@@ -191,7 +191,7 @@ export const AccessLogHeadSchema: GenMessage<AccessLogHead> = /*@__PURE__*/
 
 /**
  * Who was refused by the answering server, and what operators, auditors and administrators asked
- * of it. Each server has a log of its own; docs/access-log.md gives the format of its lines.
+ * of it. Each server has a log of its own; docs/operate/security.md gives the format of its lines.
  * UNAVAILABLE (`access_log_failed`): its files can't be read. RESOURCE_EXHAUSTED: ask again later.
  * Fields that a server doesn't know are refused or ignored as in ledger.proto.
  *

@@ -636,7 +636,7 @@ export const AccessRoleSchema: GenEnum<AccessRole> = /*@__PURE__*/
  *
  * Names. A caller is `token:` and the subject of the JWT in its header `authorization: Bearer ...`,
  * else `cert:` and the common name of its certificate, else `local` if it speaks plaintext on
- * loopback. docs/access.md has the forms for other certificates and for further identity providers.
+ * loopback. docs/operate/security.md has the forms for other certificates and for further identity providers.
  *
  * Refusals, in all services. UNAUTHENTICATED: the caller has no name. PERMISSION_DENIED: its grants
  * don't allow the request. Both are final. With the trailer `evenkeel-nothing-done` nothing was

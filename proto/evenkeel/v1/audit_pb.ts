@@ -499,7 +499,7 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
   messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
- * The audit log: what auditors can check without trusting the bank's servers; docs/audit-format.md says what it holds.
+ * The audit log: what auditors can check without trusting the bank's servers; docs/reference/audit-format.md says what it holds.
  * Log 0 is that of the epochs, log n that of unit n. FAILED_PRECONDITION (`audit_off`) from a server that keeps none.
  * Where units live on some of the servers, only the keepers have log 0 and serve Seal, Export, Backup and RotateKeys. The others
  * answer UNAVAILABLE (`not_keeper`), and (`no_copy`) for the checkpoint of a unit that they lack. The trailer `evenkeel-servers`
@@ -553,7 +553,7 @@ export const Audit: GenService<{
     output: typeof ExportResponseSchema;
   },
   /**
-   * Seals a new epoch, and gives the files of its cut for `evenkeel backup`: docs/backup.md says what they hold. It fails as Export does,
+   * Seals a new epoch, and gives the files of its cut for `evenkeel backup`: docs/operate/backup.md says what they hold. It fails as Export does,
    * and with INVALID_ARGUMENT `backup_foreign` if the backup so far is of another cluster.
    *
    * @generated from rpc evenkeel.v1.Audit.Backup

@@ -14,7 +14,7 @@ export const file_evenkeel_v1_feed: GenFile = /*@__PURE__*/
 
 /**
  * One event as one account sees it: the value of a message that `evenkeel feed` writes to Kafka.
- * The message's key is the account's id. docs/feed-kafka.md is the manual.
+ * The message's key is the account's id. docs/operate/feeds.md is the manual.
  *
  * Ids, amounts and balances have 128 bits, and are decimal texts. Amounts count the ledger's minor
  * units. Times are nanoseconds since 1970, UTC. What is null in the JSON form is empty or 0 here.

@@ -2392,7 +2392,7 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  * party share a unit. A transfer of any kind may go from any account to any other of its ledger. The
  * accounts of a chain may live in any units, unless it is imported: that gets `crossing_chain_unsupported`.
  * Transfers and chains get the results that one sequential ledger gives in some order, in which all that was
- * acknowledged before a request began comes before it (docs/guarantees.md). An event whose result depends on
+ * acknowledged before a request began comes before it (docs/concepts/guarantees.md). An event whose result depends on
  * a transfer between units that is not decided waits for it. After 10 s the call ends as UNAVAILABLE, and the
  * same ids may be sent again.
  * Where there is more than one unit, a post or void should name the debit account, and the credit

@@ -10,7 +10,7 @@ const COSIGNATURE = /^— evenkeel\/[\da-f]+\/([^/\s]+)\/server-(\d+) (\S+)$/gm;
 /** A cosignature has the id of its key, and then its time in seconds. */
 const TIME_AT = 4;
 
-/** Reads a signed note as docs/audit-format.md describes it. It checks no signature. */
+/** Reads a signed note as docs/reference/audit-format.md describes it. It checks no signature. */
 export function checkpointOf(note: string): Checkpoint {
   const lines = [...note.matchAll(COSIGNATURE)];
   const times = lines.map(([, , , signature]) => {

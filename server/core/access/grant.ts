@@ -14,7 +14,7 @@
  * they must have passed `grantsProblem` before they go into its log. server/node/access/ finds out
  * who a caller is and checks its role for each call. gateway/scoped-gateway.ts and
  * feed/scoped-events.ts apply its scopes. Until rights are put in force every caller has
- * `ALL_RIGHTS`. docs/access.md is the operator's manual.
+ * `ALL_RIGHTS`. docs/operate/security.md is the operator's manual.
  */
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 

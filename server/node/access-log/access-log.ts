@@ -44,7 +44,7 @@ interface Batch {
   readonly durable: Promise<void>;
 }
 
-/** The access log of one server: docs/access-log.md. Its first line makes its folder. */
+/** The access log of one server: docs/operate/security.md. Its first line makes its folder. */
 export class AccessLog {
   readonly #folder: string;
   readonly #log: LogLine;

@@ -330,8 +330,8 @@ describe('accepted, with a warning:', () => {
   });
 });
 
-test('docs/configuration.md is what the schema says; `node server/node/config/docs.ts` writes it', () => {
-  const file = new URL('../../../docs/configuration.md', import.meta.url);
+test('docs/reference/configuration.md is what the schema says; `node server/node/config/docs.ts` writes it', () => {
+  const file = new URL('../../../docs/reference/configuration.md', import.meta.url);
   const text = readFileSync(file, 'utf8');
   expect(text).toBe(configurationMarkdown());
   const [, example] = /```json\n(.*?)```/s.exec(text)!;

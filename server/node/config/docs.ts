@@ -1,5 +1,5 @@
-// Prints docs/configuration.md:
-//   node server/node/config/docs.ts > docs/configuration.md
+// Prints docs/reference/configuration.md:
+//   node server/node/config/docs.ts > docs/reference/configuration.md
 import { z } from 'zod';
 import { configFields, unwrapped } from './config.ts';
 import { configSchema } from './schema.ts';

@@ -175,7 +175,7 @@ const limitsSchema = z.strictObject({
 const tlsSchema = z.strictObject({
   certFile: z.string().min(1).meta({
     description:
-      "PEM file of this server's certificate, with its chain behind it. See [TLS](tls.md).",
+      "PEM file of this server's certificate, with its chain behind it. See [TLS](../operate/security.md).",
   }),
   keyFile: z.string().min(1).meta({ description: 'PEM file of its key, without a passphrase.' }),
   caFile: z.string().min(1).meta({ description: 'PEM file of the CAs that sign servers.' }),
@@ -194,7 +194,7 @@ const issuerFields = {
     .string()
     .min(1)
     .exactOptional()
-    .meta({ description: 'The `iss` that [tokens](access.md#tokens) must have.' }),
+    .meta({ description: 'The `iss` that [tokens](../operate/security.md#tokens) must have.' }),
   tokenAudience: z
     .string()
     .min(1)
@@ -233,12 +233,12 @@ const otherIssuerSchema = z.strictObject({
 const accessSchema = z.strictObject({
   administrators: z.array(z.string()).max(64).default([]).meta({
     description:
-      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](access.md) in force from the start.',
+      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](../operate/security.md) in force from the start.',
   }),
   ...issuerFields,
   otherIssuers: z.array(otherIssuerSchema).max(8).exactOptional().meta({
     description:
-      'Up to 8 [further identity providers](access.md#several-providers). A row has a `label`, and the fields from `tokenIssuer` to `allowIdTokens`. Its callers are named `token.LABEL:NAME`.',
+      'Up to 8 [further identity providers](../operate/security.md#several-providers). A row has a `label`, and the fields from `tokenIssuer` to `allowIdTokens`. Its callers are named `token.LABEL:NAME`.',
   }),
 });
 
@@ -261,7 +261,7 @@ const auditSchema = z.strictObject({
 });
 
 /**
- * Everything that one server is told, field by field. docs/configuration.md is written from the
+ * Everything that one server is told, field by field. docs/reference/configuration.md is written from the
  * descriptions, units and defaults.
  */
 export const configSchema = z.strictObject({
@@ -285,7 +285,7 @@ export const configSchema = z.strictObject({
   }),
   consoleListen: address().exactOptional().meta({
     description:
-      'host:port to serve the [console](console.md) at. Browsers are let in as clients are at `listen`: by `tls`, and by their names. Without it there is none.',
+      'host:port to serve the [console](../operate/console.md) at. Browsers are let in as clients are at `listen`: by `tls`, and by their names. Without it there is none.',
   }),
   drill: z.boolean().default(false).meta({
     description:

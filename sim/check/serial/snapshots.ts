@@ -26,7 +26,7 @@ interface Change {
  * Each consistent read must show a set of whole bookings: all that were answered or read so before
  * it began, and none that began after it ended. If the read has all accounts that these touch, the
  * model must also be able to take that set first, and the rest after it. Two bookings that both
- * overlap the read need not keep their order in it (docs/reads.md), so each read is judged alone.
+ * overlap the read need not keep their order in it (docs/develop/reads.md), so each read is judged alone.
  *
  * `order` explains the writes.
  */

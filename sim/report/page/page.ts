@@ -115,6 +115,6 @@ function againSection(report: Report, again: string): string {
     `<pre><code>${escaped(again)}</code></pre>`,
     '<p>For machines:</p>',
     `<pre id="json"><code>${escaped(jsonLine(report))}</code></pre>`,
-    '<footer>How each figure is defined stands in docs/drills.md.</footer>',
+    '<footer>How each figure is defined stands in docs/operate/drills.md.</footer>',
   );
 }

@@ -16,7 +16,7 @@ const NS = z
   .regex(/^\d{1,19}$/)
   .transform(BigInt);
 
-/** The fields of bundle.json that reports need. docs/audit-format.md describes all of them. */
+/** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
 const FORM = z.object({
   version: z.literal([1, 2]),
   /** The name goes into texts in which the end of a line begins something else. */

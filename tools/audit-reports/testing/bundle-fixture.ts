@@ -150,7 +150,7 @@ export class BundleFixture {
     return state;
   }
 
-  /** Moves the balances that docs/audit-format.md names for each leg. */
+  /** Moves the balances that docs/reference/audit-format.md names for each leg. */
   #book(
     unit: number,
     transfer: FixtureTransfer,

@@ -7,7 +7,7 @@ import { movedConsole } from '../../../server/node/console/addresses.ts';
 
 /** The new cluster lacks this of the former one. */
 export interface Dropped {
-  /** Scripts rely on this: a setting of the configuration, or a word of docs/backup.md. */
+  /** Scripts rely on this: a setting of the configuration, or a word of docs/operate/backup.md. */
   readonly what: string;
   /** Says why, and what to do. */
   readonly text: string;

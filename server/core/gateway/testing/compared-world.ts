@@ -24,7 +24,7 @@ const PAST_TIMEOUTS_MS = 1_000_000;
 
 /**
  * Three units get one request at a time, which must have exactly the model's results. Requests keep
- * clear of the exceptions that docs/guarantees.md lists.
+ * clear of the exceptions that docs/concepts/guarantees.md lists.
  */
 export class ComparedWorld extends ClusterWorld {
   readonly #watch: Watch;

@@ -10,7 +10,7 @@ import { EvenkeelError } from '../../../core/error.ts';
 import { readTextFile } from '../../text/text-file.ts';
 import { EPOCHS_LOG } from '../log/store.ts';
 
-/** Gives the name of a log, which is also that of its key: docs/audit-format.md, "Signatures". */
+/** Gives the name of a log, which is also that of its key: docs/reference/audit-format.md, "Signatures". */
 export function originOf(clusterId: string, log: number): string {
   return `evenkeel/${clusterId}/${log === EPOCHS_LOG ? 'epochs' : `unit-${log}`}`;
 }

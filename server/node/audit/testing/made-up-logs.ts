@@ -39,7 +39,7 @@ import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, StoreVersion } from '../log/store.ts';
 import { AuditKeys, originOf } from '../signing/keys.ts';
 
-// The records of this small bank are written by hand from docs/audit-format.md, and not by the
+// The records of this small bank are written by hand from docs/reference/audit-format.md, and not by the
 // ledger machine. The format, the computed log, the exporter and the verifier are thus checked
 // against each other.
 
