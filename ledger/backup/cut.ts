@@ -2,7 +2,7 @@ import type { CrossingRows } from '../state/channels.ts';
 import { joinRows } from '../state/seals.ts';
 
 // A backup is a chain of cuts. Each has the records of all units' audit logs from the cut before it
-// up to the seals of one epoch. docs/operate/backup.md has the format.
+// up to the seals of one epoch. docs/reference/storage-formats.md has the format.
 
 export const BACKUP_FORMAT = 1;
 

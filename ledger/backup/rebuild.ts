@@ -15,8 +15,8 @@
  * any change of leader.
  *
  * The caller gives a unit's blocks in order from the first record on, ends with a seal, and takes
- * all units to the same epoch. Otherwise their clearing accounts would not agree. docs/operate/backup.md
- * describes the files.
+ * all units to the same epoch. Otherwise their clearing accounts would not agree.
+ * docs/reference/storage-formats.md describes the files.
  */
 import { kindAt } from '../audit/log.ts';
 import { bytesOf } from '../audit/sum-node.ts';

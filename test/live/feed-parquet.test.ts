@@ -15,7 +15,7 @@ import { writeMonthOfBook } from './support/real-book.ts';
 import { HAS_S3_SERVER, s3ClientOf, startS3 } from './support/s3.ts';
 
 const PAGE = readFileSync(new URL('../../docs/operate/feeds.md', import.meta.url), 'utf8');
-const [VIEW, POSTED_SUMS] = PAGE.match(/(?<=```sql\n)[^`]*/g)!;
+const [VIEW, POSTED_SUMS] = PAGE.split('\n## Parquet\n')[1]!.match(/(?<=```sql\n)[^`]*/g)!;
 const OFTEN = ['--gather', '50ms'];
 const SOURCE = { clusterId: 'another', feedName: 'evenkeel', after: 0n };
 

@@ -94,7 +94,8 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
 
     it("answers the manual's reports as the ledger does", async () => {
       const manual = readFileSync(new URL('../../docs/operate/feeds.md', import.meta.url), 'utf8');
-      const reports = [...manual.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
+      const section = manual.split('\n## ').find((text) => text.startsWith('PostgreSQL\n'))!;
+      const reports = [...section.matchAll(/```sql\n(.*?)```/gs)].map(([, text]) => text!);
       const [account] = await ledger.client.lookupAccounts([
         (await ledger.rows()).findLast(({ debited }) => debited > 0n)!.debit_account_id!,
       ]);

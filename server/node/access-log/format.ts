@@ -1,4 +1,4 @@
-// The lines of the access log, as docs/operate/security.md describes them.
+// The lines of the access log, as docs/reference/storage-formats.md describes them.
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 
