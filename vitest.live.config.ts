@@ -5,7 +5,7 @@ const SUITES = {
   smoke:
     '{up,failover,drill,commands,recipes,readme-client,bad-starts,backup,moving-over,audit-bundle}',
   feeds: 'feed-*',
-  browser: 'console*',
+  browser: '{console*,drill-report}',
   languages: '{other-languages,python-client}',
   benches: '{bench*,peers}',
 };

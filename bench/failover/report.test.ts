@@ -82,7 +82,7 @@ describe('the page', () => {
     const page = pageOf(report([...FOUR, slow]), 'again');
     expect(page.match(/<svg/g)).toHaveLength(1);
     expect(page).toMatch(/<text[^>]*>worst client of a zone that was hit</);
-    expect(page).toContain('<td>1,250 ms</td>');
+    expect(page).toContain('>1,250 ms</td>');
     expect(page).toContain('>100 s</text>');
     expect(page).toContain('<b>pass</b>');
   });

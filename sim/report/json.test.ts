@@ -43,6 +43,6 @@ it('has the agreed fields on one line', () => {
 it('says the same in words', () => {
   const text = reportText(report);
   expect(text).toContain('zone-loss: PASS');
-  expect(text).toContain('T4  first success of every unit hit   1.45 s');
+  expect(text).toContain('T4  every unit answers again  1.45 s');
   expect(text).toContain('again: drill run zone-loss --seed 7');
 });

@@ -27,14 +27,18 @@ describe('the marks of a failover', () => {
     const { run } = markRun(calm);
     expect(times(run)).toEqual([1_000, null, null, null, null, null, null, 2_500, null]);
     expect(run.T1).toEqual({ atMs: null, why: 'no client saw an error', missing: false });
-    expect(run.T6).toMatchObject({ why: 'latency was never out of the normal' });
+    expect(run.T6).toMatchObject({ why: 'latency did not rise' });
     expect(run.T8).toMatchObject({ why: 'leaders stayed where they were' });
   });
 
   it('tell what should have happened and did not', () => {
     const { leaders } = failover();
     const away = markRun(failover({ leaders: leaders.slice(0, 4) })).run;
-    expect(away.T8).toEqual({ atMs: null, why: 'leaders did not all come home', missing: true });
+    expect(away.T8).toEqual({
+      atMs: null,
+      why: 'not all leaders returned to their zones',
+      missing: true,
+    });
     const dead = failover({
       leaders: leaders.slice(0, 3),
       requests: logOf(

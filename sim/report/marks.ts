@@ -14,12 +14,12 @@ export const MARK_NAMES = {
   T0: 'fault begins',
   T1: 'first error at a client',
   T2: 'detected',
-  T3: 'new leader of every unit hit',
-  T4: 'first success of every unit hit',
+  T3: 'every unit has a leader',
+  T4: 'every unit answers again',
   T5: 'errors normal',
   T6: 'latency normal',
-  T7: 'healed',
-  T8: 'fail-back done',
+  T7: 'fault ends',
+  T8: 'failback done',
 } as const;
 export type MarkId = keyof typeof MARK_NAMES;
 
@@ -54,18 +54,18 @@ export function marksOf({ record, outages }: Seen): RunMarks {
     const back: Mark =
       interruptions.length === 0
         ? not('no unit was interrupted')
-        : at(Math.max(...interruptions.map(({ toMs }) => toMs)), 'a unit did not come back');
+        : at(Math.max(...interruptions.map(({ toMs }) => toMs)), 'a unit did not recover');
     const marks: Marks = {
       T0: at(incident.atMs),
       T1: firstError(record.requests, incident),
       T2: detected(record, leaders, incident),
       T3: newLeaders(leaders, incident, record.endedMs),
       T4: back,
-      T5: normalAgain(normal.errors, incident, back, 'errors were never more than before'),
+      T5: normalAgain(normal.errors, incident, back, 'the error rate did not rise'),
       T6:
         normal.latency === null
           ? not('there was no load before the fault to compare with')
-          : normalAgain(normal.latency, incident, back, 'latency was never out of the normal'),
+          : normalAgain(normal.latency, incident, back, 'latency did not rise'),
       T7: incident.endedMs === null ? not('the fault lasted to the end') : at(incident.endedMs),
       T8: failedBack(leaders, incident, record.endedMs),
     };
@@ -104,7 +104,7 @@ function detected(record: RunRecord, leaders: Leaders, incident: Incident): Mark
   const led = unitsHit.flatMap((unit) => leaders.changes(unit, atMs, spanEndsMs));
   const times = [...asked, ...led.filter(({ server }) => server !== 0)].map((one) => one.atMs);
   if (times.length > 0) return at(Math.min(...times));
-  if (led.length > 0) return not('nobody asked for votes', true);
+  if (led.length > 0) return not('no server started an election', true);
   return not('no unit lost its leader');
 }
 
@@ -152,7 +152,7 @@ function failedBack(leaders: Leaders, incident: Incident, endedMs: number): Mark
     left.every((unit) => leaders.zoneAt(unit, ms) === leaders.zoneAt(unit, 0));
   const times = left.flatMap((unit) => leaders.changes(unit, healedMs, endedMs));
   const home = [healedMs, ...times.map((change) => change.atMs).sort((a, b) => a - b)].find(isHome);
-  return home === undefined ? not('leaders did not all come home', !lasted) : at(home);
+  return home === undefined ? not('not all leaders returned to their zones', !lasted) : at(home);
 }
 
 /** What was before the first fault is normal, less what that fault met on its way. */

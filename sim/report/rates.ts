@@ -13,11 +13,11 @@ export interface FaultClass {
 export const CLASSES = {
   cities: { name: 'two zones lost at once', perYear: 0.1, rate: 'once in ten years' },
   zone: { name: 'zone lost', perYear: 2, rate: 'twice a year' },
-  cut: { name: 'lines between zones cut', perYear: 4, rate: 'four times a year' },
-  disk: { name: 'disk at fault', perYear: 4, rate: 'four times a year' },
+  cut: { name: 'partition between zones', perYear: 4, rate: 'four times a year' },
+  disk: { name: 'disk fault', perYear: 4, rate: 'four times a year' },
   clock: { name: 'clock wrong', perYear: 2, rate: 'twice a year' },
   server: { name: 'server lost or paused', perYear: 12, rate: 'once a month' },
-  slow: { name: 'server or line slow', perYear: 12, rate: 'once a month' },
+  slow: { name: 'slow server or link', perYear: 12, rate: 'once a month' },
   planned: { name: 'planned work', perYear: 52, rate: 'once a week' },
 } as const satisfies Record<string, FaultClass>;
 

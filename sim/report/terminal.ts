@@ -13,7 +13,7 @@ export function reportText({ record, metrics, marks, checks, verdict, again }: R
   const times = ids.map((id) => {
     const mark = marks.run[id];
     const text = mark.atMs === null ? `did not happen: ${mark.why}` : timeText(mark.atMs);
-    return `  ${id}  ${MARK_NAMES[id].padEnd(34)}${text}`;
+    return `  ${id}  ${MARK_NAMES[id].padEnd(26)}${text}`;
   });
   const { p50, p99, p999 } = metrics.latencyMs;
   const latency = [p50, p99, p999].map((ms) => (ms === null ? 'never' : msText(ms))).join(' / ');
@@ -23,7 +23,7 @@ export function reportText({ record, metrics, marks, checks, verdict, again }: R
     '',
     ...times,
     '',
-    `  ${count(metrics.offeredPerSecond)} requests a second offered, ${count(metrics.transfersPerSecond)} transfers a second booked`,
+    `  ${count(metrics.offeredPerSecond)} requests per second offered, ${count(metrics.transfersPerSecond)} transfers per second booked`,
     `  availability ${percent(metrics.availability)}, answered within 2 s ${percent(metrics.answeredWithin2s)}`,
     `  latency p50 / p99 / p99.9: ${latency}; longest gap ${msText(metrics.longestGapMs)}`,
     ...(runHash === null ? [] : [`  run hash ${runHash}`]),

@@ -109,7 +109,7 @@ describe('the verdict', () => {
     const money = failover().money.map((row) => ({ ...row, creditsPending: 19n }));
     const name = 'ledgers with debits = credits, posted and pending';
     expect(failing({}, { money })).toEqual([`${name}: 0; not unit 1 ledger 978`]);
-    expect(failing({}, { money: [] })).toEqual([`${name}: not looked at`]);
+    expect(failing({}, { money: [] })).toEqual([`${name}: not checked`]);
   });
 
   it('fails if the load was not what was planned', () => {

@@ -73,7 +73,7 @@ function boundChecks(metrics: Metrics, marks: Marks, bounds: Bounds): Check[] {
   };
   atLeast('availability', bounds.availability, availability);
   atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s);
-  within('recovery time', bounds.rtoMs, rtoMs, 'a unit did not come back');
+  within('recovery time', bounds.rtoMs, rtoMs, 'a unit did not recover');
   within('longest gap', bounds.longestGapMs, longestGapMs, '');
   within('p99 latency', bounds.p99Ms, latencyMs.p99, 'over 1 % were never served');
   within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks));
@@ -275,7 +275,7 @@ function balanced({ money }: RunRecord): Check {
   const where = uneven.map(({ unit, ledger }) => `unit ${unit} ledger ${ledger}`).join(', ');
   const measured =
     money.length === 0
-      ? 'not looked at'
+      ? 'not checked'
       : `${money.length - uneven.length}${where && `; not ${where}`}`;
   return {
     check: 'ledgers with debits = credits, posted and pending',
@@ -297,6 +297,6 @@ function checkerChecks({ checksMade, findings }: RunRecord): Check[] {
         : made === 0
           ? 'never checked'
           : `none found in ${count(made)} ${made === 1 ? 'check' : 'checks'}`;
-    return { check, bound: 'no breach', measured, pass: found.length === 0 && made > 0 };
+    return { check, bound: 'no violation', measured, pass: found.length === 0 && made > 0 };
   });
 }

@@ -35,6 +35,14 @@ pre { background: var(--panel); border: 1px solid var(--line); border-radius: 4p
 details summary { cursor: pointer; color: var(--quiet) }
 footer { border-top: 1px solid var(--line); margin-top: 2.5rem; padding-top: .6rem; color: var(--quiet); font-size: .85rem }
 svg .panel { fill: var(--ink); font-weight: 600 } svg .grid { stroke: var(--line); stroke-width: 1 }
+@media screen and (max-width: 40rem) {
+  body { margin-top: 1rem } th, td { padding: .2rem .4rem } td:first-child, td.text { overflow-wrap: anywhere }
+  .facts { grid-template-columns: 1fr } .facts .wide { grid-column: auto } .figures { grid-template-columns: 1fr 1fr }
+  .stacks table, .stacks caption, .stacks tbody { display: block } .stacks thead, .stacks td:empty { display: none }
+  .stacks tr { display: flex; flex-wrap: wrap; gap: 0 1rem; padding: .4rem 0; border-bottom: 1px solid var(--line) }
+  .stacks tr td { padding: 0; border: 0; text-align: left; white-space: normal; overflow-wrap: anywhere } .stacks td:first-child { width: 100%; font-weight: 600 }
+  .stacks td[data-label]::before { content: attr(data-label) ': '; color: var(--quiet) }
+}
 @media print {
   @page { size: A4; margin: 14mm } a { color: inherit }
   details::details-content { content-visibility: visible; block-size: auto } .scroll { overflow: visible }

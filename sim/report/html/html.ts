@@ -3,6 +3,9 @@ import { escaped } from './escape.ts';
 /** A cell has text, or HTML that its maker has escaped. */
 export type Cell = string | number | { readonly html: string };
 
+/** On a phone, a table with more columns shows each row as a block of labelled values. */
+const NARROW_COLUMNS_MAX = 3;
+
 /** The first column, and all `text` columns, are aligned to the left. */
 export function table(
   caption: string,
@@ -11,13 +14,16 @@ export function table(
   text: readonly number[] = [],
 ): string {
   const align = (i: number) => (text.includes(i) ? ' class="text"' : '');
+  const stacks = head.length > NARROW_COLUMNS_MAX;
+  const label = (i: number) =>
+    stacks && i > 0 && head[i] ? ` data-label="${escaped(head[i])}"` : '';
   const heads = head.map((name, i) => `<th scope="col"${align(i)}>${escaped(name)}</th>`);
   const lines = rows.map((row) => {
-    const cells = row.map((cell, i) => `<td${align(i)}>${htmlOf(cell)}</td>`);
+    const cells = row.map((cell, i) => `<td${align(i)}${label(i)}>${htmlOf(cell)}</td>`);
     return `<tr>${cells.join('')}</tr>`;
   });
   const title = caption === '' ? '' : `<caption>${escaped(caption)}</caption>`;
-  return `<div class="scroll"><table>${title}<thead><tr>${heads.join('')}</tr></thead><tbody>${lines.join('')}</tbody></table></div>`;
+  return `<div class="scroll${stacks ? ' stacks' : ''}"><table>${title}<thead><tr>${heads.join('')}</tr></thead><tbody>${lines.join('')}</tbody></table></div>`;
 }
 
 export function htmlOf(cell: Cell): string {

@@ -54,9 +54,15 @@ export function logScale(min: number, max: number, from: number, to: number): Sc
 }
 
 /** Has its ticks at round times, from 10 ms to weeks apart. */
-export function timeScale(fromMs: number, endMs: number, from: number, to: number): TimeScale {
+export function timeScale(
+  fromMs: number,
+  endMs: number,
+  from: number,
+  to: number,
+  ticksMax: number = TIME_TICKS_MAX,
+): TimeScale {
   const toMs = Math.max(endMs, fromMs + 1);
-  const stepMs = TIME_STEPS_MS.find((step) => (toMs - fromMs) / step <= TIME_TICKS_MAX)!;
+  const stepMs = TIME_STEPS_MS.find((step) => (toMs - fromMs) / step <= ticksMax)!;
   const label = (ms: number): string => {
     if (stepMs < MINUTE_MS) return `${Number((ms / SECOND_MS).toFixed(2))} s`;
     if (stepMs < 10 * MINUTE_MS) return timeText(ms);

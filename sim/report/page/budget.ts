@@ -19,16 +19,16 @@ export function budgetSection({ budget, record }: Report): string {
   const costs = [...year, ...(yearTotal === null ? [] : [yearTotal])].map((cost) => costRow(cost));
   return section(
     'Error budget',
-    `<p>Without a success for <b>${timeText(downMs)}</b> of ${timeText(record.loadEndedMs)}: 100 ms for each (unit, 100 ms) pair that was asked and gave none, each unit counting for its share of the bank.</p>`,
+    `<p>The downtime was <b>${timeText(downMs)}</b> of ${timeText(record.loadEndedMs)}. Each window of 100 ms in which a unit had requests and no success counts, divided by the number of units.</p>`,
     table(
       '',
-      ['promise', 'allows in this time', 'spent', 'allows in a year', 'spent of the year'],
+      ['target', 'budget for this run', 'spent', 'budget for a year', 'spent of the year'],
       spent,
     ),
     year.length === 0
       ? ''
       : `<h3>A year of such faults</h3>
-<p>At the rates in this table, which are assumptions: put yours in their place. Each event is taken to cost what it cost here.</p>` +
+<p>The frequencies in this table are assumptions, so substitute your own. Each event is assumed to cost as much downtime as it did in this run.</p>` +
           table(
             '',
             ['event', 'assumed', 'in this run', 'cost of one', 'cost of a year', ...heads],
@@ -52,7 +52,7 @@ function costRow({ what, rate, events, downMsAnEvent, downMsAYear, spent }: Year
 
 function shareText(share: number): Cell {
   const text = percent(Number(share.toPrecision(3)));
-  return share > 1 ? { html: `<span class="wrong">${text}, more than all</span>` } : text;
+  return share > 1 ? { html: `<span class="wrong">${text}, over budget</span>` } : text;
 }
 
 function timesText(times: number): string {

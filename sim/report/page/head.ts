@@ -1,25 +1,35 @@
 import { escaped } from '../html/escape.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
+import { section } from '../html/html.ts';
 import type { Metrics } from '../metrics.ts';
 import type { Report } from '../report.ts';
 
-/**
- * The head has what was asked, what came of it, and the figures of the JSON line by the same names.
- */
+/** The verdict's line names at most this many failed checks. */
+const FAILED_NAMED_MAX = 3;
+
+/** The head is short, so that the timeline is on the first screen. */
 export function headOf(report: Report): string {
-  const { record, hypothesis, checks, verdict } = report;
-  const failed = checks.filter(({ pass }) => !pass).length;
-  const words =
-    verdict === 'pass'
-      ? `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks hold</p>`
-      : `<p class="verdict wrong">✗ <b data-field="verdict">fail</b>: ${failed} of ${checks.length} checks ${failed === 1 ? 'does' : 'do'} not hold</p>`;
+  const { record, hypothesis } = report;
   return `<header><p class="brand">Evenkeel · failure drill, <span data-field="mode">${record.mode}</span></p>
 <h1 data-field="drill">${escaped(record.plan.drill)}</h1>
-${words}
 <blockquote>${escaped(hypothesis)}</blockquote>
-${facts(report)}
-</header>
-${figures(report.metrics)}`;
+${verdictLine(report)}
+</header>`;
+}
+
+function verdictLine({ checks, verdict }: Report): string {
+  if (verdict === 'pass') {
+    return `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks passed</p>`;
+  }
+  const failed = checks.filter(({ pass }) => !pass).map(({ check }) => check);
+  const names = failed.slice(0, FAILED_NAMED_MAX);
+  if (failed.length > names.length) names.push('…');
+  return `<p class="verdict wrong">✗ <b data-field="verdict">fail</b>: ${failed.length} of ${checks.length} checks failed (${escaped(names.join(', '))})</p>`;
+}
+
+/** Shows the figures of the JSON line, marked with their names there, and how the run was set up. */
+export function figuresSection(report: Report): string {
+  return section('Figures', figures(report.metrics), facts(report));
 }
 
 function facts({ record }: Report): string {
@@ -35,21 +45,21 @@ function facts({ record }: Report): string {
     [load.special ?? 0, 'balancing or closing'],
     [load.newAccounts ?? 0, 'chains of new accounts'],
     [load.unnamed ?? 0, 'of posts and voids without accounts'],
-    [load.earlyEnds ?? 0, 'of pending ones ended early'],
-    [load.idClashes ?? 0, 'with the id of another'],
+    [load.earlyEnds ?? 0, 'of holds resolved before their answer'],
+    [load.idClashes ?? 0, 'with a reused id'],
     [load.balances ?? 0, 'answered with balances'],
     [load.repeats, 'repeated'],
   ] as const;
   const mix = shares
     .filter(([share]) => share > 0)
     .map(([share, what]) => `${percent(share)} ${what}`);
-  const rate = `${count(load.perSecond)} requests a second${load.shape === 'steady' ? '' : `, as a ${load.shape} has them`}`;
+  const rate = `${count(load.perSecond)} requests per second${load.shape === 'steady' ? '' : `, shaped as a ${load.shape}`}`;
   const rows: readonly (readonly [string, string, string?])[] = [
     [
       'topology',
       `<span data-field="topology">${plan.topology}</span> over ${escaped(zones.join(', '))}`,
     ],
-    ['leaders', `${plan.weights} over the zones`],
+    ['leader weights', plan.weights],
     ['units', `${plan.units}`],
     ['seed', `<span data-field="seed">${plan.seed}</span>`],
     ['load', `${timeText(loadEndedMs)}, then settled by ${timeText(endedMs)}`, 'wide'],
@@ -78,38 +88,43 @@ function figures(metrics: Metrics): string {
       'availability',
       'availability',
       percent(metrics.availability),
-      `(unit, 100 ms) pairs with a success; ${count(metrics.pairs.failed)} of ${count(metrics.pairs.counted)} without`,
+      `${count(metrics.pairs.failed)} of ${count(metrics.pairs.counted)} windows (100 ms of one unit) had no success`,
     ],
     [
       'answered_within_2s',
       'answered within 2 s',
       percent(metrics.answeredWithin2s),
-      `of ${count(requests.offered)} requests, from when they fell due`,
+      `of ${count(requests.offered)} requests, retries included`,
     ],
     [
       'acknowledged_lost',
-      'acknowledged, lost',
+      'transfers lost',
       count(metrics.acknowledgedLost),
-      'recovery point: so many transfers',
+      'after being acknowledged (RPO)',
     ],
     [
       'rto_ms',
       'recovery time',
       ms(metrics.rtoMs),
-      'fault to first success of the last unit interrupted',
+      'from the fault until every unit answers again (RTO)',
     ],
     [
       'longest_gap_ms',
       'longest gap',
       msText(metrics.longestGapMs),
-      'of any unit, between successes while asked',
+      'without a success, in any unit with requests',
     ],
-    ['latency_ms.p50', 'latency, p50', ms(latencyMs.p50), 'from due to answered, all requests'],
+    [
+      'latency_ms.p50',
+      'latency, p50',
+      ms(latencyMs.p50),
+      'from when a request was due to its answer',
+    ],
     [
       'latency_ms.p99',
       'latency, p99',
       ms(latencyMs.p99),
-      'whoever was not served counts as slower',
+      'unanswered requests count as the slowest',
     ],
     [
       'latency_ms.p999',
@@ -121,7 +136,7 @@ function figures(metrics: Metrics): string {
       'offered_per_second',
       'offered',
       `${count(metrics.offeredPerSecond)} /s`,
-      'requests, whether or not others were answered',
+      'requests, sent on schedule (open loop)',
     ],
     [
       'transfers_per_second',
@@ -133,13 +148,13 @@ function figures(metrics: Metrics): string {
       'acknowledged',
       'acknowledged',
       count(metrics.acknowledged),
-      'transfers, each sought in all books',
+      'transfers, each looked up in every replica',
     ],
     [
       '',
       'not served',
       count(requests.failed + requests.open),
-      `${count(requests.sentAgain)} were sent again, ${count(requests.refused)} refused by rule`,
+      `${count(requests.sentAgain)} were retried, ${count(requests.refused)} refused by the ledger's rules`,
     ],
   ];
   const html = tiles.map(

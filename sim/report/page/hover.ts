@@ -4,8 +4,8 @@ import type { Series } from './series.ts';
  * A script tells what the pointer's place means, under each timeline. The page is whole without it.
  */
 export const HOVER = `
-for (const figure of document.querySelectorAll('figure[data-series]')) {
-  const svg = figure.querySelector('svg'), cursor = svg.querySelector('.cursor'), out = figure.querySelector('.readout');
+for (const svg of document.querySelectorAll('figure[data-series] svg')) {
+  const figure = svg.closest('figure'), cursor = svg.querySelector('.cursor'), out = figure.querySelector('.readout');
   const { from, to, left, right } = svg.dataset, series = JSON.parse(figure.dataset.series);
   svg.addEventListener('pointermove', (event) => {
     const x = ((event.clientX - svg.getBoundingClientRect().left) / svg.clientWidth) * svg.viewBox.baseVal.width;
@@ -21,12 +21,12 @@ for (const figure of document.querySelectorAll('figure[data-series]')) {
 /** The text is an attribute's value before it is escaped. */
 export function hoverData(series: Series): string {
   const columns = {
-    'fell due/s': series.offered,
+    'offered/s': series.offered,
     'answered/s': series.served,
     'p50 ms': series.p50Ms,
     'p99 ms': series.p99Ms,
     'errors/s': series.errors,
-    open: series.open,
+    'in flight': series.open,
   };
   const short = (value: number) => (Number.isFinite(value) ? Math.round(value * 10) / 10 : null);
   const rows = Array.from(series.offered, (_, i) =>

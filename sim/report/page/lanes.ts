@@ -4,13 +4,11 @@ import { timeText } from '../html/figure-text.ts';
 import type { TimeScale } from '../html/scales.ts';
 import { rect, text, titled } from '../html/svg.ts';
 import { Leaders } from '../leaders.ts';
-import { LEFT, type Panel, RIGHT, WIDTH } from './panels.ts';
+import { CHARACTER, type Frame, type LegendEntry, type Panel } from './frame.ts';
 
 /** Strips of bars show what was done to the cluster, and who led which unit. */
 
 const LANE = 17;
-/** A character in the labels' font is so wide at the most. */
-const CHARACTER = 6.1;
 /** With more faults their labels are numbers, and the table of faults tells the rest. */
 const FAULTS_IN_WORDS_MAX = 8;
 const WORDS_MAX = 64;
@@ -25,16 +23,20 @@ interface Bar {
   readonly lane: number;
 }
 
-export function faultPanel({ faults, endedMs }: RunRecord, time: TimeScale): Panel {
-  const bars = layOut(faults, endedMs, time);
+export function faultPanel({ faults, endedMs }: RunRecord, time: TimeScale, frame: Frame): Panel {
+  const bars = layOut(faults, endedMs, time, frame);
   const lanes = Math.max(1, ...bars.map(({ lane }) => lane + 1));
-  const draw = (top: number) =>
-    text('panel', 0, top + 12, 'faults') + bars.map((bar) => drawBar(bar, top)).join('');
-  return { height: lanes * LANE, draw, legend: () => '' };
+  const draw = (top: number) => bars.map((bar) => drawBar(bar, top)).join('');
+  return { title: 'faults', unit: '', legend: [], height: lanes * LANE, draw };
 }
 
 /** Each bar goes into the first lane in which neither it nor its label meets another. */
-function layOut(faults: readonly FaultSeen[], runEndedMs: number, time: TimeScale): Bar[] {
+function layOut(
+  faults: readonly FaultSeen[],
+  runEndedMs: number,
+  time: TimeScale,
+  frame: Frame,
+): Bar[] {
   const taken: number[] = [];
   const seen = faults.map((fault, i) => ({
     fault,
@@ -46,11 +48,13 @@ function layOut(faults: readonly FaultSeen[], runEndedMs: number, time: TimeScal
     const startX = time.at(fault.atMs);
     const endX = Math.max(time.at(endMs), startX + 3);
     const words = `${number} ${fault.text}`;
-    const label = inside.length > FAULTS_IN_WORDS_MAX ? `${number}` : shortened(words);
+    const widest = Math.max(endX - startX - 11, frame.right - endX - 7, startX - frame.left - 4);
+    const lengthMax = Math.min(WORDS_MAX, Math.floor(widest / CHARACTER));
+    const label = inside.length > FAULTS_IN_WORDS_MAX ? `${number}` : shortened(words, lengthMax);
     const length = label.length * CHARACTER;
     // A label stands within its bar if it fits, else after it, else before it.
     const fits = endX - startX > length + 10;
-    const after = !fits && endX + length + 6 < WIDTH - RIGHT;
+    const after = !fits && endX + length + 6 < frame.right;
     const labelX = fits ? startX + 5 : after ? endX + 4 : startX - 4;
     const anchor = fits || after ? 'start' : 'end';
     const fromX = anchor === 'end' ? labelX - length : startX;
@@ -65,8 +69,8 @@ function firstFree(taken: readonly number[], x: number): number {
   return lane < 0 ? taken.length : lane;
 }
 
-function shortened(words: string): string {
-  return words.length <= WORDS_MAX ? words : `${words.slice(0, WORDS_MAX - 1)}…`;
+function shortened(words: string, lengthMax: number): string {
+  return words.length <= lengthMax ? words : `${words.slice(0, lengthMax - 1)}…`;
 }
 
 function drawBar({ fault, startX, endX, label, labelX, anchor, lane }: Bar, top: number): string {
@@ -91,7 +95,12 @@ const LEADERLESS_WIDTH_MIN = 1.6;
  * Each unit has a row with the zone of its leader, the server's number where it fits, and a bar
  * through it where nobody leads.
  */
-export function leaderPanel(record: RunRecord, zones: readonly string[], time: TimeScale): Panel {
+export function leaderPanel(
+  record: RunRecord,
+  zones: readonly string[],
+  time: TimeScale,
+  frame: Frame,
+): Panel {
   const { units } = record.plan;
   const leaders = new Leaders(record);
   const { height } = ROW_HEIGHTS.find((row) => units <= row.units) ?? ROW_HEIGHTS.at(-1)!;
@@ -99,13 +108,17 @@ export function leaderPanel(record: RunRecord, zones: readonly string[], time: T
   const row = (unit: number, top: number) => {
     const y = top + (unit - 1) * height;
     const labelled = units <= 20 || unit === 1 || unit % Math.max(8, labelEvery) === 0;
-    const label = labelled ? text('', LEFT - 6, y + height / 2 + 4, `unit ${unit}`, 'end') : '';
+    const label = labelled
+      ? text('', frame.left - 6, y + height / 2 + 4, `unit ${unit}`, 'end')
+      : '';
     return label + leaderRow(leaders, unit, zones, time, y, height);
   };
-  const draw = (top: number) =>
-    text('panel', 0, top + 12, 'leaders') +
-    Array.from({ length: units }, (_, i) => row(i + 1, top)).join('');
-  return { height: units * height, draw, legend: (top) => zoneLegend(zones, top - 7) };
+  const draw = (top: number) => Array.from({ length: units }, (_, i) => row(i + 1, top)).join('');
+  const legend: LegendEntry[] = [
+    ...zones.map((zone, i): LegendEntry => ['box', `zone zone-${i}`, zone]),
+    ['box', 'leaderless', 'no leader'],
+  ];
+  return { title: 'leaders', unit: '', legend, height: units * height, draw };
 }
 
 function leaderRow(
@@ -124,24 +137,14 @@ function leaderRow(
     const width = time.at(endMs) - x;
     if (server === 0) {
       const gap = rect('leaderless', x, y, Math.max(LEADERLESS_WIDTH_MIN, width), height - 1);
-      return titled(`unit ${unit}: nobody leads from ${timeText(atMs)}`, gap);
+      return titled(`unit ${unit}: no leader from ${timeText(atMs)}`, gap);
     }
     const zone = leaders.zoneOf(server) ?? '';
-    const label = `${zone} · ${server}`;
+    const label = `${zone} · server ${server}`;
     const fits = height >= 13 && width > label.length * CHARACTER + 8;
     const title = `unit ${unit}: server ${server} in ${zone} from ${timeText(Math.max(0, atMs))}`;
     const bar = rect(`zone zone-${zones.indexOf(zone)}`, x, y, width, height - 1);
     return titled(title, bar + (fits ? text('on-bar', x + 5, y + height / 2 + 3.5, label) : ''));
   });
   return bars.join('');
-}
-
-/** A colour and a hatching each tell zones apart, so that either alone is enough. */
-function zoneLegend(zones: readonly string[], y: number): string {
-  const entry = (i: number, kind: string, width: number, words: string): string => {
-    const x = LEFT + i * 110;
-    return rect(kind, x, y - 9, width, 10) + text('legend', x + width + 5, y, words);
-  };
-  const entries = zones.map((zone, i) => entry(i, `zone zone-${i}`, 22, `led from ${zone}`));
-  return entries.join('') + entry(zones.length, 'leaderless', 8, 'nobody leads');
 }

@@ -3,6 +3,7 @@ import type { RunRecord } from '../../run/record.ts';
 import { jsonOf } from '../json.ts';
 import { reportOf } from '../report.ts';
 import { failover, faultSeen, HEALTHY } from '../testing/failover.ts';
+import { checksOf } from '../testing/page-figures.ts';
 import { logOf, PLAN } from '../testing/records.ts';
 import { expectSameFigures } from '../testing/same-figures.ts';
 import { pageOf } from './page.ts';
@@ -35,6 +36,20 @@ describe('the page of a run', () => {
     expectSameFigures(pageOf(report), jsonOf(report));
   });
 
+  it('begins with the verdict and the timeline, and has the checks below them', () => {
+    const page = pageOf(reportFor());
+    expect(page).toMatch(/<p class="verdict .*<\/p>\n<\/header>\n<section><h2>Timeline</);
+    const titles = [...page.matchAll(/<h2>(.*?)</g)].map(([, title]) => title);
+    expect(titles.slice(0, 3)).toEqual(['Timeline', 'Checks', 'Figures']);
+  });
+
+  it('names a failed check in the verdict and shows it, and folds the passed ones', () => {
+    const page = pageOf(reportFor());
+    expect(page).toMatch(/1 of \d+ checks failed \(availability\)/);
+    const unfolded = page.replace(/<details>.*?<\/details>/g, '');
+    expect(checksOf(unfolded).map(({ check }) => check)).toEqual(['availability']);
+  });
+
   it('notices a figure that is another', () => {
     const report = reportFor();
     const json = { ...jsonOf(report), longest_gap_ms: 450.1 };
@@ -53,7 +68,7 @@ describe('the page of a run', () => {
     for (const text of [
       'When hz1 goes, the rest serves on.',
       'hz1 goes',
-      'first success of every unit hit',
+      'every unit answers again',
       '1.45 s',
       'ledger 978, unit 1',
       'zone lost',

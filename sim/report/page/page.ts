@@ -4,10 +4,10 @@ import { timeText } from '../html/figure-text.ts';
 import { section } from '../html/html.ts';
 import type { Incident } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
-import type { Marks } from '../marks.ts';
+import { MARK_NAMES, type Marks } from '../marks.ts';
 import type { Report } from '../report.ts';
 import { budgetSection } from './budget.ts';
-import { headOf } from './head.ts';
+import { figuresSection, headOf } from './head.ts';
 import { HOVER, hoverData } from './hover.ts';
 import {
   coverageSection,
@@ -17,17 +17,18 @@ import {
   moneySection,
 } from './proofs.ts';
 import { HATCHES, STYLE } from './style.ts';
-import { faultsSection, marksSection, unitsSection, verdictSection } from './tables.ts';
-import { timelineOf } from './timeline.ts';
+import { checksSection, faultsSection, marksSection, unitsSection } from './tables.ts';
+import { marksWithin, type Stretch, timelineOf } from './timeline.ts';
 
 /** The page needs nothing from elsewhere, so that it can be read, printed and filed. */
 export function pageOf(report: Report): string {
   const { record, again, verdict } = report;
   const body = [
     HATCHES + headOf(report),
-    verdictSection(report),
-    findingsSection(report),
     timelineSection(report),
+    checksSection(report),
+    findingsSection(report),
+    figuresSection(report),
     marksSection(report),
     faultsSection(report),
     unitsSection(report),
@@ -48,34 +49,33 @@ export function pageOf(report: Report): string {
 
 function timelineSection(report: Report): string {
   const { record, marks } = report;
-  const whole = figure(report, marks.run, 0, record.endedMs, 'whole', 'The whole run', '');
+  const whole = figure(report, {
+    id: 'whole',
+    title: 'The whole run',
+    fromMs: 0,
+    toMs: record.endedMs,
+    marks: marks.run,
+  });
   const worst = worstIncident(report);
   if (worst === null) return section('Timeline', whole);
   const [fromMs, toMs] = closeUp(worst.incident, worst.marks, record.endedMs);
-  const about =
+  const title =
     marks.incidents.length === 1
-      ? 'The same around the fault.'
-      : `The same around the incident at ${timeText(worst.incident.atMs)}, the one that interrupted a unit the longest; marks are its own.`;
-  return section(
-    'Timeline',
-    whole,
-    figure(report, worst.marks, fromMs, toMs, 'close', 'The worst incident', about),
-  );
+      ? 'Close-up of the fault'
+      : `Close-up of the longest interruption, at ${timeText(worst.incident.atMs)}`;
+  const close = figure(report, { id: 'close', title, fromMs, toMs, marks: worst.marks });
+  return section('Timeline', whole, `<h3>${title}</h3>`, close);
 }
 
-function figure(
-  report: Report,
-  marks: Marks,
-  fromMs: number,
-  toMs: number,
-  id: string,
-  title: string,
-  about: string,
-): string {
-  const { svg, series } = timelineOf(report, marks, fromMs, toMs, id, title);
-  const buckets = `Each step is ${timeText(series.bucketMs)}.`;
+/** The console finds the series by the text `<figure data-series="`: see server/console/drill/. */
+function figure(report: Report, stretch: Stretch): string {
+  const { svg, series } = timelineOf(report, stretch);
+  const key = marksWithin(stretch.marks, stretch).map(
+    ({ id }) => `<span class="nowrap"><b>${id}</b> ${MARK_NAMES[id]}</span>`,
+  );
+  const step = `<span class="nowrap">one step is ${timeText(series.bucketMs)}</span>`;
   return `<figure data-series="${escaped(hoverData(series))}">${svg}
-<p class="readout" aria-hidden="true"></p><figcaption>${about} ${buckets}</figcaption></figure>`;
+<figcaption>${[...key, step].join(' · ')}<p class="readout" aria-hidden="true"></p></figcaption></figure>`;
 }
 
 interface Marked {
@@ -110,11 +110,11 @@ function closeUp({ atMs }: Incident, { T3, T4, T5 }: Marks, endedMs: number): [n
 
 function againSection(report: Report, again: string): string {
   return section(
-    'Again',
-    '<p>This command repeats the run; a simulated one comes out with the same run hash.</p>',
+    'Repeating this run',
+    '<p>This command repeats the run. A simulated run gives the same run hash each time.</p>',
     `<pre><code>${escaped(again)}</code></pre>`,
-    '<p>For machines:</p>',
-    `<pre id="json"><code>${escaped(jsonLine(report))}</code></pre>`,
-    '<footer>How each figure is defined stands in docs/operate/drills.md.</footer>',
+    '<details><summary>The result as <code>--json</code> prints it</summary>',
+    `<pre id="json"><code>${escaped(jsonLine(report))}</code></pre></details>`,
+    '<footer>docs/operate/drills.md defines the figures.</footer>',
   );
 }

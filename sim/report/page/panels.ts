@@ -1,59 +1,47 @@
 import { count, timeText } from '../html/figure-text.ts';
 import { countScale, logScale, type Scale, type TimeScale } from '../html/scales.ts';
-import { path, rect, text, yAxis } from '../html/svg.ts';
+import { path, yAxis } from '../html/svg.ts';
+import type { Frame, LegendEntry, Panel } from './frame.ts';
 import type { Series } from './series.ts';
-
-/** All panels of a timeline have this width and these margins. */
-export const WIDTH = 1_040;
-export const LEFT = 126;
-export const RIGHT = 14;
-
-/** A panel is a strip of the timeline with its upper edge at `top`. */
-export interface Panel {
-  readonly height: number;
-  readonly draw: (top: number) => string;
-  /** The legend stands above the panel's upper edge, and above the marks' lines. */
-  readonly legend: (top: number) => string;
-}
 
 const CHART_HEIGHT = 92;
 
-export function throughputPanel(series: Series, time: TimeScale): Panel {
-  const legend: Entry[] = [
-    ['served', 'area', 'answered'],
-    ['offered', 'dashed', 'fell due'],
+export function throughputPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+  const legend: LegendEntry[] = [
+    ['box', 'area served', 'answered'],
+    ['line', 'line offered', 'offered'],
   ];
-  return chart('requests', 'a second', legend, (top) => {
+  return chart('requests', 'per second', legend, (top) => {
     const axis = countScale(most(series.offered, series.served), top + CHART_HEIGHT, top);
     return (
-      grid(axis, count) +
+      yAxis(axis, count, frame.left, frame.right) +
       area(series, series.served, time, axis, 'served') +
       steps(series, series.offered, time, axis, 'offered')
     );
   });
 }
 
-export function latencyPanel(series: Series, time: TimeScale): Panel {
+export function latencyPanel(series: Series, time: TimeScale, frame: Frame): Panel {
   const { p50Ms, p99Ms } = series;
-  const legend: Entry[] = [
-    ['p99', 'line', 'p99 of the answers that came'],
-    ['p50', 'dashed', 'p50'],
+  const legend: LegendEntry[] = [
+    ['line', 'line p99', 'p99 of answered requests'],
+    ['line', 'line p50', 'p50'],
   ];
   return chart('latency', 'log scale', legend, (top) => {
     const axis = logScale(least(p50Ms), most(p50Ms, p99Ms), top + CHART_HEIGHT, top);
     return (
-      grid(axis, timeText) +
+      yAxis(axis, timeText, frame.left, frame.right) +
       steps(series, p99Ms, time, axis, 'p99') +
       steps(series, p50Ms, time, axis, 'p50')
     );
   });
 }
 
-export function errorPanel(series: Series, time: TimeScale): Panel {
-  const legend: Entry[] = [['errors', 'area', 'sent again, or given up by the client']];
-  return chart('errors', 'a second', legend, (top) => {
+export function errorPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+  const legend: LegendEntry[] = [['box', 'area errors', 'retried or abandoned by the client']];
+  return chart('errors', 'per second', legend, (top) => {
     const axis = countScale(most(series.errors), top + CHART_HEIGHT, top);
-    return grid(axis, count) + errorArea(series, time, axis);
+    return yAxis(axis, count, frame.left, frame.right) + errorArea(series, time, axis, frame);
   });
 }
 
@@ -61,40 +49,28 @@ export function errorPanel(series: Series, time: TimeScale): Panel {
  * A step rises only at the first error of its bucket. The bucket itself may begin before the fault,
  * and errors must not seem to come before their cause.
  */
-function errorArea(series: Series, time: TimeScale, { at: y }: Scale): string {
+function errorArea(series: Series, time: TimeScale, { at: y }: Scale, frame: Frame): string {
   const { fromMs, bucketMs, errors, firstErrorMs } = series;
   const edges = [...errors, 0].map((rate, i) => {
     const before = errors[i - 1] ?? 0;
     if (rate === before) return '';
     return `H${time.at(rate > before ? firstErrorMs[i]! : fromMs + i * bucketMs)}V${y(rate)}`;
   });
-  return path('area errors', `M${LEFT} ${y(0)}${edges.join('')}H${WIDTH - RIGHT}`);
+  return path('area errors', `M${frame.left} ${y(0)}${edges.join('')}H${frame.right}`);
 }
 
-export function openPanel(series: Series, time: TimeScale): Panel {
-  const legend: Entry[] = [['open', 'area', 'waiting for their answer']];
-  return chart('open', 'requests', legend, (top) => {
+export function openPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+  const legend: LegendEntry[] = [['box', 'area open', 'waiting for an answer']];
+  return chart('in flight', 'requests', legend, (top) => {
     const axis = countScale(most(series.open), top + CHART_HEIGHT, top);
-    return grid(axis, count) + area(series, series.open, time, axis, 'open');
+    return (
+      yAxis(axis, count, frame.left, frame.right) + area(series, series.open, time, axis, 'open')
+    );
   });
 }
 
-function chart(
-  title: string,
-  unit: string,
-  entries: readonly Entry[],
-  draw: (top: number) => string,
-): Panel {
-  const label = (top: number) => text('panel', 0, top + 10, title) + text('', 0, top + 24, unit);
-  return {
-    height: CHART_HEIGHT,
-    draw: (top) => label(top) + draw(top),
-    legend: (top) => legendOf(top, entries),
-  };
-}
-
-function grid(scale: Scale, label: (value: number) => string): string {
-  return yAxis(scale, label, LEFT, WIDTH - RIGHT);
+function chart(title: string, unit: string, legend: Panel['legend'], draw: Panel['draw']): Panel {
+  return { title, unit, legend, height: CHART_HEIGHT, draw };
 }
 
 /** Each bucket is a step over its whole length, and a hole where there is no value. */
@@ -130,23 +106,6 @@ function stepPath(
     last = at;
   });
   return last !== null && base !== undefined ? `${d}V${base}` : d;
-}
-
-type Entry = readonly [name: string, shape: 'area' | 'line' | 'dashed', text: string];
-
-function legendOf(top: number, entries: readonly Entry[]): string {
-  return entries
-    .map(([name, shape, words], i) => {
-      const y = top - 5;
-      const x =
-        LEFT + entries.slice(0, i).reduce((sum, entry) => sum + entry[2].length * 6 + 40, 0);
-      const sample =
-        shape === 'area'
-          ? rect(`area ${name}`, x, y - 8, 18, 8)
-          : path(`line ${name}`, `M${x} ${y - 4}h18`);
-      return sample + text('legend', x + 23, y, words);
-    })
-    .join('');
 }
 
 function most(...columns: readonly Float64Array[]): number {

@@ -9,20 +9,17 @@ export function lossSection({ record, metrics }: Report): string {
   const { acknowledged, acknowledgedLost } = metrics;
   const { lost, found } = record.acknowledged;
   const rows: Cell[][] = [
-    ['transfers that a client was told are booked', count(acknowledged)],
-    [
-      'of them found by their id, with the same content, in the books of every replica',
-      count(found),
-    ],
-    ['missing, or booked with another content', count(acknowledgedLost)],
+    ['acknowledged to a client', count(acknowledged)],
+    ['found in every replica, with the same id and content', count(found)],
+    ['missing, or booked with different content', count(acknowledgedLost)],
   ];
   const ids =
     lost.length === 0
       ? ''
       : `<p class="wrong">Lost${lost.length < acknowledgedLost ? ` (the first ${lost.length})` : ''}:</p><pre>${escaped(lost.join('\n'))}</pre>`;
   return section(
-    'Nothing acknowledged is lost',
-    `<p>Recovery point: ${acknowledgedLost === 0 ? 'no transfer lost' : `<span class="wrong">${count(acknowledgedLost)} transfers lost</span>`}. After the run has settled, each acknowledged id is looked for in the books of every replica of its unit.</p>`,
+    'Acknowledged transfers',
+    `<p>Recovery point: ${acknowledgedLost === 0 ? 'no transfer lost' : `<span class="wrong">${count(acknowledgedLost)} transfers lost</span>`}. After the run has settled, each acknowledged id is looked up in the books of every replica of its unit.</p>`,
     table('', ['', 'transfers'], rows),
     ids,
   );
@@ -48,9 +45,9 @@ export function moneySection({ record: { money } }: Report): string {
     ? table('', head, [...totals, ...money.map(rowOf)])
     : `${table('', head, [...totals, ...uneven.map(rowOf)])}<details><summary>each unit</summary>${table('', head, money.map(rowOf))}</details>`;
   return section(
-    'No money lost, none made',
-    '<p>Sums over all accounts after the run, those between units among them, in minor units. In every unit debits must equal credits.</p>',
-    money.length === 0 ? '<p class="wrong">Not looked at.</p>' : each,
+    'Debits and credits',
+    '<p>These are the sums over all accounts after the run, clearing accounts included, in minor units. In every unit debits must equal credits.</p>',
+    money.length === 0 ? '<p class="wrong">Not checked.</p>' : each,
   );
 }
 
@@ -77,13 +74,26 @@ function grouped(value: bigint): string {
   return `${value}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
+/** Saved runs and JSON keep the names on the left. */
+const PATH_WORDS: ReadonlyMap<string, string> = new Map([
+  ['books copied', 'snapshot installed'],
+  ['part of books copied', 'part of a snapshot received'],
+  ['copy of books broken off', 'snapshot interrupted'],
+  ['log rotten, fetched from peers', 'corrupt log repaired from peers'],
+  ['newer rules in force', 'cluster version raised'],
+  ['copy deleted', 'replica deleted'],
+]);
+
 /** A calm run never takes these paths. */
 export function coverageSection({ record: { coverage } }: Report): string {
-  const rows = Object.entries(coverage).map(([what, times]): Cell[] => [what, count(times)]);
+  const rows = Object.entries(coverage).map(([what, times]): Cell[] => [
+    PATH_WORDS.get(what) ?? what,
+    count(times),
+  ]);
   if (rows.length === 0) return '';
   return section(
-    'Reached on the way',
-    '<p>How often the run went down rare paths: what was not reached is not shown by it.</p>',
+    'Coverage',
+    '<p>The table counts how often the run took rare code paths. The run says nothing about paths that it did not take.</p>',
     `<div class="columns">${table('', ['path', 'times'], rows)}</div>`,
   );
 }
@@ -98,7 +108,7 @@ export function findingsSection({ record: { findings } }: Report): string {
     findings.length > FINDINGS_MAX
       ? `<p class="wrong">And ${count(findings.length - FINDINGS_MAX)} more.</p>`
       : '';
-  return section('Found by the checkers', table('', ['check', 'found'], rows, [1]), rest);
+  return section('Violations', table('', ['check', 'found'], rows, [1]), rest);
 }
 
 export function logSection({ record: { log } }: Report): string {
@@ -111,7 +121,7 @@ export function logSection({ record: { log } }: Report): string {
     text,
   ]);
   return section(
-    'What servers warned of',
+    'Server warnings',
     `<details><summary>${told.length === LOG_LINES_MAX ? 'the first ' : ''}${told.length} ${told.length === 1 ? 'line' : 'lines'}</summary>${table('', ['at', 'by', 'level', 'text'], rows, [1, 2, 3])}</details>`,
   );
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { timeScale } from '../html/scales.ts';
 import { logOf, steady } from '../testing/records.ts';
+import { FRAMES } from './frame.ts';
 import { errorPanel } from './panels.ts';
 import { seriesOf } from './series.ts';
 
@@ -31,7 +32,7 @@ describe('a series', () => {
 
   it('is drawn with no error before the first one, though its bucket begins earlier', () => {
     const time = timeScale(0, 1_000, 0, 900);
-    const svg = errorPanel(seriesOf(logOf(rows), 0, 1_000), time).draw(0);
+    const svg = errorPanel(seriesOf(logOf(rows), 0, 1_000), time, FRAMES[0]!).draw(0);
     const edges = [...svg.matchAll(/H([\d.]+)V/g)].map(([, x]) => Number(x));
     expect(edges).toEqual([time.at(405), time.at(420)]);
   });

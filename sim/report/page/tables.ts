@@ -4,20 +4,28 @@ import { count, timeText } from '../html/figure-text.ts';
 import { type Cell, passed, section, table } from '../html/html.ts';
 import { MARK_NAMES, type Mark, type MarkId, type RunMarks } from '../marks.ts';
 import type { Report } from '../report.ts';
+import type { Check } from '../verdict.ts';
 
 const IDS = Object.keys(MARK_NAMES) as MarkId[];
 
-export function verdictSection({ checks }: Report): string {
-  const rows = checks.map(({ check, bound, measured, pass }) => [
-    check,
-    bound,
-    measured,
-    passed(pass),
-  ]);
+/** Failed checks stand first and in the open. Passed ones are folded. */
+export function checksSection({ checks }: Report): string {
+  const tableOf = (some: readonly Check[]): string =>
+    table(
+      '',
+      ['check', 'bound', 'measured', ''],
+      some.map(({ check, bound, measured, pass }) => [check, bound, measured, passed(pass)]),
+      [1, 2, 3],
+    );
+  const failed = checks.filter(({ pass }) => !pass);
+  const others = checks.filter(({ pass }) => pass);
   return section(
-    'Verdict',
-    '<p>Bounds were set before the run. Each must hold, or the run has failed; so has one whose faults had no effect or whose checks were not made, for it has shown nothing.</p>',
-    table('', ['check', 'bound', 'measured', ''], rows, [1, 2, 3]),
+    'Checks',
+    '<p>The bounds were set before the run, and every check must pass. A run also fails if a fault had no effect or a check was never made, because it has then shown nothing.</p>',
+    failed.length === 0 ? '' : `<div class="failed">${tableOf(failed)}</div>`,
+    others.length === 0
+      ? ''
+      : `<details><summary>${others.length} of ${checks.length} checks passed</summary>${tableOf(others)}</details>`,
   );
 }
 
@@ -27,18 +35,17 @@ export function marksSection({ marks }: Report): string {
     const mark = run[id];
     const { atMs } = mark;
     const sinceMs = atMs === null || run.T0.atMs === null ? null : atMs - run.T0.atMs;
-    if (mark.atMs === null) return [id, MARK_NAMES[id], { html: whyNot(mark) }, ''];
+    if (mark.atMs === null) return [`${id} ${MARK_NAMES[id]}`, { html: whyNot(mark) }, ''];
     return [
-      id,
-      MARK_NAMES[id],
-      timeText(mark.atMs),
+      `${id} ${MARK_NAMES[id]}`,
+      { html: `<span class="nowrap">${timeText(mark.atMs)}</span>` },
       sinceMs === null ? '' : `+${timeText(sinceMs)}`,
     ];
   });
   return section(
     'What happened when',
     `<p>Times count from the start of the load.${incidents.length > 1 ? ' T0 to T2 are the first of the run, T3 to T8 the last.' : ''}</p>`,
-    table('', ['', 'station', 'at', 'after T0'], rows, [1]),
+    table('', ['milestone', 'at', 'after T0'], rows, [1]),
     incidents.length > 1 ? incidentTable(marks) : '',
   );
 }
@@ -69,7 +76,7 @@ function incidentTable({ incidents }: RunMarks): string {
   ]);
   const list = notes.map((why) => `<li>${escaped(why)}</li>`).join('');
   return `${table(
-    'Each incident by itself: faults that began together. Times after its T0.',
+    'An incident is a set of faults that began together. Times count from its T0.',
     ['T0 at', ...IDS.slice(1)],
     rows,
   )}<ol class="notes">${list}</ol>`;
@@ -77,10 +84,9 @@ function incidentTable({ incidents }: RunMarks): string {
 
 export function faultsSection({ record }: Report): string {
   const { faults } = record;
-  if (faults.length === 0) return section('Faults', '<p>None: a calm run.</p>');
+  if (faults.length === 0) return section('Faults', '<p>This run had no faults.</p>');
   const rows = faults.map((fault, i): Cell[] => [
-    i + 1,
-    fault.text,
+    `${i + 1} ${fault.text}`,
     timeText(fault.atMs),
     fault.endedMs === null ? 'with the run' : timeText(fault.endedMs),
     unitsText(fault),
@@ -88,12 +94,7 @@ export function faultsSection({ record }: Report): string {
   ]);
   return section(
     'Faults',
-    table(
-      '',
-      ['', 'what was done', 'began', 'ended', 'units led there', 'took effect'],
-      rows,
-      [1, 4],
-    ),
+    table('', ['fault', 'began', 'ended', 'leaders hit, by unit', 'took effect'], rows, [3]),
   );
 }
 
@@ -122,7 +123,7 @@ export function unitsSection({ metrics }: Report): string {
     hit ? 'yes' : 'no',
     timeText(longestGapMs),
     rtoMs === null
-      ? { html: '<span class="wrong">did not come back</span>' }
+      ? { html: '<span class="wrong">did not recover</span>' }
       : rtoMs === 0
         ? 'not interrupted'
         : timeText(rtoMs),
@@ -134,7 +135,7 @@ export function unitsSection({ metrics }: Report): string {
   return section(
     'Units',
     table(
-      'By their longest gap.',
+      'Sorted by longest gap.',
       ['unit', 'its leader was hit', 'longest gap', 'recovery time'],
       rows,
     ),

@@ -1,102 +1,113 @@
+import type { RunRecord } from '../../run/record.ts';
 import { timeText } from '../html/figure-text.ts';
 import { type TimeScale, timeScale } from '../html/scales.ts';
 import { element, line, svg, text, xAxis } from '../html/svg.ts';
 import { MARK_NAMES, type MarkId, type Marks } from '../marks.ts';
 import type { Report } from '../report.ts';
+import { FRAMES, type Frame, type Panel, panelHead } from './frame.ts';
 import { faultPanel, leaderPanel } from './lanes.ts';
-import {
-  errorPanel,
-  LEFT,
-  latencyPanel,
-  openPanel,
-  type Panel,
-  RIGHT,
-  throughputPanel,
-  WIDTH,
-} from './panels.ts';
+import { errorPanel, latencyPanel, openPanel, throughputPanel } from './panels.ts';
 import { type Series, seriesOf } from './series.ts';
 
 /** All panels share one time axis, with the marks through all. */
 export interface Timeline {
+  /** One drawing for each frame. */
   readonly svg: string;
   readonly series: Series;
 }
 
-/** A legend has room between two panels. */
-const BETWEEN = 26;
+/** A stretch of a run to draw. `id` tells the timelines of a page apart. */
+export interface Stretch {
+  readonly id: string;
+  readonly title: string;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly marks: Marks;
+}
+
+const PANELS_APART = 9;
 const MARKS_HEIGHT = 22;
 
-/** `id` tells the timelines of a page apart. */
-export function timelineOf(
-  { record }: Report,
-  marks: Marks,
-  fromMs: number,
-  toMs: number,
-  id: string,
-  title: string,
-): Timeline {
-  const time = timeScale(fromMs, toMs, LEFT, WIDTH - RIGHT);
-  const series = seriesOf(record.requests, fromMs, toMs);
+export function timelineOf({ record }: Report, stretch: Stretch): Timeline {
+  const series = seriesOf(record.requests, stretch.fromMs, stretch.toMs);
+  return { svg: FRAMES.map((frame) => drawing(record, stretch, series, frame)).join(''), series };
+}
+
+function drawing(record: RunRecord, stretch: Stretch, series: Series, frame: Frame): string {
+  const { title, fromMs, toMs, marks } = stretch;
+  const id = `${stretch.id}-${frame.name}`;
+  const time = timeScale(fromMs, toMs, frame.left, frame.right, frame.timeTicksMax);
   const zones = [...new Set(record.servers.map(({ zone }) => zone))];
   const panels: readonly Panel[] = [
-    faultPanel(record, time),
-    leaderPanel(record, zones, time),
-    throughputPanel(series, time),
-    latencyPanel(series, time),
-    errorPanel(series, time),
-    openPanel(series, time),
+    faultPanel(record, time, frame),
+    leaderPanel(record, zones, time, frame),
+    throughputPanel(series, time, frame),
+    latencyPanel(series, time, frame),
+    errorPanel(series, time, frame),
+    openPanel(series, time, frame),
   ];
-  let top = MARKS_HEIGHT + 6;
-  const legends: string[] = [];
-  const drawn = panels.map((panel) => {
-    const shapes = panel.draw(top);
-    legends.push(panel.legend(top));
-    top += panel.height + BETWEEN;
-    return shapes;
+  let bottom = MARKS_HEIGHT;
+  const heads: string[] = [];
+  const plots = panels.map((panel) => {
+    const { markup, plotTop } = panelHead(panel, frame, bottom);
+    heads.push(markup);
+    bottom = plotTop + panel.height + PANELS_APART;
+    return panel.draw(plotTop);
   });
-  const bottom = top - BETWEEN + 4;
-  const about = `Faults, the leader of each unit, requests a second, latency percentiles, errors and open requests from ${timeText(fromMs)} to ${timeText(toMs)}. The tables of this page hold the figures.`;
+  const about = `Faults, the leader of each unit, requests per second, latency percentiles, errors and requests in flight from ${timeText(fromMs)} to ${timeText(toMs)}. The tables on this page give the figures.`;
   const attributes = {
+    class: frame.name,
     'aria-labelledby': `${id}-title ${id}-about`,
     'data-from': fromMs,
     'data-to': toMs,
-    'data-left': LEFT,
-    'data-right': WIDTH - RIGHT,
+    'data-left': frame.left,
+    'data-right': frame.right,
   };
   const parts = [
     element('title', { id: `${id}-title` }, title),
     element('desc', { id: `${id}-about` }, about),
-    xAxis(time, time.label, MARKS_HEIGHT, bottom, WIDTH - 2 * RIGHT),
-    ...drawn,
-    markLines(marks, time, bottom),
-    ...legends,
+    xAxis(time, time.label, MARKS_HEIGHT, bottom, frame.width - 28),
+    ...plots,
+    markLines(marks, time, bottom, frame.width),
+    ...heads,
     element('line', { class: 'cursor', y1: MARKS_HEIGHT, y2: bottom, visibility: 'hidden' }),
   ];
-  return { svg: svg(WIDTH, bottom + 18, attributes, parts), series };
+  return svg(frame.width, bottom + 18, attributes, parts);
+}
+
+/** The marks that lie within the stretch, with their times. */
+export function marksWithin(
+  marks: Marks,
+  { fromMs, toMs }: Pick<Stretch, 'fromMs' | 'toMs'>,
+): { readonly id: MarkId; readonly atMs: number }[] {
+  return (Object.keys(MARK_NAMES) as MarkId[]).flatMap((id) => {
+    const { atMs } = marks[id];
+    return atMs !== null && atMs >= fromMs && atMs <= toMs ? [{ id, atMs }] : [];
+  });
 }
 
 /** Each mark has a line, and labels that would meet are one label. */
-function markLines(marks: Marks, time: TimeScale, bottom: number): string {
-  const placed = (Object.keys(MARK_NAMES) as MarkId[])
-    .flatMap((id) => {
-      const { atMs } = marks[id];
-      const isInside = atMs !== null && atMs >= time.fromMs && atMs <= time.toMs;
-      return isInside ? [{ ids: [id], x: time.at(atMs) }] : [];
-    })
+function markLines(marks: Marks, time: TimeScale, bottom: number, width: number): string {
+  const placed = marksWithin(marks, time)
+    .map(({ id, atMs }) => ({ ids: [id], x: time.at(atMs) }))
     .sort((a, b) => a.x - b.x);
   const lines = placed.map(({ x }) => line('mark', x, MARKS_HEIGHT - 4, x, bottom));
   const labels: Label[] = [];
   for (const { ids, x } of placed) {
     let next: Label = { ids, fromX: x, toX: x };
     // A label that has grown may meet the one before it.
-    for (let last = labels.at(-1); last !== undefined && meet(last, next); last = labels.at(-1)) {
+    for (
+      let last = labels.at(-1);
+      last !== undefined && meet(last, next, width);
+      last = labels.at(-1)
+    ) {
       labels.pop();
       next = { ids: [...last.ids, ...next.ids], fromX: last.fromX, toX: next.toX };
     }
     labels.push(next);
   }
   const texts = labels.map((label) =>
-    text('mark', centre(label), MARKS_HEIGHT - 9, span(label.ids), 'middle'),
+    text('mark', centre(label, width), MARKS_HEIGHT - 9, span(label.ids), 'middle'),
   );
   return lines.join('') + texts.join('');
 }
@@ -109,16 +120,16 @@ interface Label {
 
 const LABELS_APART = 5;
 
-function meet(a: Label, b: Label): boolean {
-  return centre(a) + half(a) + LABELS_APART > centre(b) - half(b);
+function meet(a: Label, b: Label, width: number): boolean {
+  return centre(a, width) + half(a) + LABELS_APART > centre(b, width) - half(b);
 }
 
 function half({ ids }: Label): number {
   return span(ids).length * 3.7;
 }
 
-function centre(label: Label): number {
-  return Math.min((label.fromX + label.toX) / 2, WIDTH - half(label));
+function centre(label: Label, width: number): number {
+  return Math.min((label.fromX + label.toX) / 2, width - half(label));
 }
 
 /** T2 T3 T4 is told as T2-T4. */

@@ -17,12 +17,12 @@ export function numberOf(text: string): number | null {
   return unit === ' %' ? Number((value / 100).toFixed(8)) : value;
 }
 
-/** The verdict's table has these rows. */
+/** The rows of the section "Checks", in the page's order. */
 export function checksOf(
   page: string,
 ): { check: string; bound: string; measured: string; pass: boolean }[] {
-  const [, rows] = /<h2>Verdict<\/h2>[\s\S]*?<tbody>([\s\S]*?)<\/tbody>/.exec(page) ?? [];
-  return [...(rows ?? '').matchAll(/<tr>(.*?)<\/tr>/g)].map(([, row]) => {
+  const [, rows] = /<h2>Checks<\/h2>([\s\S]*?)<\/section>/.exec(page) ?? [];
+  return [...(rows ?? '').matchAll(/<tr>(<td.*?)<\/tr>/g)].map(([, row]) => {
     const [check, bound, measured, verdict] = [...row!.matchAll(/<td[^>]*>(.*?)<\/td>/g)].map(
       (cell) => unescaped(cell[1]!.replace(/<[^>]*>/g, '')),
     );

@@ -20,5 +20,5 @@ export function expectSameFigures(page: string, json: JsonReport): void {
   });
   expect(Object.fromEntries(shown)).toEqual(flat);
   expect([...fields.keys()].filter((name) => !(name in flat))).toEqual([]);
-  expect(checksOf(page)).toEqual(checks);
+  expect(checksOf(page)).toEqual(checks.toSorted((a, b) => Number(a.pass) - Number(b.pass)));
 }
