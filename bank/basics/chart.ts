@@ -21,6 +21,7 @@ export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>>
 export const OwnCode = {
   cash: 1010,
   accrued: 1190,
+  /** All corrections pass through this account, so that a day's total needs only its statement. */
   corrections: 1900,
   interestIncome: 4010,
   feeIncome: 4020,

@@ -11,7 +11,7 @@ export const SumNodeWord = {
   accounts: 8,
   /**
    * The sums are four u160 in the order of BALANCES_WORDS. Accounts and sums stand as in a TOTAL
-   * row.
+   * row. They are wider than a balance, because many accounts together may hold more than one can.
    */
   sums: 10,
 } as const;

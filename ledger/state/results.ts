@@ -103,7 +103,10 @@ export class ResultWriter implements Results {
     this.words[at + ResultWord.timestamp + 1] = timestampHi;
   }
 
-  /** Only a part of a spread account is known here, so its balances are not given. */
+  /**
+   * Only a part of a spread account is known here, so its balances are not given. To give them, each
+   * transfer with a fee would have to ask every unit.
+   */
   #putBalances(state: LedgerState, handle: AccountHandle, at: number): boolean {
     const { accounts, zeroAccount } = state;
     let page = handle === NO_ACCOUNT ? zeroAccount : accounts.pageOf(handle);

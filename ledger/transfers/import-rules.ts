@@ -52,7 +52,8 @@ export function importedAccountStatus(
 
 /**
  * The timestamp of an imported transfer must be newer than those of all rows, and that of no
- * account.
+ * account. Both units of a crossing test this, or old dates could reach a unit that is in use by way
+ * of another. The rows keep the imported time, because a row of today would end all further import.
  */
 export function importedRegressStatus(
   state: LedgerState,

@@ -16,24 +16,35 @@ const TARGET = z.union(
   { error: 'a target is one of { server }, { zone }, { city }, { leaderOf } or { rank }' },
 );
 
+// Faults may overlap. Delays and clock errors add up, slowness multiplies, shares are independent
+// chances, and the narrowest bandwidth counts. A server stays down, paused or partitioned until the
+// last fault that makes it so has ended.
+
 const AT = { at: TARGET };
 /** A link is hit both ways if nothing else is said. */
 const LINK = { from: TARGET, to: TARGET, oneWay: z.boolean().optional() };
 
 const PROCESSES = [
-  // A commit of the books that is under way when the power goes is lost or kept.
+  // The power fails. Unsynced sectors are kept, lost or torn, and a commit of the books that is under
+  // way is lost or kept whole. The server starts again when the fault ends.
   fault('crash', { ...AT, books: z.enum(['lost', 'kept']).optional() }),
+  // SIGTERM: the server hands over its units and exits.
   fault('stop', AT),
+  // The machine stands still, and then everything that has come due happens at once.
   // A machine that swallows takes no connections either, and the clients that had one to it start
   // anew.
   fault('pause', { ...AT, swallows: z.literal(true).optional() }),
   fault('slow cpu', { ...AT, times: TIMES }),
+  // The disk is lost. When the fault ends, operators replace the server with a new one in its zone.
   fault('wipe', AT),
+  // The server stops, and starts as the next or the previous release. A plan with an upgrade begins
+  // with the older release, which is this code limited to what that release supports.
   fault('upgrade', AT),
   fault('downgrade', AT),
 ] as const;
 
 const LINKS = [
+  // Messages are dropped, also those in flight. Afterwards both sides reconnect.
   fault('cut', LINK),
   // Nobody closes the ends of such a connection: after the cut heals they must find out by
   // themselves.
@@ -43,7 +54,9 @@ const LINKS = [
     ms: z.number().min(0).max(60_000),
     jitterMs: z.number().min(0).max(60_000),
   }),
+  // This share of packets is lost and retransmitted as TCP would. Six losses in a row break the connection.
   fault('loss', { ...LINK, share: SHARE }),
+  // This share of frames arrives twice, or is overtaken by later ones.
   fault('duplicate', { ...LINK, share: SHARE }),
   fault('reorder', { ...LINK, share: SHARE }),
   // What is sent waits until the fault ends, and then comes at once.
@@ -53,18 +66,27 @@ const LINKS = [
 
 const DISKS = [
   fault('slow disk', { ...AT, times: TIMES }),
+  // No operation completes until the fault ends.
   fault('stalled disk', AT),
+  // Less than half of the reserve is left.
   fault('full disk', AT),
+  // The next sync fails and the process exits. What the sync covered reads back, but is not durable.
   fault('failed sync', AT),
+  // Syncs succeed and make nothing durable.
   fault('lying disk', AT),
+  // This many bits of the log flip, in at most one copy of the votes.
   fault('bit rot', { ...AT, places: z.int().min(1).max(1_000) }),
+  // The next write to the log is acknowledged, but never happens or lands in another block.
   fault('lost write', AT),
   fault('misdirected write', AT),
+  // Each commit of the books takes longer.
   fault('slow books', { ...AT, times: TIMES }),
 ] as const;
 
 const CLOCKS = [
+  // The wall clock is off, and the monotonic one is not.
   fault('clock jump', { ...AT, ms: z.number().min(-86_400_000).max(86_400_000) }),
+  // All clocks of the server run fast or slow, and its ticks with them.
   fault('clock drift', { ...AT, ppm: z.number().min(-900_000).max(9_000_000) }),
 ] as const;
 
@@ -74,6 +96,7 @@ const SERVER = { server: z.int().min(1) };
 const WEIGHT = { leaderWeight: z.int().min(0).max(LEADER_WEIGHT_MAX) };
 export const COPIES = z.literal([3, 5]);
 
+/** An operator drains the zone, and restores it when the fault ends. */
 const OPERATORS = [fault('drain', ZONE)] as const;
 
 /** An operator asks for an order until it is taken or its time is over. What was taken stays. */
@@ -99,8 +122,8 @@ const ORDERS = [
 ] as const;
 
 /**
- * Everything that can go wrong in a run. docs/operate/drills.md explains each kind, docs/internals/simulator.md tells
- * how to add one.
+ * Everything that can go wrong in a run. docs/operate/drills.md shows how to write a fault into a
+ * plan, and docs/internals/simulator.md how to add a kind.
  */
 export const FAULT = z.discriminatedUnion('kind', [
   ...PROCESSES,

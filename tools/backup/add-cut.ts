@@ -43,6 +43,9 @@ const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
 /**
  * Adds a cut with all that is new since the last whole one. The cut counts only once its last file
  * is there, and that is written when everything else is stored and checked.
+ *
+ * A backup has no catalogue and no lock. Earlier cuts are never rewritten, so the job needs no right
+ * to destroy them. The price is that the newest cuts can be lost without a trace.
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recipients, recordsPerSecondMax, onProgress } = options;

@@ -4,7 +4,11 @@ export interface GivenKey {
   readonly source: string;
 }
 
-/** The public keys to which files are encrypted, in the format of age. */
+/**
+ * The public keys to which files are encrypted, in the format of age: the job needs no secret, and a
+ * common tool can decrypt a backup. They come from the job's flags and never from the backup's
+ * location, where an intruder could add one.
+ */
 export interface Recipients {
   readonly keys: readonly string[];
   encrypt(bytes: Uint8Array): Promise<Uint8Array>;

@@ -15,7 +15,8 @@ import type { GatewayContext } from './context.ts';
  * Takes a trial balance. It asks all units for their epochs, then has all of them seal the next
  * one, reads their seals, and looks up the codes of the accounts that are to be settled. An epoch
  * that only some units have sealed is completed and read again. All units must answer, because there
- * is no partial trial balance.
+ * is no partial trial balance. No unit hands out epochs: two gateways that choose the same one get
+ * the same cut.
  */
 export class TrialBalanceRequest implements RequestHandle {
   readonly #context: GatewayContext;

@@ -14,7 +14,7 @@
  * Each record's CRC-32 is seeded with the one before it. The first record of a segment is seeded
  * with the CRC of the segment's header, which holds the end and the last CRC of the segment before.
  * So the log is one chain: a record that was moved, lost or left over from another time does not
- * fit.
+ * fit. Segments have no SHA-256 on top of this, because it would hold up the logic thread.
  *
  * A segment begins with the state of every unit (unit-state.ts), so it can be read without the
  * segments before it, which are removed once nobody needs their entries. Terms and votes are in a

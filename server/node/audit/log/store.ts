@@ -37,7 +37,8 @@ const WAL_BYTES_KEPT = 4 << 20;
  *   right.
  * - tile: hashes of 32 bytes, 256 in a full tile. Level 0 has the leaves, and hash n of level l + 1
  *   is the root of tile n of level l. From version 3 on, tiles of leaves are added only where a seal
- *   or its first checkpoint ends, so that the proofs of seals need no books.
+ *   or its first checkpoint ends, so that the proofs of seals need no books. Keeping all leaves would
+ *   take 32 bytes a row forever; the proof of one transfer rehashes its rows instead.
  * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
  * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
  *   version 1 writes them here (state-store.ts).
