@@ -1,4 +1,4 @@
-# Three zones on one machine, with TLS and rights, from the files that this writes in a clone:
+# Three zones on one machine, with TLS and access control. First generate their files in a clone:
 #
 #   evenkeel init deploy/cluster --server a=evenkeel-a --server b=evenkeel-b --server c=evenkeel-c
 #
@@ -55,7 +55,8 @@ services:
       - { <<: *file, source: ./cluster/c-3, target: /etc/evenkeel }
       - data-c:/var/lib/evenkeel
 
-  # `docker compose run --rm admin status` asks as the first administrator, without the CA's key.
+  # `docker compose run --rm admin status` runs a command as the first administrator.
+  # The CA's key is not mounted.
   admin:
     <<: *container
     profiles: [admin]

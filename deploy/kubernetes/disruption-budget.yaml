@@ -1,11 +1,11 @@
-# One budget covers all zones: with a budget for each, all three could go at once.
+# One budget covers all zones: with a budget for each, all three could be evicted at once.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: evenkeel
 spec:
-  # Keep this at one less than there are servers. `maxUnavailable: 1` would not do, for it forgets
-  # a StatefulSet that has no pod, and then lets a second zone go.
+  # Keep this at the number of servers minus one. `maxUnavailable: 1` is not equivalent: it ignores
+  # a StatefulSet without a pod, and would then allow a second zone to be evicted.
   minAvailable: 2
   selector:
     matchLabels:

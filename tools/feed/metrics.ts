@@ -13,7 +13,7 @@ export async function metricsOf(
   const lag = new Gauge({
     ...ofUnits,
     name: 'evenkeel_feed_lag_seconds',
-    help: 'The target has all that the unit had booked this long ago; 0 if it lacks nothing.',
+    help: 'How far the target is behind the unit, or 0 if it has caught up.',
   });
   const stored = new Counter({
     ...ofUnits,
@@ -32,7 +32,7 @@ export async function metricsOf(
   new Counter({
     registers,
     name: 'evenkeel_feed_target_failures_total',
-    help: 'Tries to open the target or to write to it that have failed.',
+    help: 'Failed attempts to open the target or to write to it.',
   }).inc(targetFailures);
   return { body: await registry.metrics(), contentType: registry.contentType };
 }

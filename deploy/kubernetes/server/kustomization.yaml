@@ -1,4 +1,4 @@
-# What all servers have in common. Each folder of zones/ makes one server of it.
+# What all servers have in common. Each folder of zones/ derives one server from this.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

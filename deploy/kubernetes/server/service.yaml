@@ -1,10 +1,10 @@
-# A server keeps its address when its pod is made anew, so nobody waits for DNS caches to expire.
+# A server keeps its address when its pod is recreated, so nobody waits for DNS caches to expire.
 apiVersion: v1
 kind: Service
 metadata:
   name: evenkeel
 spec:
-  # No server gets ready before it has reached another one.
+  # Servers must reach each other before any of them can become ready.
   publishNotReadyAddresses: true
   ports:
     - { name: grpc, port: 7401, targetPort: grpc }

@@ -5,7 +5,7 @@ metadata:
 spec:
   serviceName: evenkeel
   replicas: 1
-  # Rolling updates ask no disruption budget, and would restart all zones at once.
+  # Rolling updates ignore the disruption budget, and would restart all zones at once.
   updateStrategy:
     type: OnDelete
   template:
@@ -24,14 +24,14 @@ spec:
         podAntiAffinity:
           # Kustomize would add the labels of one server to `matchLabels`, hence the expressions.
           requiredDuringSchedulingIgnoredDuringExecution:
-            # Two zones of the ledger never share a zone of Kubernetes, even if they are told to.
+            # Two zones of the ledger never share a zone of Kubernetes, even if zones/ names it twice.
             - topologyKey: topology.kubernetes.io/zone
               labelSelector:
                 matchExpressions:
                   - { key: app.kubernetes.io/name, operator: In, values: [evenkeel] }
                   - { key: app.kubernetes.io/component, operator: In, values: [server] }
               mismatchLabelKeys: [evenkeel/zone]
-            # A second replica would be the same server with another disk, so it gets no node.
+            # A second pod would be the same server with another disk, so it is never scheduled.
             - topologyKey: topology.kubernetes.io/zone
               labelSelector:
                 matchExpressions:
@@ -68,7 +68,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          # There is no limit on CPU, for a throttled leader misses its heartbeats.
+          # There is no limit on CPU, because a throttled leader misses its heartbeats.
           resources:
             requests: { cpu: "2", memory: 4Gi }
             limits: { memory: 4Gi }

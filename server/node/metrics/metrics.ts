@@ -41,81 +41,81 @@ interface Metric {
 export const METRICS = {
   evenkeel_unit_leader: {
     type: 'gauge',
-    help: '1 where this server leads the unit.',
+    help: '1 if this server leads the unit.',
     ...ofUnits((unit) => Number(unit.role === Role.LEADER)),
   },
   evenkeel_unit_term: {
     type: 'gauge',
-    help: 'Term of the unit: it rises with each election.',
+    help: "The unit's Raft term, which rises with each election.",
     ...ofUnits(({ term }) => term),
   },
   evenkeel_unit_commit_index: {
     type: 'gauge',
-    help: 'Last log entry that this server knows to be committed.',
+    help: 'Index of the last log entry that this server knows to be committed.',
     ...ofUnits(({ commitIndex }) => commitIndex),
   },
   evenkeel_unit_applied_index: {
     type: 'gauge',
-    help: 'Last log entry that this replica has applied.',
+    help: 'Index of the last log entry that this replica has applied.',
     ...ofUnits(({ appliedIndex }) => appliedIndex),
   },
   evenkeel_unit_books_index: {
     type: 'gauge',
-    help: "Last log entry that this replica's books file holds.",
+    help: "Index of the last log entry that is in this replica's books on disk.",
     ...ofUnits(({ booksIndex }) => booksIndex),
   },
   evenkeel_unit_books_differ: {
     type: 'gauge',
-    help: "1 where this replica was found to hold other books than its leader's.",
+    help: '1 if this replica has computed different results from its leader.',
     ...ofUnits(({ differsIndex }) => Number(differsIndex !== 0n)),
   },
   evenkeel_unit_transfers_total: {
     type: 'counter',
-    help: "Transfers applied by this server as the unit's leader, refused ones among them.",
+    help: "Transfers that this server has applied as the unit's leader, including rejected ones.",
     ...ofUnits(({ transfersLed }) => transfersLed),
   },
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',
-    help: "Requests of this server's that the unit's leader has not answered.",
+    help: "Requests that this server has sent to the unit's leader and that await an answer. Reported for all units.",
     // Requests also go to units of which this server has no copy.
     label: 'unit',
     samples: ({ topology }) => topology.units.map((unit) => [unit.unansweredRequests, unit.id]),
   },
   evenkeel_unit_moving: {
     type: 'gauge',
-    help: '1 while a copy of the unit moves from one server to another.',
+    help: '1 while a replica of the unit is moving to another server.',
     ...ofUnits(({ placement }) => Number((placement?.before.length ?? 0) > 0)),
   },
   evenkeel_unit_books_bytes: {
     type: 'gauge',
-    help: "Size of this replica's books on the disk.",
+    help: "Size of this replica's books on disk.",
     ...ofUnits(({ booksBytes }) => booksBytes),
   },
   evenkeel_unit_open_crossings: {
     type: 'gauge',
-    help: 'Transfers on their way from this unit to another. Of its leader only.',
+    help: 'Transfers in flight from this unit to another. Reported by the leader only.',
     ...ofUnits((unit) => (unit.role === Role.LEADER ? unit.openCrossings : null)),
   },
   evenkeel_unit_oldest_crossing_age_seconds: {
     type: 'gauge',
-    help: 'For how long the oldest of them has been on its way; 0: there is none. Of its leader only.',
+    help: 'Age of the oldest transfer in flight from this unit to another, or 0 if there is none. Reported by the leader only.',
     ...ofUnits((unit) =>
       unit.role === Role.LEADER ? Number(unit.oldestCrossingAgeMs) / 1_000 : null,
     ),
   },
   evenkeel_unit_standstill: {
     type: 'gauge',
-    help: '1 where this server takes no entries of the unit, though it may lead it: its disk is full, or its audit log behind.',
+    help: '1 if this server accepts no new entries for the unit, because its disk is full or its audit log is too far behind.',
     ...ofUnits(({ standstill }) => Number(standstill !== '')),
   },
   evenkeel_unit_time_ahead_seconds: {
     type: 'gauge',
-    help: "By how much the newest booked time of the unit is ahead of this server's clock; 0: it is not.",
+    help: "How far the unit's latest timestamp is ahead of this server's clock, or 0 if it is not.",
     ...ofUnits(({ timeAheadMs }) => Number(timeAheadMs) / 1_000),
   },
   evenkeel_requests_total: {
     type: 'counter',
-    help: 'Requests that have ended, by how.',
+    help: 'Finished requests, by outcome: answered, refused (for their content), disk_full, sent_away (no leader was reachable, so the client must ask another server) or cancelled (by the client or its deadline).',
     label: 'outcome',
     samples: ({ requestEnds: ends }) => [
       [ends.answered, 'answered'],
@@ -127,91 +127,91 @@ export const METRICS = {
   },
   evenkeel_gateway_requests: {
     type: 'gauge',
-    help: 'Requests that this server has taken in and not answered.',
+    help: 'Requests that this server has accepted and not yet answered.',
     samples: ({ load }) => [[load.requests]],
   },
   evenkeel_gateway_bytes: {
     type: 'gauge',
-    help: 'Bytes of these requests.',
+    help: 'Size of the requests that this server has accepted and not yet answered.',
     samples: ({ load }) => [[load.bytes]],
   },
   evenkeel_log_flushes_total: {
     type: 'counter',
-    help: 'Flushes of the log made durable.',
+    help: 'Completed syncs of the write-ahead log.',
     samples: ({ logFlushes }) => [[logFlushes]],
   },
   evenkeel_audit_behind_transfers: {
     type: 'gauge',
-    help: "Transfers that this server's books have and its audit log lacks.",
+    help: "Transfers that are in this server's books but not yet in its audit log.",
     ...ofLogs(({ behind }) => behind),
   },
   evenkeel_audit_unsigned_seconds: {
     type: 'gauge',
-    help: 'For how long this server has had no checkpoint of the newest leaves of an audit log; log 0 is that of the epochs.',
+    help: 'How long the newest records of the audit log have been waiting for a signed checkpoint.',
     ...ofLogs(({ unsignedMs }) => unsignedMs / 1_000),
   },
   evenkeel_audit_differs: {
     type: 'gauge',
-    help: '1 where this server and another came to different audit logs.',
+    help: '1 if this server and another have derived different audit logs.',
     ...ofLogs(({ differs }) => Number(differs)),
   },
   evenkeel_audit_stopped: {
     type: 'gauge',
-    help: '1 where an audit log of this server stands still; its log says why.',
+    help: "1 if the audit log has stopped on this server. The server's log says why.",
     ...ofLogs(({ error }) => Number(error !== '')),
   },
   evenkeel_access_log_failing: {
     type: 'gauge',
-    help: "1 while this server can't write its access log; its own log says why.",
+    help: "1 while this server cannot write its access log. The server's log says why.",
     samples: ({ accessLog }) => [[Number(accessLog.problem !== '')]],
   },
   evenkeel_access_log_used_ratio: {
     type: 'gauge',
-    help: 'How full the access log is of administrative calls; at 1 further ones are refused.',
+    help: "Used share of the access log's space for administrative calls. At 1, further such calls are refused.",
     samples: ({ accessLog }) => [[accessLog.usedRatio]],
   },
   evenkeel_tls_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the certificate in use ends, or one on the way to its CA. With TLS only.',
+    help: "Earliest expiry in the chain of this server's certificate. Only with TLS.",
     samples: ({ topology: { tls } }) => (tls ? [[Number(tls.expiresAtMs) / 1_000]] : []),
   },
   evenkeel_tls_certificate_warning_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the certificate in use, or a CA of it, is overdue for renewal. With TLS only.',
+    help: "Time from which this server's certificate, or one of its CAs, is overdue for renewal. Only with TLS.",
     samples: ({ topology: { tls } }) => (tls ? [[warningTime(tls.chain) / 1_000]] : []),
   },
   evenkeel_tls_certificate_critical_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the certificate in use, or a CA of it, is about to end. With TLS only.',
+    help: "Time from which this server's certificate, or one of its CAs, is about to expire. Only with TLS.",
     samples: ({ topology: { tls } }) => (tls ? [[criticalTime(tls.chain) / 1_000]] : []),
   },
   evenkeel_tls_files_refused: {
     type: 'gauge',
-    help: "1 while this server can't use its certificate files as they are, and why. With TLS only.",
+    help: '1 while this server cannot use the certificate files on its disk. The label gives the reason. Only with TLS.',
     label: 'problem',
     samples: ({ topology: { tls } }) =>
       tls ? [[Number(tls.filesProblem !== ''), tls.filesProblem]] : [],
   },
   evenkeel_token_keys_failing: {
     type: 'gauge',
-    help: "1 while this server can't read an identity provider's keys; 'evenkeel status' says why.",
+    help: "1 while this server cannot read the identity provider's keys. 'evenkeel status' says why.",
     label: 'issuer',
     samples: ({ issuers }) =>
       issuers.map(({ issuer, keys }) => [Number(keys.problem !== ''), issuer]),
   },
   evenkeel_ailing: {
     type: 'gauge',
-    help: "1 while this server gives away what it leads; 'evenkeel status' says why.",
+    help: "1 while this server is unhealthy and hands its units to others. 'evenkeel status' says why.",
     samples: ({ topology }) => [[Number(topology.ailment !== '')]],
   },
   evenkeel_clock_error_seconds: {
     type: 'gauge',
-    help: "This server's clock less the median of all that it is in touch with.",
+    help: "This server's clock minus the median clock of the servers that it can reach, itself included.",
     samples: ({ topology }) => [[Number(topology.clockErrorMs) / 1_000]],
   },
   evenkeel_peer_heard: {
     type: 'gauge',
-    help: '1 for each other server that was heard within the last second, else 0.',
+    help: '1 if this server has heard from the peer within the last second.',
     label: 'peer',
     samples: ({ topology, peers }) =>
       topology.servers
@@ -223,12 +223,12 @@ export const METRICS = {
   },
   process_resident_memory_bytes: {
     type: 'gauge',
-    help: 'Memory of this process.',
+    help: "Resident memory of the server's process.",
     samples: () => [[process.memoryUsage.rss()]],
   },
   process_cpu_seconds_total: {
     type: 'counter',
-    help: 'Processor time of this process, all its threads together.',
+    help: "CPU time of the server's process, over all threads.",
     samples: () => {
       const { user, system } = process.cpuUsage();
       return [[(user + system) / 1e6]];

@@ -35,7 +35,10 @@ const OVERDUE = [
   { ...AT_A, ...TICKET },
   'The certificate of a, or its CA, is overdue for renewal',
 ] as const;
-const ENDING = [{ ...AT_A, ...PAGE }, 'The certificate of a, or its CA, is about to end'] as const;
+const ENDING = [
+  { ...AT_A, ...PAGE },
+  'The certificate of a, or its CA, is about to expire',
+] as const;
 
 /**
  * Makes series of two clusters, which a label of the scrape configuration tells apart. All is well
@@ -60,16 +63,13 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'all servers down',
       series: { [`up{${a}}`]: '0', [`up{${b}}`]: '0' },
       sounds: [
-        [
-          { ...JOB, ...PAGE },
-          'No server of evenkeel  answers, or Prometheus knows none: nothing is booked',
-        ],
+        [{ ...JOB, ...PAGE }, 'No server of evenkeel  answers Prometheus, or none is configured'],
       ],
     },
     {
       what: 'no server known to Prometheus',
       series: { 'up{job="other",instance="c"}': '1' },
-      sounds: [[PAGE, 'No server of   answers, or Prometheus knows none: nothing is booked']],
+      sounds: [[PAGE, 'No server of   answers Prometheus, or none is configured']],
     },
     { what: 'one server down', series: { [`up{${a}}`]: '1', [`up{${b}}`]: '0' }, sounds: [] },
     {
@@ -78,7 +78,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, cluster: 'two', ...PAGE },
-          'No server of evenkeel two answers, or Prometheus knows none: nothing is booked',
+          'No server of evenkeel two answers Prometheus, or none is configured',
         ],
       ],
     },
@@ -93,7 +93,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...JOB, ...UNIT, ...PAGE },
-          "Several clusters are scraped as evenkeel , and hide each other's troubles: give each a job or a label of its own",
+          "Several clusters are scraped as evenkeel  and mask each other's alerts: give each its own job or cluster label",
         ],
       ],
     },
@@ -107,7 +107,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'a crossing that is stuck in one cluster of two',
       series: twoClusters('evenkeel_unit_oldest_crossing_age_seconds', '0', '90'),
-      sounds: [[{ ...IN_TWO, ...PAGE }, 'A transfer out of unit 1 has been on its way for 1m 30s']],
+      sounds: [[{ ...IN_TWO, ...PAGE }, 'A transfer out of unit 1 has been in flight for 1m 30s']],
     },
     {
       what: 'crossings that take their usual time',
@@ -119,12 +119,12 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'a unit that nobody leads, while that of another cluster is led',
       series: twoClusters('evenkeel_unit_leader', '1', '0'),
-      sounds: [[{ ...IN_TWO, ...PAGE }, 'Nobody leads unit 1: nothing is booked there']],
+      sounds: [[{ ...IN_TWO, ...PAGE }, 'Unit 1 has no leader and cannot book']],
     },
     {
       what: 'a unit whose copies are all on servers that are down',
       series: { [`evenkeel_unit_unanswered_requests{${a},unit="1"}`]: '0' },
-      sounds: [[{ ...JOB, ...UNIT, ...PAGE }, 'Nobody leads unit 1: nothing is booked there']],
+      sounds: [[{ ...JOB, ...UNIT, ...PAGE }, 'Unit 1 has no leader and cannot book']],
     },
     {
       what: 'a unit with one leader',
@@ -143,7 +143,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
         [`evenkeel_unit_standstill{${a},unit="1"}`]: '1',
         [`evenkeel_unit_leader{${a},unit="1"}`]: '1',
       },
-      sounds: [[{ ...AT_A, ...UNIT, ...PAGE }, 'Unit 1 has a leader, a, that books nothing']],
+      sounds: [[{ ...AT_A, ...UNIT, ...PAGE }, 'Unit 1 has a leader, a, that cannot book']],
     },
     {
       what: 'a full disk elsewhere',
@@ -161,7 +161,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...IN_TWO, ...PAGE },
-          'What unit 1 books bears a time 1d 0h 0m 0s ahead, and holds expire so much late',
+          'The timestamps of unit 1 are 1d 0h 0m 0s ahead of the clock, so its holds expire late',
         ],
       ],
     },
@@ -176,10 +176,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'a replica with other books',
       series: { [`evenkeel_unit_books_differ{${a},unit="1"}`]: '1' },
       sounds: [
-        [
-          { ...AT_A, ...UNIT, ...PAGE },
-          "The replica of unit 1 on a and its leader's hold different books",
-        ],
+        [{ ...AT_A, ...UNIT, ...PAGE }, 'The replica of unit 1 on a differs from its leader'],
       ],
     },
     {
@@ -195,7 +192,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...AT_A, outcome: 'disk_full', ...PAGE },
-          "Requests are refused, for a leader's disk is full",
+          "Requests are refused because a leader's disk is full",
         ],
       ],
     },
@@ -212,7 +209,9 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'a server that is down',
       series: { [`up{${a}}`]: '0' },
-      sounds: [[{ ...AT_A, ...TICKET }, 'a does not answer: one more loss may stop units']],
+      sounds: [
+        [{ ...AT_A, ...TICKET }, 'a does not answer: one more failure may stop the cluster'],
+      ],
     },
     { what: 'servers that answer', series: { [`up{${a}}`]: '1' }, sounds: [] },
   ],
@@ -260,9 +259,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'another audit log',
       series: { [`evenkeel_audit_differs{${a},log="3"}`]: '1' },
-      sounds: [
-        [{ ...AT_A, log: '3', ...PAGE }, 'a and another server came to different audit logs 3'],
-      ],
+      sounds: [[{ ...AT_A, log: '3', ...PAGE }, 'a and another server disagree on audit log 3']],
     },
     { what: 'the same', series: { [`evenkeel_audit_differs{${a},log="3"}`]: '0' }, sounds: [] },
   ],
@@ -300,7 +297,9 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'little room',
       series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.8' },
-      sounds: [[{ ...AT_A, ...TICKET }, 'The access log of a fills up: archive its old files']],
+      sounds: [
+        [{ ...AT_A, ...TICKET }, 'The access log of a is filling up: archive its old files'],
+      ],
     },
     { what: 'room', series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.7' }, sounds: [] },
   ],
@@ -309,7 +308,10 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'a server that gives its units away',
       series: { [`evenkeel_ailing{${a}}`]: '1' },
       sounds: [
-        [{ ...AT_A, ...TICKET }, 'a gives its units away: look at its disk, load and clock'],
+        [
+          { ...AT_A, ...TICKET },
+          'a is unhealthy and does not lead: check its disk, load and clock',
+        ],
       ],
     },
     { what: 'a server that is well', series: { [`evenkeel_ailing{${a}}`]: '0' }, sounds: [] },
@@ -320,7 +322,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       at: '7m',
       series: { [`evenkeel_clock_error_seconds{${a}}`]: '-0.3' },
       sounds: [
-        [{ ...AT_A, ...TICKET }, 'The clock of a is off by 0.3 s; at 0.5 s it leads no more'],
+        [{ ...AT_A, ...TICKET }, 'The clock of a is off by 0.3 s; at 0.5 s it stops leading'],
       ],
     },
     {
@@ -358,7 +360,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [
         [
           { ...AT_A, ...TICKET, issuer: 'id' },
-          "a can't read the keys of id, and will refuse tokens of a new key",
+          "a can't read the keys of id, and will refuse tokens signed with a new key",
         ],
       ],
     },
