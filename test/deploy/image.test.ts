@@ -40,7 +40,7 @@ describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot)
     const clone = tempFolder(onTestFinished);
     cpSync(join(DEPLOY, 'compose.yaml'), join(clone, 'deploy/compose.yaml'));
     await shell(clone, documented('init deploy/cluster'));
-    await shell(clone, documented('chown').replace('sudo ', ''));
+    await shell(clone, documented('sudo chown').replace('sudo ', ''));
     const { admin, ...servers } = await composeServices(clone);
     const containers = new Containers(onTestFinished, image, Object.keys(servers));
     const evenkeel = async (line: string) => {
@@ -81,7 +81,9 @@ describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot)
     skip(noKubectl !== null, noKubectl ?? '');
     const folder = tempFolder(onTestFinished);
     // The pod takes its ports on all addresses of the one network, so its peers need other ports.
-    const init = documented('init retail').replace(/b=\S+/, '$&:7402').replace(/c=\S+/, '$&:7403');
+    const init = documented('init retail --server')
+      .replace(/b=\S+/, '$&:7402')
+      .replace(/c=\S+/, '$&:7403');
     await shell(folder, init);
     const services = await rendered('Service');
     const hosts = [...services.keys()].map((name) => `${name}.evenkeel.svc`);

@@ -23,8 +23,8 @@ const SOON = { timeout: 60_000, interval: 200 };
 type Shell = (line: string) => Promise<{ code: number | null; said: string }>;
 
 /** Reads the numbered steps of the page: where each is typed, and its lines. */
-function stepsOf(heading: string): { isOnServers: boolean; lines: string[] }[] {
-  const page = readFileSync(join(CHECKOUT, 'docs/operate/troubleshoot.md'), 'utf8');
+function stepsOf(file: string, heading: string): { isOnServers: boolean; lines: string[] }[] {
+  const page = readFileSync(join(CHECKOUT, 'docs/operate', file), 'utf8');
   const [section] = new RegExp(`^## ${heading}$.*?^#`, 'ms').exec(page)!;
   return section
     .split(/^\*\*\d+\. /m)
@@ -106,7 +106,7 @@ test('the runbooks for three machines and for a lost disk work line by line', as
       expect(end.code, transcript).toBe(0);
     }
   };
-  for (const { isOnServers, lines } of stepsOf('Three machines')) {
+  for (const { isOnServers, lines } of stepsOf('deploy.md', 'Three machines')) {
     // The first machine compiles the command for all three.
     const [first, ...others] = isOnServers ? servers : [office];
     await type(first!, lines);
@@ -152,7 +152,9 @@ async function replaceThirdDisk(
     'evenkeel access grant cert:ann writer',
     'evenkeel access enable --four-eyes',
   ]);
-  const [mount, lend, replace, check] = stepsOf('Replacing a disk').map(({ lines }) => lines);
+  const [mount, lend, replace, check] = stepsOf('change.md', 'Replacing a disk').map(
+    ({ lines }) => lines,
+  );
   const refusal = async () => (await third!(replace![0]!)).said;
   await type(office, lend!);
   expect(await refusal()).toContain('server_answers');

@@ -1,9 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { checkConfig, configFields, loadConfig, type ServerConfig, warningsOf } from './config.ts';
-import { configurationMarkdown } from './docs.ts';
 import type { ConfigInput } from './schema.ts';
 import { serviceLinks } from './testing/service-links.ts';
 
@@ -328,12 +327,4 @@ describe('accepted, with a warning:', () => {
   test.each(['localhost:1', '127.9.8.7:1', '[::1]:1'])('%s is this machine itself', (listen) => {
     expect(warningsOf(check({ listen }))).toEqual([]);
   });
-});
-
-test('docs/reference/configuration.md is what the schema says; `node server/node/config/docs.ts` writes it', () => {
-  const file = new URL('../../../docs/reference/configuration.md', import.meta.url);
-  const text = readFileSync(file, 'utf8');
-  expect(text).toBe(configurationMarkdown());
-  const [, example] = /```json\n(.*?)```/s.exec(text)!;
-  expect(checkConfig(JSON.parse(example!), 'the example')).toMatchObject({ server: 1, units: 4 });
 });

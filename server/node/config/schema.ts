@@ -28,52 +28,65 @@ export const linkRuleSchema = z.strictObject({
   from: linkEnd.meta({
     description: 'The sender: a zone, a server id, or `*` for every server of another zone.',
   }),
-  to: linkEnd.meta({ description: 'The receiver, in the same way.' }),
-  bothWays: z.boolean().exactOptional().meta({ description: 'The same for the way back.' }),
+  to: linkEnd.meta({ description: 'The receiver, written like `from`.' }),
+  bothWays: z
+    .boolean()
+    .exactOptional()
+    .meta({ description: 'Applies the rule in the opposite direction too.' }),
   delayMs: z.number().min(0).max(60_000).exactOptional().meta({
-    description: 'One-way delay. Below 1 ms an idle process takes about 1.1 ms.',
+    description: 'One-way delay. On an idle server, a delay below 1 ms takes about 1.1 ms.',
     unit: 'ms',
   }),
   jitterMs: z.number().min(0).max(60_000).exactOptional().meta({
-    description: 'Up to this much more, evenly spread; order is kept.',
+    description: 'A random extra delay of up to this much. Messages keep their order.',
     unit: 'ms',
   }),
-  cut: z.boolean().exactOptional().meta({ description: 'Messages vanish silently.' }),
+  cut: z.boolean().exactOptional().meta({ description: 'Drops all messages silently.' }),
   blackHole: z.boolean().exactOptional().meta({
-    description: 'Nothing passes, and passes later when it is lifted.',
+    description: 'Holds all messages back, and delivers them when the rule is lifted.',
   }),
   bandwidthBytesPerSecond: z.number().min(0).exactOptional().meta({
-    description: 'Of one lane; 0 is unlimited.',
+    description: 'Bandwidth of each peer stream. 0 means unlimited.',
     unit: 'bytes/s',
   }),
   lossShare: z.number().min(0).max(1).exactOptional().meta({
-    description: 'Share of packets that are lost, and sent again when that is found out.',
+    description: 'Share of packets that are lost and must be retransmitted.',
   }),
 });
 
 export const linkRulesSchema = z.array(linkRuleSchema).max(1_024);
 
 const zoneSchema = z.strictObject({
-  name: zoneName.meta({ description: 'As in `servers` and `links`.' }),
-  city: z.string().min(1).meta({ description: 'Zones of one city are near each other.' }),
+  name: zoneName.meta({
+    description: 'The name by which `servers` and `links` refer to the zone.',
+  }),
+  city: z
+    .string()
+    .min(1)
+    .meta({
+      description: 'The city of the zone. Zones of one city are assumed to be near each other.',
+    }),
   leaderWeight: z.int().min(0).max(100).meta({
     description:
-      'Share of the units that this zone leads when all is well; 0 leads only when it must.',
+      'Zones lead units in proportion to this weight. A zone of weight 0 leads only when no other can.',
   }),
 });
 
 const serverSchema = z.strictObject({
-  id: serverId.meta({ description: 'Unique, for ever: a new disk is a new server.' }),
-  zone: zoneName.meta({ description: 'Where it is.' }),
-  address: address().meta({ description: 'host:port that users reach it at.' }),
-  peerAddress: address().meta({ description: 'host:port that the other servers reach it at.' }),
+  id: serverId.meta({
+    description:
+      'The id of the server. It is never reused: a server with a new disk gets a new id.',
+  }),
+  zone: zoneName.meta({ description: 'The zone that the server is in.' }),
+  address: address().meta({ description: 'The host:port at which clients reach it.' }),
+  peerAddress: address().meta({ description: 'The host:port at which other servers reach it.' }),
   certName: z
     .string()
     .refine(isCertName, 'must be a DNS name without a wildcard, or an IP address')
     .exactOptional()
     .meta({
       description:
-        'The subject alternative name that its certificate must bear, its own alone. Without it the host of `peerAddress`.',
+        'The subject alternative name that identifies this server, and no other, in its certificate. Defaults to the host of `peerAddress`.',
     }),
 });
 
@@ -82,13 +95,16 @@ const ledgerSchema = z.strictObject({
     .int()
     .min(1)
     .max(0xffff_ffff)
-    .meta({ description: '`Account.ledger`; ISO 4217 number by custom.' }),
+    .meta({
+      description:
+        'The number that accounts and transfers give as `ledger`. By convention the ISO 4217 number of the currency.',
+    }),
   currency: z.string().meta({
-    description: 'ISO 4217 code, or a name of your own of 1 to 32 printable characters.',
+    description: 'An ISO 4217 code, or your own name of 1 to 32 printable characters.',
   }),
   scale: z.int().min(0).max(LEDGER_SCALE_MAX).meta({
     description:
-      'Decimal places: 1234 at scale 2 is 12.34. Of an ISO 4217 code only the one it has there.',
+      'Decimal places: 1234 at scale 2 is 12.34. An ISO 4217 currency must have its standard scale.',
   }),
 });
 
@@ -98,93 +114,114 @@ const bytes = (min: number, max: number, preset: number) =>
 
 const consensusSchema = z.strictObject({
   tickMs: ms().default(5).meta({
-    description: 'The clock of consensus; the other times are multiples of it.',
+    description:
+      'The resolution of the consensus timers. Heartbeat and election timeouts are multiples of it.',
     unit: 'ms',
   }),
   heartbeatMs: ms()
     .default(50)
-    .meta({ description: 'Between heartbeats of a leader.', unit: 'ms' }),
+    .meta({ description: "The interval between a leader's heartbeats.", unit: 'ms' }),
   voteRefusalMs: ms().default(300).meta({
     description:
-      'A server that heard a leader so recently refuses its vote. The same on all servers.',
+      'A server that has heard from a leader within this time refuses to vote for another. Must be the same on all servers.',
     unit: 'ms',
   }),
   stallMs: z.int().min(50).max(600_000).default(STALL_MS).meta({
     description:
-      'A server whose disk or process stands still for so long gives the units that it leads to a healthy peer. Raise it where servers share a busy machine. The servers of `up` and `demo` take it from the environment too.',
+      'A server whose disk or process pauses for this long hands its units to a healthy peer. Raise it if servers share a busy machine. The servers of `up` and `demo` also read it from the environment.',
     unit: 'ms',
   }),
   shrinkAfterMs: ms().default(60_000).meta({
     description:
-      'A unit with enough other voters leaves a zone out of them that it has not heard for so long.',
+      'A voter that is silent for this long loses its vote until it returns, if the unit has enough other servers.',
     unit: 'ms',
   }),
   candidacyCityMs: z
     .strictObject({
       min: ms()
         .default(320)
-        .meta({ description: 'Shortest wait for a leader before standing.', unit: 'ms' }),
-      max: ms().default(400).meta({ description: 'Longest; drawn anew each time.', unit: 'ms' }),
+        .meta({
+          description:
+            'The shortest election timeout of a server in a city that has a zone with a leader weight.',
+          unit: 'ms',
+        }),
+      max: ms()
+        .default(400)
+        .meta({
+          description: 'The longest such timeout. Each timeout is drawn at random between the two.',
+          unit: 'ms',
+        }),
     })
     .prefault({})
-    .meta({ description: 'Zones in a city that may lead.' }),
+    .meta({ description: 'Election timeouts in cities that lead.' }),
   candidacyRemoteMs: z
     .strictObject({
       min: ms()
         .default(1_000)
-        .meta({ description: 'Shortest wait for a leader before standing.', unit: 'ms' }),
-      max: ms().default(1_300).meta({ description: 'Longest; drawn anew each time.', unit: 'ms' }),
+        .meta({
+          description:
+            'The shortest election timeout of a server in any other city. It is longer so that a nearby server wins.',
+          unit: 'ms',
+        }),
+      max: ms().default(1_300).meta({ description: 'The longest such timeout.', unit: 'ms' }),
     })
     .prefault({})
-    .meta({ description: 'Zones elsewhere: they stand last.' }),
+    .meta({ description: 'Election timeouts in other cities.' }),
 });
 
 const limitsSchema = z.strictObject({
   segmentBytes: bytes(4 * MIB, 1_024 * MIB, 64 * MIB).meta({
-    description: 'Size of a file of the log.',
+    description: 'The size of each file of the write-ahead log.',
     unit: 'bytes',
   }),
   logCacheBytes: bytes(4 * MIB, 4_096 * MIB, 64 * MIB).meta({
-    description: 'Recent log entries kept in memory for peers that lag.',
+    description: 'Memory for recent log entries, which lagging peers then get without a disk read.',
     unit: 'bytes',
   }),
   logKeepBytes: bytes(MIB, 1_048_576 * MIB, 1_024 * MIB).meta({
     description:
-      'Log entries kept, all units together, for servers that come back; one that lags further copies the books.',
+      'How much log, for all units together, is kept for servers that are away. A server that falls further behind fetches a snapshot of the books.',
     unit: 'bytes',
   }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
     description:
-      'With less free where the log is, this server gives away what it leads and books nothing; with less than half of it, it takes no entries either. Votes go on.',
+      "With less free space on the log's disk, the server stops leading. With less than half of it, the server also stops accepting log entries, but still votes.",
     unit: 'bytes',
   }),
   peerQueueBytes: bytes(4 * MIB, 1_024 * MIB, 32 * MIB).meta({
-    description: 'Bulk messages waiting for one peer; beyond it the oldest are dropped.',
+    description:
+      'How much replication data may be queued for one peer. Beyond it the oldest messages are dropped, and sent again later.',
     unit: 'bytes',
   }),
   residentTransfersMax: z.int().min(8_192).max(100_000_000).default(131_072).meta({
     description:
-      'Recent transfer ids kept in memory, a unit; older ones are looked up in the books.',
+      'How many recent transfer ids each unit keeps in memory. Older ones are looked up in the books.',
   }),
   auditLagMax: z.int().min(1_000).max(1_000_000_000).default(1_000_000).meta({
     description:
-      "Transfers that a unit's audit log may be behind its books on its leader, which takes no more until it has caught up.",
+      "How many transfers a unit's audit log may lag behind its books before the leader waits for it.",
   }),
 });
 
 const tlsSchema = z.strictObject({
   certFile: z.string().min(1).meta({
     description:
-      "PEM file of this server's certificate, with its chain behind it. See [TLS](../operate/security.md).",
+      "PEM file with this server's certificate, followed by its chain. See [TLS](../operate/security.md#tls).",
   }),
-  keyFile: z.string().min(1).meta({ description: 'PEM file of its key, without a passphrase.' }),
-  caFile: z.string().min(1).meta({ description: 'PEM file of the CAs that sign servers.' }),
+  keyFile: z
+    .string()
+    .min(1)
+    .meta({ description: 'PEM file with its private key, which must not have a passphrase.' }),
+  caFile: z
+    .string()
+    .min(1)
+    .meta({ description: 'PEM file with the CAs that sign server certificates.' }),
   clientCaFile: z.string().min(1).exactOptional().meta({
-    description: 'PEM file of the CAs that sign clients. Without it those of `caFile`.',
+    description: 'PEM file with the CAs that sign client certificates. Defaults to `caFile`.',
   }),
   plaintext: z.enum(['off', 'loopback', 'all']).default('off').meta({
     description:
-      'Who may do without TLS: nobody (`off`), clients on this machine (`loopback`), or `all` clients and servers, while a running cluster is moved over.',
+      'Who may connect without TLS: nobody (`off`), clients on this machine (`loopback`), or all clients and servers (`all`), which is for moving a running cluster to TLS.',
   }),
 });
 
@@ -194,34 +231,37 @@ const issuerFields = {
     .string()
     .min(1)
     .exactOptional()
-    .meta({ description: 'The `iss` that [tokens](../operate/security.md#tokens) must have.' }),
+    .meta({
+      description: 'The `iss` claim that [tokens](../operate/security.md#tokens) must have.',
+    }),
   tokenAudience: z
     .string()
     .min(1)
     .exactOptional()
-    .meta({ description: 'The `aud` that tokens must have.' }),
+    .meta({ description: 'The `aud` claim that tokens must have.' }),
   tokenKeysFile: z.string().min(1).exactOptional().meta({
     description:
-      "JSON file with the identity provider's JWK set, read again when it changes. Tokens need this or `tokenKeysUrl`.",
+      "JSON file with the identity provider's JWK set, reloaded when it changes. Tokens need either this or `tokenKeysUrl`.",
   }),
   tokenKeysUrl: z
     .string()
     .refine(isHttpsUrl, 'must be an https:// URL without a user or password')
     .exactOptional()
-    .meta({ description: "HTTPS URL of the provider's JWK set: its `jwks_uri`." }),
+    .meta({ description: "The HTTPS URL of the provider's JWK set (its `jwks_uri`)." }),
   tokenKeysCaFile: z.string().min(1).exactOptional().meta({
     description:
-      'PEM file of the CAs that sign the server of `tokenKeysUrl`. Without it those that Node trusts.',
+      'PEM file with the CAs to trust for `tokenKeysUrl`. Defaults to those that Node trusts.',
   }),
   tokenNameClaim: z.string().min(1).exactOptional().meta({
-    description: "The claim that holds the caller's name. Without it `sub`.",
+    description: "The claim that holds the caller's name. Defaults to `sub`.",
   }),
   tokenType: z.string().min(1).exactOptional().meta({
     description:
-      'The `typ` that the header of a token must have, such as `at+jwt`. Without it `at+jwt`, `JWT`, `JOSE` or none.',
+      "The `typ` that a token's header must have. By default `at+jwt`, `JWT`, `JOSE` and none are accepted.",
   }),
   allowIdTokens: z.boolean().exactOptional().meta({
-    description: 'Takes ID tokens too, for a provider whose access tokens look like them.',
+    description:
+      'Accepts ID tokens too. Set it only for a provider whose access tokens look like ID tokens.',
   }),
 };
 
@@ -233,73 +273,87 @@ const otherIssuerSchema = z.strictObject({
 const accessSchema = z.strictObject({
   administrators: z.array(z.string()).max(64).default([]).meta({
     description:
-      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is founded with some has [rights](../operate/security.md) in force from the start.',
+      'Names that are always administrators on this server, such as `cert:alice`. A cluster that is created with any has [access control](../operate/security.md) on from the start.',
   }),
   ...issuerFields,
   otherIssuers: z.array(otherIssuerSchema).max(8).exactOptional().meta({
     description:
-      'Up to 8 [further identity providers](../operate/security.md#several-providers). A row has a `label`, and the fields from `tokenIssuer` to `allowIdTokens`. Its callers are named `token.LABEL:NAME`.',
+      'Up to 8 [more identity providers](../operate/security.md#several-providers). Each has a `label` and the fields from `tokenIssuer` to `allowIdTokens`, and its callers are named `token.LABEL:NAME`.',
   }),
 });
 
 const auditSchema = z.strictObject({
   enabled: z.boolean().default(true).meta({
-    description: 'Keeps the audit log, beside the books. Needs `secretFile`.',
+    description: 'Whether the server keeps an audit log. It also needs `secretFile`.',
   }),
   secretFile: z.string().min(1).exactOptional().meta({
     description:
-      "Text file that all servers share, and nobody else may read: a line of 64 hex digits (`openssl rand -hex 32`) for each generation of the log's keys. Without it there is no audit log.",
+      'The audit secret: a file with one line of 64 hex digits (`openssl rand -hex 32`) per generation of signing keys. All servers need the same file, and nobody else may read it. Without it there is no audit log.',
   }),
   checkpointMs: ms()
     .default(1_000)
-    .meta({ description: 'Between signed checkpoints, while there is news.', unit: 'ms' }),
+    .meta({
+      description: 'The interval between signed checkpoints while there are new bookings.',
+      unit: 'ms',
+    }),
   sealMs: z.int().min(1_000).max(86_400_000).default(600_000).meta({
     description:
-      'Between seals of all units, while there is news: each stores the state of every account that has changed.',
+      'The interval between seals while there are new bookings. A seal records the state of every account that has changed.',
     unit: 'ms',
   }),
 });
 
 /**
- * Everything that one server is told, field by field. docs/reference/configuration.md is written from the
+ * The configuration of one server. docs/reference/configuration.md is generated from the
  * descriptions, units and defaults.
  */
 export const configSchema = z.strictObject({
   clusterId: z.string().regex(CLUSTER_ID, 'must be 32 hex digits, lower case').meta({
-    description: 'Which cluster this is: servers and files of another are refused. 32 hex digits.',
+    description:
+      'The id of the cluster, as 32 hex digits. Servers and files of another cluster are refused.',
   }),
-  server: serverId.meta({ description: 'This server: one of `servers`.' }),
+  server: serverId.meta({
+    description: 'The id of this server, which must be listed in `servers`.',
+  }),
   zone: zoneName.exactOptional().meta({
-    description: 'Its zone. Without it that of its row in `servers`; if given it must be the same.',
+    description: 'The zone of this server. If given, it must match its entry in `servers`.',
   }),
-  dataDir: z.string().min(1).meta({ description: 'Folder of all its data, its own alone.' }),
+  dataDir: z
+    .string()
+    .min(1)
+    .meta({
+      description: "The directory for all of this server's data. No other server may use it.",
+    }),
   listen: address().exactOptional().meta({
-    description: 'host:port to take users at. Without it the `address` of its row in `servers`.',
+    description:
+      "The host:port to listen on for clients. Defaults to this server's `address` in `servers`.",
   }),
   peerListen: address().exactOptional().meta({
-    description: 'host:port to take other servers at. Without it the `peerAddress` of its row.',
+    description:
+      "The host:port to listen on for other servers. Defaults to this server's `peerAddress` in `servers`.",
   }),
   metricsListen: address().exactOptional().meta({
     description:
-      'host:port to serve `/metrics`, `/livez` and `/readyz` at. With `tls` an address beyond loopback serves HTTPS, and `/metrics` asks for a name. Without it there is none.',
+      'The host:port for `/metrics`, `/livez` and `/readyz`, which are off without it. With `tls`, an address other than loopback serves HTTPS, and `/metrics` needs a certificate or a token.',
   }),
   consoleListen: address().exactOptional().meta({
     description:
-      'host:port to serve the [console](../operate/console.md) at. Browsers are let in as clients are at `listen`: by `tls`, and by their names. Without it there is none.',
+      'The host:port for the [console](../operate/console.md), which is off without it. Browsers need the same credentials and roles as other clients.',
   }),
   drill: z.boolean().default(false).meta({
     description:
-      'Rehearsal: opens the control socket, through which anyone on this machine can cut links.',
+      'Opens the control socket for drills, through which any user of this machine can break the links between servers. Not for production.',
   }),
   controlPort: z.int().min(1).max(PORT_MAX).exactOptional().meta({
-    description: 'Port of the control socket on 127.0.0.1. With `drill`, and only then.',
+    description:
+      'The port of the control socket on 127.0.0.1. Required with `drill`, and refused without it.',
   }),
   allowNonLoopback: z.boolean().default(false).meta({
     description:
-      'Allows other addresses than this machine itself without `tls`: only on a network you trust.',
+      'Allows addresses other than loopback without `tls`. Use it only on a network that you trust.',
   }),
   tls: tlsSchema.exactOptional().meta({ description: 'Encrypts all connections.' }),
-  access: accessSchema.prefault({}).meta({ description: 'Who callers are.' }),
+  access: accessSchema.prefault({}).meta({ description: 'How callers are identified.' }),
   zones: z
     .array(zoneSchema)
     .min(1)
@@ -310,22 +364,23 @@ export const configSchema = z.strictObject({
     ])
     .meta({
       description:
-        'The data centres of a new cluster. `evenkeel zone` changes them afterwards. With `join` it must also have the zone of this server.',
+        "The zones of a new cluster. Afterwards `evenkeel zone` changes them. With `join`, the list must include this server's zone.",
     }),
   copies: z.literal([3, 5]).default(COPIES_BY_DEFAULT).meta({
     description:
-      'Copies of each unit in a new cluster. With more servers than this the units are spread at once. `evenkeel unit balance --copies` changes it afterwards.',
+      'Replicas of each unit in a new cluster. If there are more servers, the units are distributed over them from the start. Afterwards `evenkeel unit balance` changes the number.',
   }),
   servers: z.array(serverSchema).min(1).meta({
     description:
-      'The servers that the cluster began with; with `join` also this one. Later ones are in the registry.',
+      'The servers that the cluster was created with. With `join`, the running servers and this one.',
   }),
   join: z.boolean().default(false).meta({
     description:
-      'A new server of a cluster that runs: it waits to be added by `evenkeel member add`. Matters at its first start only.',
+      'Marks a new server of a running cluster, which waits for `evenkeel member add`. It matters only at the first start.',
   }),
   units: z.int().min(1).max(256).default(4).meta({
-    description: 'Shards of the books. Decided when a cluster is made. The same on all servers.',
+    description:
+      'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers.',
   }),
   ledgers: z
     .array(ledgerSchema)
@@ -339,20 +394,19 @@ export const configSchema = z.strictObject({
       { ledger: 978, currency: 'EUR', scale: 2 },
     ])
     .meta({
-      description:
-        'The ledgers that a new cluster begins with. `evenkeel ledger add` adds more, on any server.',
+      description: 'The ledgers of a new cluster. Afterwards `evenkeel ledger add` adds more.',
     }),
   links: linkRulesSchema.default([]).meta({
     description:
-      'Emulated network between servers, for clusters on one machine. Empty: the real one as it is. Rules may name zones and servers that are added later.',
+      'Rules that emulate a network between servers on one machine. They may name zones and servers that are added later.',
   }),
   consensus: consensusSchema
     .prefault({})
-    .meta({ description: 'Times of elections. The same on all servers.' }),
-  limits: limitsSchema.prefault({}).meta({ description: 'What bounds memory and files.' }),
+    .meta({ description: 'Election timing. Must be the same on all servers.' }),
+  limits: limitsSchema.prefault({}).meta({ description: 'Limits on memory and disk use.' }),
   audit: auditSchema
     .prefault({})
-    .meta({ description: 'What auditors can check. The same on all servers.' }),
+    .meta({ description: 'The audit log. Must be the same on all servers.' }),
 });
 
 /** The content of a configuration file. */

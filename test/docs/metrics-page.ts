@@ -1,0 +1,68 @@
+// Generates docs/reference/metrics.md from the definitions of the servers' and the feeds' metrics.
+import { METRICS } from '../../server/node/metrics/metrics.ts';
+import { metricsOf } from '../../tools/feed/metrics.ts';
+
+export async function metricsPage(): Promise<string> {
+  return `<!-- Generated from server/node/metrics/metrics.ts and tools/feed/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
+
+# Metrics
+
+This page lists every metric that servers and feeds offer to Prometheus.
+[Monitoring](../operate/monitor.md#prometheus) explains how to scrape them, and has the alerts.
+
+## Servers
+
+A server reports the units of which it holds a replica, unless the row says otherwise. The label
+\`log\` is the number of the unit that an audit log belongs to, or 0 for the log of epochs.
+
+${table(serverRows())}
+
+## Feeds
+
+A [feed](../operate/feeds.md) serves these at the address given with \`--metrics-listen\`. The label
+\`feed\` is its name.
+
+${table(await feedRows())}
+`;
+}
+
+interface Row {
+  readonly name: string;
+  readonly type: string;
+  readonly labels: readonly string[];
+  readonly help: string;
+}
+
+function serverRows(): Row[] {
+  return Object.entries(METRICS).map(([name, metric]) => ({
+    ...metric,
+    name,
+    labels: 'label' in metric && metric.label !== undefined ? [metric.label] : [],
+  }));
+}
+
+/** A feed defines its metrics while it writes them, so they are read from a scrape. */
+async function feedRows(): Promise<Row[]> {
+  const { body } = await metricsOf('example', {
+    clusterId: '',
+    isTargetUp: true,
+    targetFailures: 0,
+    waitingEvents: 0,
+    units: [{ unit: 1, events: 0, lagMs: 0 }],
+  });
+  const metrics = body.matchAll(/^# HELP (\w+) (.*)\n# TYPE \1 (\w+)\n(.*)$/gm);
+  return [...metrics].map(([, name, help, type, sample]) => ({
+    name: name!,
+    type: type!,
+    labels: sample!.match(/\w+(?==")/g) ?? [],
+    help: help!,
+  }));
+}
+
+function table(rows: readonly Row[]): string {
+  const lines = rows.map(({ name, type, labels, help }) => {
+    const quoted = labels.map((label) => `\`${label}\``).join(', ');
+    return `| \`${name}\` | ${type} | ${quoted} | ${help} |`;
+  });
+  return ['| Metric | Type | Labels | Meaning |', '|---|---|---|---|', ...lines].join('\n');
+}
