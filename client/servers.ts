@@ -7,8 +7,10 @@ import type { Reason } from './error.ts';
 import { type ClientEvent, tell } from './events.ts';
 import { type CheckedOptions, TIMER_MS_MAX } from './options.ts';
 
+/** Once every address has failed, the pause before a retry doubles between these bounds. */
 const DELAY_MS_MIN = 20;
 const DELAY_MS_MAX = 1_000;
+/** The pause that an overloaded server asks for doubles with each refusal, up to this. */
 const OVERLOADED_MS_MAX = 10_000;
 
 type ServersOptions = Pick<

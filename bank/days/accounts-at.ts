@@ -5,6 +5,7 @@ import type { Institution } from '../institution/institution.ts';
 
 /** A longer page would keep a server from its customers for longer. */
 const PAGE_ROWS = 768;
+/** A runner reads this many units at once, and the others wait. */
 const UNITS_AT_ONCE = 16;
 
 /**

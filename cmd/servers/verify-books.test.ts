@@ -86,7 +86,7 @@ test('what could not be read gets no verdict', () => {
   expect(out).toBe('');
 });
 
-test('a copy of books in use holds all commits if made as docs/operate/troubleshoot.md says', () => {
+test('a copy of books in use holds all commits if made as docs/operate/monitor.md says', () => {
   rmSync(file);
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);

@@ -1,6 +1,6 @@
 /**
- * These are the limits of one server. docs/reference/limits.md lists what each bounds, and who is pushed
- * back.
+ * These are the limits of one server. docs/reference/limits.md lists those that users meet, and
+ * points here for the others.
  */
 
 /**

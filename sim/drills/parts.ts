@@ -20,7 +20,7 @@ export const MINUTE_MS = 60_000;
 
 /**
  * Units are served again so soon after a process is known to be dead, and after a zone just falls
- * silent, as docs/operate/troubleshoot.md promises.
+ * silent, as docs/concepts/guarantees.md promises.
  */
 export const PROCESS_KILLED_MS = 300;
 export const ZONE_SILENT_MS = 800;

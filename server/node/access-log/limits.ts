@@ -33,16 +33,19 @@ export const TALLY_LINES_MAX = 100;
 /** One caller's flood must leave room for the refusals of others. */
 export const TALLY_LINES_PER_CALLER_MAX = 25;
 
+/** With this many lines waiting for the disk, further calls fail with `access_log_failed`. */
 export const WRITES_WAITING_MAX = 1_024;
 /** A disk that takes longer for one step counts as failed, until it answers. */
 export const DISK_MS_MAX = 10_000;
 
 export const PAGE_BYTES_MAX = MIB;
 export const PAGE_MS_MAX = 15_000;
+/** With this many pages being read, further reads are refused as overloaded. */
 export const READS_WAITING_MAX = 8;
 
 export const NOTE_HEADS_MS = 60_000;
 /** The first round comes early, so that a server that restarts often takes notes too. */
 export const FIRST_NOTE_HEADS_MS = 5_000;
 
+/** `access log --verify` lists this many findings of a chain, and leaves out the rest. */
 export const FINDINGS_PER_CHAIN_MAX = 20;

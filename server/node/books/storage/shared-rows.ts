@@ -5,6 +5,7 @@
 const MIB = 1 << 20;
 /** Fewer rows are copied from thread to thread. */
 const SHARED_BYTES_MIN = 128 << 10;
+/** A server keeps this much shared memory for rows. Further rows are copied between threads. */
 const POOL_BYTES_MAX = 160 * MIB;
 /** The next commit may be a little larger, and should still fit. */
 const HEADROOM = 1.25;
