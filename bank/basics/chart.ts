@@ -41,19 +41,29 @@ export const TransferCode = {
   fee: 3,
   /** A repayment begins with this, whose `userData128` is the amount offered. */
   repayment: 4,
+  /** Pays one debt. `userData128` is the repayment's id, or 0 after a refund. */
   payment: 5,
+  /**
+   * `userData32` is the last day charged, `userData64` the parts of a minor unit that are carried,
+   * and `userData128` is `parts dropped << 32 | first day`. Days count from 1970-01-01.
+   */
   charge: 6,
   refund: 7,
+  /** `userData32` is the product, `userData64` the parts carried, `userData128` `ledger << 32 | day`. */
   total: 8,
   /** A correction begins with one of these: `userData128` is the amount, `userData32` its day. */
   backdatedDraw: 9,
   backdatedRepayment: 10,
   /** The transfer counts from the day in `userData32`. */
   correction: 11,
-  /** A correction charges the interest that it adds. A transfer of 0 on the principal repeats the amount in `userData128`. */
+  /**
+   * A correction charges the interest that it adds, with its own id in `userData128`. A second
+   * transfer, of 0 on the principal, has the amount there.
+   */
   backdatedCharge: 12,
   /** A repayment or a correction has had the loan's turn with the number in `userData32`. */
   turn: 13,
+  // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,
   terms: 9003,
@@ -71,6 +81,7 @@ const MARK = 0xba4bn;
  */
 const SPARE_MARK = 0xba4cn;
 
+/** An account's id is `party << 64 | ledger << 32 | MARK << 16 | code`. */
 function lowHalf(ledger: number, code: number): bigint {
   return (BigInt(ledger) << 32n) | (MARK << 16n) | BigInt(code);
 }
@@ -83,6 +94,7 @@ export function borrowerAccountId(ledger: number, party: bigint, code: number): 
   return (party << 64n) | lowHalf(ledger, code);
 }
 
+/** The key is a hash of the institution's secret and the party, or random for its own accounts. */
 export function spareAccountId(usualId: bigint, key: number): bigint {
   const lowest = (BigInt(key) << 32n) | (SPARE_MARK << 16n) | BigInt.asUintN(16, usualId);
   return ((usualId >> 64n) << 64n) | lowest;

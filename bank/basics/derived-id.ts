@@ -17,7 +17,10 @@ import { BankError, refused } from './error.ts';
 
 export interface Books {
   readonly client: EvenkeelClient;
-  /** Only readers of the institution's ledger know this. It is null before the ledger has one. */
+  /**
+   * The random id of the first control record with code 9002, which only readers of the
+   * institution's ledger know. It is null before the ledger has one.
+   */
   readonly secret: bigint | null;
 }
 

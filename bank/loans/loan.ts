@@ -26,7 +26,15 @@ import type { Institution } from '../institution/institution.ts';
 import type { Movement, Pricing } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
 
-/** What a loan was opened with stands in the user data of its account for the principal. */
+/**
+ * What a loan was opened with is stored in the user data of its account for the principal: the
+ * product in `userData32`, the margin in `userData64`, and `due day << 32 | day of opening` in
+ * `userData128`.
+ *
+ * A loan with a negative margin or a due day above 28 has `GUARD_PRODUCT` as its product, and
+ * `product << 32 | margin` in `userData64`, with the margin in 32 bits of two's complement. Release
+ * 0.2.0 fails on the terms of that product, and so cannot misread the loan.
+ */
 export interface Contract extends Pricing {
   /** The loan was opened on this business day. */
   readonly firstDay: Day;
