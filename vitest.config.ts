@@ -19,6 +19,7 @@ const SLOW = [
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
   'test/{backup,bank*,client-*,old-books,server-bundle}.test.ts',
+  'test/docs/client-page.test.ts',
   'test/mutants/test-runs.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',

@@ -14,9 +14,9 @@ export interface NewGrant {
   readonly ledgers?: readonly number[] | undefined;
   /** Limits a reader or writer to accounts in these ranges, at least one. @default all */
   readonly codes?: readonly CodeRange[] | undefined;
-  /** Each server begins so many of the name's transfers a second. @default no limit */
+  /** The transfers a second that each server accepts from this name. @default no limit */
   readonly transfersPerSecond?: number | undefined;
-  /** Each server takes so many of the name's connections. @default no limit */
+  /** The connections that each server accepts from this name. @default no limit */
   readonly connections?: number | undefined;
 }
 
@@ -46,8 +46,8 @@ export interface Grants {
   readonly inForce: boolean;
   readonly fourEyes: boolean;
   /**
-   * Four eyes cover every grant and revoke, and changes of the layout. That begins once all servers
-   * know rules 19.
+   * Whether four eyes also cover every grant and revoke, and changes of the layout. This begins
+   * with cluster version 19.
    */
   readonly fourEyesStrict?: boolean;
   /** Grants ascend by name, role and ledger. */
@@ -58,7 +58,7 @@ export interface Grants {
 }
 
 export interface Approved {
-  /** Tells people what was done. */
+  /** A description of what was done. */
   readonly text: string;
   /** The cluster goes on working on this after the answer. `topology` shows how far it is. */
   readonly change?: ApprovedChange | undefined;
@@ -79,7 +79,7 @@ export interface ApprovedChange {
 /** A change that waits for a second person. */
 export interface WaitingRequest {
   readonly number: number;
-  /** Tells people what would be done. */
+  /** A description of the requested change. */
   readonly text: string;
   readonly askedBy: string;
   /** The request ends at this time, in nanoseconds since 1970. */

@@ -107,8 +107,11 @@ import type {
 import { EventStream } from './watch.ts';
 
 /**
- * A client of the ledger. It sends requests again, with the same ids, until a server answers. A
- * request that was booked before a connection or a server was lost then answers `exists`.
+ * `EvenkeelClient` connects to a cluster and fails over between its servers. It retries each
+ * request with the same ids until a server answers or the retry window ends. If an earlier attempt
+ * was booked, the retry answers `exists`, so nothing is booked twice.
+ *
+ * Create one client for the whole program, as you would a connection pool.
  *
  * All methods reject with `ClientError`. `ClientErrorCode` lists its codes.
  *
@@ -149,11 +152,10 @@ export class EvenkeelClient {
   }
 
   /**
-   * Resolves once a server answers. Rejects with `unavailable`, and with what each server has said,
-   * when all of them were asked once in vain.
+   * Resolves once a server answers. Rejects with `unavailable`, and each server's error, once all
+   * of them have failed.
    *
-   * Every call connects by itself, and waits much longer for a server. Only a program that wants to
-   * know at its start whether there is one needs this.
+   * This is optional, because every call connects as needed. Use it to fail early at startup.
    */
   async connect(options: CallOptions = {}): Promise<void> {
     const triesMax = this.#servers.count;
@@ -178,7 +180,7 @@ export class EvenkeelClient {
 
   /**
    * Books 1 to 8,190 transfers in one request, which may include chains. Gives one result for each,
-   * in order. Transfers of one unit are applied in order.
+   * in order. Transfers that share an account get the results of that order.
    *
    * @example
    * ```ts
@@ -259,8 +261,8 @@ export class EvenkeelClient {
 
   /**
    * Gives the first page of `accountTransfers` for each of up to 256 accounts, in their order, at a
-   * fraction of the cost of single calls. Accounts that don't exist are left out, and spread ones are
-   * refused. All pages together have at most 8,190 rows, and a short one may still lead on.
+   * fraction of the cost of single calls. Accounts that don't exist are left out, and spread ones
+   * are refused. All pages together have at most 8,190 rows, and a short one need not be the last.
    */
   statementPages(
     accountIds: readonly bigint[],
@@ -367,8 +369,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Yields the same events as `watch`, up to 256 at a time, and tells about once a second that it
-   * has caught up, also while nothing is booked. It passes over servers of 0.1.0, which can't tell.
+   * Yields the same events as `watch` in batches of up to 256. About once a second, even while
+   * nothing is booked, a batch reports that the watch has caught up. Servers of release 0.1.0
+   * cannot report this, and are skipped.
    *
    * @example
    * ```ts
@@ -399,9 +402,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Adds a ledger, for good. Once this resolves, every server accepts its accounts and transfers.
-   * `existed` tells that the same ledger was there before. Rejects with `already_exists` if another
-   * ledger has its number or its name.
+   * Adds a ledger, which can never be removed. Once this resolves, every server accepts its
+   * accounts and transfers. `existed` is true if the same ledger was there before. Rejects with
+   * `already_exists` if another ledger has its number or its name.
    */
   createLedger(ledger: Ledger, options: CallOptions = {}): Promise<{ readonly existed: boolean }> {
     return this.#write(
@@ -424,16 +427,16 @@ export class EvenkeelClient {
   }
 
   /**
-   * Makes a running server a member that was started to join. Resolves once that is decided, and
-   * `topology` then shows in which units the server votes. Rejects with `already_exists`, or with
-   * `failed_precondition` and the reason.
+   * Adds a server that is already running with `join` in its configuration. Resolves once that is
+   * decided, and `topology` then shows in which units the server votes. Rejects with
+   * `already_exists`, or with `failed_precondition` and the reason.
    */
   addServer(server: ClusterServer, options: CallOptions = {}): Promise<void> {
     return this.#change('AddServer', () => encodeAddServer(server), options);
   }
 
   /**
-   * Removes servers, for good. Rejects with `not_found`, or with `failed_precondition` and the
+   * Removes servers permanently. Rejects with `not_found`, or with `failed_precondition` and the
    * reason. With `acceptRisk` they are removed even if the loss of one zone could then stop the
    * cluster.
    */
@@ -457,8 +460,8 @@ export class EvenkeelClient {
 
   /**
    * Adds a zone, in which servers may then be added. This call and those up to `survive` resolve
-   * once the change is decided: copies and leaders follow by themselves. A refusal changes nothing,
-   * and its text begins with a reason that docs/operate/change.md lists.
+   * once the change is decided: replicas and leaders then move in the background. A refusal changes
+   * nothing, and its message begins with a code for the reason, such as `zone_exists`.
    */
   addZone(zone: NewZone, options: CallOptions = {}): Promise<void> {
     return this.#change('AddZone', () => encodeAddZone(zone), options);
@@ -474,7 +477,9 @@ export class EvenkeelClient {
     return this.#change('RemoveZone', () => encodeZone(RemoveZoneRequestSchema, zone), options);
   }
 
-  /** Moves one copy of a unit to another server, which takes the old one's place and its lead. */
+  /**
+   * Moves one replica of a unit to another server, which also becomes leader if the old one was.
+   */
   moveUnit(
     unit: number,
     move: { readonly from: number; readonly to: number },
@@ -483,7 +488,7 @@ export class EvenkeelClient {
     return this.#write('Cluster/MoveUnit', () => encodeMoveUnit(unit, move), decodePlan, options);
   }
 
-  /** Limits a unit to zones, and moves the copies that lie elsewhere. No zones lift the limit. */
+  /** Restricts a unit to some zones and moves its replicas there. An empty list lifts the limit. */
   placeUnit(
     unit: number,
     zones: readonly string[],
@@ -494,8 +499,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Plans how copies and leaders are spread evenly, and with `apply` carries that out. `copies` is
-   * the number of copies of each unit from then on.
+   * Plans an even distribution of replicas and leaders, and with `apply` carries it out. `copies`
+   * sets the number of replicas of each unit.
    */
   balanceUnits(
     options: { readonly apply?: boolean; readonly copies?: 3 | 5 | undefined } & CallOptions = {},
@@ -504,21 +509,21 @@ export class EvenkeelClient {
     return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
   }
 
-  /** Chooses the two servers that hold every unit. One of them must be a keeper already. */
+  /** Chooses the two servers that hold a full replica of all units. One must hold one already. */
   setKeepers(ids: readonly number[], options: CallOptions = {}): Promise<void> {
     return this.#change('SetKeepers', () => encodeKeepers(ids), options);
   }
 
-  /** Says whether a commit needs servers of two zones, or of two cities. */
+  /** Sets whether a commit must be stored in two zones or in two cities. */
   survive(survives: Survives, options: CallOptions = {}): Promise<void> {
     const encode = () => encodeRequest(SurviveRequestSchema, { survives }, ['survives']);
     return this.#change('Survive', encode, options);
   }
 
   /**
-   * Draws a new party whose accounts live in this unit, for a customer whose data must stay in a
-   * place. Only the first call asks a server. Rejects with `invalid_argument` if there is no such
-   * unit.
+   * Picks a random new party whose accounts live in this unit, for a customer whose data must stay
+   * in a place. Only the first call asks a server. Rejects with `invalid_argument` if there is no
+   * such unit.
    *
    * @example
    * ```ts
@@ -548,7 +553,7 @@ export class EvenkeelClient {
    * Gives sums over all accounts of all units at one consistent moment: a new one, or an earlier
    * one by its epoch. Rejects with `invalid_argument` if there is no such epoch yet, and with
    * `not_found` if it is no longer kept. With `ledger`, which must exist, only that ledger's sums
-   * come; `wrong` tells of all ledgers even then.
+   * are returned, but `wrong` still covers all ledgers.
    */
   trialBalance(
     epoch?: number,
@@ -605,10 +610,10 @@ export class EvenkeelClient {
   }
 
   /**
-   * Puts rights in force, for good. `keepLocal` grants all roles to `local`. With `fourEyes` a
-   * second person must approve every grant and revoke, and changes of servers, of audit keys, of
-   * where units live and of what commits survive.
-   * Rejects with `failed_precondition` and the reason while a server is not ready.
+   * Starts enforcing grants, which cannot be undone. `keepLocal` grants all roles to `local`. With
+   * `fourEyes` a second person must approve every grant and revoke, and changes of servers, of
+   * audit keys, of where units live and of what commits survive. Rejects with `failed_precondition`
+   * and the reason while a server is not ready.
    */
   enableRights(
     how: { readonly keepLocal?: boolean; readonly fourEyes?: boolean } = {},
@@ -622,12 +627,12 @@ export class EvenkeelClient {
     return this.#changeRights(Access.method.approve, { number }, options);
   }
 
-  /** Drops a waiting request. `text` tells people what will not be done. */
+  /** Discards a waiting request. `text` describes it. */
   reject(number: number, options: CallOptions = {}): Promise<{ readonly text: string }> {
     return this.#changeRights(Access.method.reject, { number }, options);
   }
 
-  /** Counts the calls that wait for their turn or their answer, without watches. */
+  /** Counts the calls that are queued or unanswered, not including watches. */
   callsUnderWay(): number {
     return this.#calls.count + this.#submitter.promises.length;
   }

@@ -1,4 +1,4 @@
-/** What a client tells about its servers. It goes on by itself, so nobody has to react. */
+/** A change in the client's connections, for logs and metrics. The client fails over by itself. */
 export type ClientEvent =
   /** A server has answered: the first one, or one that had failed. */
   | { readonly kind: 'connected'; readonly address: string }

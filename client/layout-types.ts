@@ -18,15 +18,18 @@ export interface ZoneSettings {
   readonly leaderWeight?: number | undefined;
 }
 
-/** The registry has given a unit these servers. The keepers hold it too. */
+/** The servers that hold a unit, in addition to those with a full replica (`keepers`). */
 export interface Placement {
-  /** The first server leads while all is well. A removed one stays until another takes its place. */
+  /** The first is the preferred leader. A removed server stays listed until it is replaced. */
   readonly servers: readonly number[];
-  /** No copy may lie outside these zones. The list is empty if any zone will do. */
+  /** All replicas must be in these zones. The list is empty if any zone will do. */
   readonly zones: readonly string[];
-  /** While a copy moves, these are the servers from before the move. */
+  /** While a replica moves, these are the servers from before the move. */
   readonly before: readonly number[];
-  /** The unit is to get these servers, copy by copy. The list is empty if no further move is due. */
+  /**
+   * The unit is moving to these servers, one replica at a time. The list is empty if no further
+   * move is due.
+   */
   readonly goal: readonly number[];
 }
 

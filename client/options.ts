@@ -4,45 +4,42 @@ import type { ClientEvent } from './events.ts';
 
 export interface ClientOptions {
   /**
-   * host:port of servers, the nearest first. Any server takes any request. The client goes on to
-   * the others when one is away.
+   * The servers as host:port, nearest first. Any server accepts any request, and the client fails
+   * over to the next when one is down.
    */
   readonly addresses: readonly string[];
-  /**
-   * A request is tried again on any server for this many milliseconds before it is given up, from 0
-   * on. Infinity means for ever. @default 60_000
-   */
+  /** How long a request is retried, in milliseconds: 0 or more, or Infinity. @default 60_000 */
   readonly retryWindowMs?: number;
   /**
-   * A server counts as dead if its machine doesn't take a connection for this many milliseconds,
-   * from 1 to 2^31-1, or if it doesn't even answer pings while an answer is due. The next server is
-   * then asked at once.
+   * How long a server may take to accept a connection, or to answer a ping while a request is
+   * waiting, in milliseconds from 1 to 2^31-1. After that the client fails over to the next server.
    *
-   * Unanswered pings are noticed at most half as much again later. The time for connections grows
-   * while no server answers. @default 1_000
+   * Detecting an unanswered ping can take up to 1.5 times as long. The timeout for connections
+   * grows while no server answers. @default 1_000
    */
   readonly silenceTimeoutMs?: number;
   /**
-   * A server that lives, but gives no answer for this many milliseconds, from 1 to 2^31-1, is left
-   * for the next one. The same happens if it answers others and leaves out one for so long.
+   * How long a server that answers pings may leave a request unanswered, in milliseconds from 1 to
+   * 2^31-1. After that the client fails over to the next server.
    *
-   * The time grows while no server answers. Keep it well above the time that a busy cluster takes,
-   * for asking twice is load as well. @default 10_000
+   * The timeout grows while no server answers. Keep it well above the latency of a busy cluster,
+   * because retries add load. @default 10_000
    */
   readonly stallTimeoutMs?: number;
   /**
-   * This many single transfers, from 1 on, may be sent and unanswered. Further ones wait in the
+   * The maximum number of unanswered `transfer` calls, at least 1. Further ones queue in the
    * client. @default 8_192
    */
   readonly maxInFlight?: number;
   /**
-   * Single transfers of one turn of the event loop share a message, where the server offers that.
-   * Without bundles each has its own, as with generated clients, which is slower. @default true
+   * Sends the `transfer` calls of one iteration of the event loop as one batch, if the server
+   * supports it. With false, each has its own message, as with generated clients, which is slower.
+   * @default true
    */
   readonly bundles?: boolean;
   /**
-   * Called when a server fails, and when another one has taken over. An error that it throws is
-   * only a warning. @default nobody is told
+   * Called when a server fails, and when another one has taken over. If it throws, the client emits
+   * a warning and continues. @default none
    */
   readonly onEvent?: ((event: ClientEvent) => unknown) | undefined;
   /** With this the client speaks TLS 1.3, and never plaintext. @default plaintext */
@@ -60,7 +57,7 @@ export interface ClientOptions {
 
 /**
  * Certificates and keys are PEM. Files are read for each new connection, so renewed ones need no
- * restart. While they can't be used, as when a pair is half written, the last good ones serve.
+ * restart. While they are unusable, for example half written, the client keeps the last valid ones.
  */
 export interface TlsOptions {
   /** The CAs that sign servers. @default the public CAs that Node trusts */

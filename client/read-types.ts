@@ -12,7 +12,7 @@ export interface PageOptions {
 }
 
 /**
- * All conditions that are set must be met. 0 is a condition like any other, but in times.
+ * All conditions that are set must be met, even if their value is 0. Only a time of 0 means none.
  */
 export interface AccountQuery {
   /**

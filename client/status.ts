@@ -7,7 +7,7 @@ import {
 type Unknown = `status_${number}`;
 type NameOf<Statuses> = Exclude<Lowercase<keyof Statuses & string>, 'unspecified'> | Unknown;
 
-/** ledger.proto says what each status means. */
+/** A name such as `created` or `exists`. The manual's API reference describes each status. */
 export type AccountStatus = NameOf<typeof Account>;
 export type TransferStatus = NameOf<typeof Transfer>;
 

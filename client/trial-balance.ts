@@ -52,7 +52,7 @@ export interface TrialBalance {
   /** The cuts are in the order of their units. A server of 0.1.0 gives none. */
   readonly cuts: readonly UnitCut[];
   readonly ledgers: readonly LedgerBalance[];
-  /** Lines for people about everything that does not add up. There must be none. */
+  /** A description of each sum that does not balance. Any entry means a fault in the books. */
   readonly wrong: readonly string[];
 }
 

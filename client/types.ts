@@ -26,7 +26,7 @@ export interface NewAccount {
   readonly timestamp?: bigint;
 }
 
-/** proto/evenkeel/v1/ledger.proto says in full what each flag does. */
+/** The bits of `flags`. The manual's API reference describes each in full. */
 export const AccountFlag = {
   /**
    * The account is created only together with the next one of the request. `chain` sets this flag.
@@ -68,7 +68,7 @@ export const TransferFlag = {
   voidPendingTransfer: 1 << 3,
   /** Books at most what the debit account has. */
   balancingDebit: 1 << 4,
-  /** Books at most what the credit account owes. */
+  /** Books at most what brings the credit account's credits up to its posted debits. */
   balancingCredit: 1 << 5,
   /** Closes the debit account while this pending transfer is neither voided nor expired. */
   closingDebit: 1 << 6,
@@ -97,8 +97,8 @@ export interface NewTransfer {
    */
   readonly id: bigint;
   /**
-   * In a post or a void 0 means the account of the pending transfer. With several units at least
-   * one account must be named.
+   * In a post or a void, 0 means the account of the pending transfer. It is better to name both
+   * accounts, as `post` and `voidOf` do, because otherwise all units may have to be asked.
    */
   readonly debitAccountId: bigint;
   readonly creditAccountId: bigint;
@@ -184,17 +184,17 @@ export interface Topology {
   }[];
   readonly servers: readonly ClusterServer[];
   readonly ledgers: readonly Ledger[];
-  /** All units are listed, also those of which the answering server has no copy. */
+  /** All units are listed, also those of which the answering server has no replica. */
   readonly units: readonly TopologyUnit[];
-  /** The registry's rule for commits. Each unit says whether it has gone over. */
+  /** What commits are configured to survive. Each unit reports whether it has switched to this. */
   readonly survives: Survives;
-  /** A unit with a placement has this many copies that vote. A server of 0.1.0 says 0. */
+  /** A unit with a placement has this many voting replicas. A server of 0.1.0 says 0. */
   readonly copies: number;
   /** These two servers hold every unit. The list is empty while all servers do. */
   readonly keepers: readonly number[];
-  /** The disk of the answering server has this much room beyond its reserve. */
+  /** The free space on the answering server's disk, beyond its reserve. */
   readonly roomBytes: number;
-  /** What the answering server has, and has used. A server of 0.1.0 doesn't tell. */
+  /** The answering server's resources and their use. Absent from release 0.1.0. */
   readonly usage?:
     | {
         /** All threads of the server have taken this much processor time since it started. */
@@ -203,7 +203,7 @@ export interface Topology {
         readonly cores: number;
         /** The file system of the server's data folder has this size. */
         readonly diskBytes: number;
-        /** The books of all its copies hold this many accounts and transfers. */
+        /** The books of all its replicas hold this many accounts and transfers. */
         readonly rows: number;
         /** These books and their audit logs take this much of the disk. */
         readonly keptBytes: number;
@@ -222,29 +222,31 @@ export interface Topology {
     | undefined;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
-  /** The reason why the server that answered avoids leading. It is empty if the server is well. */
+  /**
+   * The reason why the server that answered avoids leading. It is empty if the server is healthy.
+   */
   readonly ailment: string;
   /** The clock of the answering server minus the median of all servers' clocks. */
   readonly clockErrorMs: number;
   /** The servers that refuse the answering one, or that it refuses, with the reason. */
   readonly refusedPeers: readonly { readonly serverId: number; readonly reason: string }[];
   /**
-   * The replicas of the answering server that lack entries because its log is damaged. Unit 0 is
+   * The replicas of the answering server that lack entries because its log is corrupt. Unit 0 is
    * the registry.
    */
   readonly recoveries: readonly TopologyRecovery[];
   /**
-   * The newest rules that the server's release can apply. A unit changes to them once all of its
-   * replicas can.
+   * The highest cluster version that the server supports. A unit switches to a version once all its
+   * replicas support it.
    */
   readonly ruleVersion: number;
-  /** The audit logs of the answering server that are not as they should be. */
+  /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
-  /** How the answering server stands with rights. A server of 0.1.0 doesn't tell. */
+  /** The state of access control on the answering server. Absent from release 0.1.0. */
   readonly access?:
     | {
         readonly inForce: boolean;
-        /** Each line tells operators of something that they must mend. */
+        /** Problems that an operator must fix. */
         readonly troubles: readonly string[];
       }
     | undefined;
@@ -254,7 +256,7 @@ export interface Topology {
         /** Says who may do without TLS: `off`, `loopback` or `all`. */
         readonly plaintext: string;
         readonly serialNumber: string;
-        /** The certificate ends at this time of `Date.now()`, or one on the way to its CA does. */
+        /** The earliest expiry in the certificate's chain, in milliseconds since 1970. */
         readonly expiresAtMs: number;
         /** The times of the certificate, and then of each CA on its path. Empty up to 0.2.0. */
         readonly chain?: readonly { readonly fromMs: number; readonly untilMs: number }[];
@@ -278,11 +280,11 @@ export interface TopologyRecovery {
   /** The last log index that the replica has. */
   readonly lastIndex: number;
   /**
-   * The replica's log never went further than this. It is 0 if nothing tells, and the replica then
-   * votes for nobody.
+   * An upper bound of the log before the damage. It is 0 if unknown, and the replica then does not
+   * vote.
    */
   readonly heldIndex: number;
-  /** The replica is whole once it has everything up to here. It is 0 if no leader has told. */
+  /** The replica has recovered when it reaches this index. It is 0 until a leader has set it. */
   readonly goalIndex: number;
   /** This is 0 while the replica waits for a leader. */
   readonly leaderServerId: number;
@@ -309,11 +311,11 @@ export interface TopologyUnit {
   /** A unit without a placement is on all servers. */
   readonly placement?: Placement | undefined;
   /**
-   * Tells whether the answering server has a copy. Without one it knows neither leader nor voters,
-   * and all indexes are 0.
+   * Tells whether the answering server has a replica. Without one it knows neither leader nor
+   * voters, and all indexes are 0.
    */
   readonly hasCopy: boolean;
-  /** The answering server's copy commits by this rule. */
+  /** What the commits of the answering server's replica survive. */
   readonly survives: Survives;
   /** The answering server's books of the unit take this much of its disk. */
   readonly booksBytes: number;
@@ -333,9 +335,9 @@ export interface TopologyUnit {
    * unit. They take over the vote of a server that is removed, or away for long.
    */
   readonly standbys: readonly number[];
-  /** These servers follow until they can take their place. */
+  /** These servers are catching up before they become voters. */
   readonly learners: readonly number[];
-  /** The unit applies these rules. */
+  /** The cluster version that the unit applies. */
   readonly ruleVersion: number;
   /**
    * After this log index the replica was first found to differ from its leader's. It is 0 if it

@@ -1,17 +1,26 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { checkoutFiles, readSources } from '../sources.ts';
 import { clientPage, examplesOf } from './client-page.ts';
-import { checkoutFiles, readSources } from './sources.ts';
 
-const ROOT = dirname(import.meta.dirname);
+const ROOT = join(import.meta.dirname, '../..');
 const PATHS = checkoutFiles(ROOT, 'all').filter((path) => /^client\/[^/]+\.ts$/.test(path));
 const PAGE = clientPage(readSources(ROOT, PATHS));
 
 it('docs/reference/client.md says what the source of the client says', async () => {
   await expect(PAGE).toMatchFileSnapshot(join(ROOT, 'docs/reference/client.md'));
+});
+
+it('links only to its own headings, because it is also the README of a package', () => {
+  const anchors = [...PAGE.matchAll(/^#+ (.*)$/gm)].map(
+    ([, title]) => `#${title!.toLowerCase().replaceAll(' ', '-')}`,
+  );
+  const targets = [...PAGE.matchAll(/\]\(([^)\s]+)\)/g)].map(([, target]) => target!);
+  expect(targets.length).toBeGreaterThan(20);
+  expect(targets.filter((target) => !anchors.includes(target))).toEqual([]);
 });
 
 it('has examples that compile', () => {

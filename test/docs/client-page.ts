@@ -1,9 +1,10 @@
 // Makes the reference page of the TypeScript client from its source: signatures, types, and the
-// comments that editors show. `npx vitest run test/client-page -u` writes it anew.
+// comments that editors show. The page is also the README of the client's package, so it can link
+// only to itself.
 import { posix } from 'node:path';
 import type { Node, SourceFile } from 'typescript/unstable/ast';
 import * as is from 'typescript/unstable/ast/is';
-import { parse, type Sources } from './sources.ts';
+import { parse, type Sources } from '../sources.ts';
 
 /** The methods in the order in which a new user meets them. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
@@ -22,7 +23,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'watch',
     'watchBatches',
   ],
-  'Beginning and end': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
+  'Connecting and closing': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance'],
   'Names and rights': ['whoami', 'grants', 'grant', 'revoke', 'enableRights', 'approve', 'reject'],
   'The cluster': [
@@ -81,8 +82,10 @@ export function clientPage(sources: Sources): string {
       ),
     );
   return `${[
+    '<!-- Generated from client/. To write it anew: npx vitest run test/docs/client-page -u -->',
     '# TypeScript client',
-    'The package `@evenkeel/client` exports everything on this page, to `import` and to `require`.\n' +
+    'This page lists every method, option, error and type of the client for Node.js. The package\n' +
+      '`@evenkeel/client` exports them all, to `import` and to `require`.\n' +
       'The package `evenkeel` and `client/index.ts` in a checkout export the same.',
     commentOf(client, files.get('client/client.ts')!),
     `## Options of the client\n\n${code(named('ClientOptions').source)}`,
