@@ -190,16 +190,17 @@ export const AccessLogHeadSchema: GenMessage<AccessLogHead> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access_log, 6);
 
 /**
- * Who was refused by the answering server, and what operators, auditors and administrators asked
- * of it. Each server has a log of its own; docs/operate/security.md gives the format of its lines.
- * UNAVAILABLE (`access_log_failed`): its files can't be read. RESOURCE_EXHAUSTED: ask again later.
- * Fields that a server doesn't know are refused or ignored as in ledger.proto.
+ * Serves the answering server's access log, which records refused callers and the calls of operators,
+ * auditors and administrators. Each server has its own log, with two hash chains (see
+ * docs/reference/storage-formats.md). Calls fail with UNAVAILABLE (`access_log_failed`) if its files cannot be read,
+ * and with RESOURCE_EXHAUSTED if they should be repeated later. Unknown fields are handled as in the service
+ * Ledger.
  *
  * @generated from service evenkeel.v1.AccessLog
  */
 export const AccessLog: GenService<{
   /**
-   * For auditors: the lines of one chain, oldest first.
+   * Returns the lines of one chain, oldest first.
    *
    * @generated from rpc evenkeel.v1.AccessLog.ReadAccessLog
    */
@@ -209,7 +210,7 @@ export const AccessLog: GenService<{
     output: typeof ReadAccessLogResponseSchema;
   },
   /**
-   * For auditors: what this server has noted of that chain of the other servers, oldest first.
+   * Returns the heads of the other servers' chains that this server has recorded, oldest first.
    *
    * @generated from rpc evenkeel.v1.AccessLog.ListNotedHeads
    */
@@ -219,7 +220,7 @@ export const AccessLog: GenService<{
     output: typeof ListNotedHeadsResponseSchema;
   },
   /**
-   * Between servers: the newest durable line of each chain, to be noted.
+   * Returns the latest durable line of each chain, for another server to record.
    *
    * @generated from rpc evenkeel.v1.AccessLog.GetAccessLogHead
    */

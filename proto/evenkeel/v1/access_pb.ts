@@ -65,14 +65,14 @@ export type Grant = Message<"evenkeel.v1.Grant"> & {
   codes: CodeRange[];
 
   /**
-   * Each server begins so many of the name's transfers a second. 0 = no limit.
+   * The transfers a second that each server accepts from this name. 0 means no limit.
    *
    * @generated from field: uint32 transfers_per_second = 5;
    */
   transfersPerSecond: number;
 
   /**
-   * Each server takes so many of the name's connections. 0 = no limit.
+   * The connections that each server accepts from this name. 0 means no limit.
    *
    * @generated from field: uint32 connections = 6;
    */
@@ -116,7 +116,7 @@ export type WhoAmIResponse = Message<"evenkeel.v1.WhoAmIResponse"> & {
   inForce: boolean;
 
   /**
-   * An administrator of the answering server's configuration has a grant here too.
+   * Includes a grant for an administrator that the answering server's configuration names.
    *
    * @generated from field: repeated evenkeel.v1.Grant grants = 3;
    */
@@ -165,7 +165,7 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
   grants: Grant[];
 
   /**
-   * The answering server's configuration names these.
+   * The administrators in the answering server's configuration.
    *
    * @generated from field: repeated string configured_administrators = 4;
    */
@@ -177,8 +177,8 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
   waiting: WaitingRequest[];
 
   /**
-   * Four eyes cover every grant and revoke, Survive, and the calls that move units. That begins once
-   * all servers know rules 19.
+   * Whether four eyes also cover every grant and revoke, Survive, and the calls that move units. This begins
+   * with cluster version 19.
    *
    * @generated from field: bool four_eyes_strict = 6;
    */
@@ -202,7 +202,7 @@ export type WaitingRequest = Message<"evenkeel.v1.WaitingRequest"> & {
   number: number;
 
   /**
-   * What would be done, for people.
+   * A description of the requested change.
    *
    * @generated from field: string text = 2;
    */
@@ -214,7 +214,7 @@ export type WaitingRequest = Message<"evenkeel.v1.WaitingRequest"> & {
   askedBy: string;
 
   /**
-   * The request ends at this time, in ns since 1970.
+   * When the request expires, in nanoseconds since 1970.
    *
    * @generated from field: fixed64 expires_timestamp = 4;
    */
@@ -373,7 +373,7 @@ export const EnableRightsRequestSchema: GenMessage<EnableRightsRequest> = /*@__P
  */
 export type EnableRightsResponse = Message<"evenkeel.v1.EnableRightsResponse"> & {
   /**
-   * False if all was so already.
+   * False if these settings were already in force.
    *
    * @generated from field: bool changed = 1;
    */
@@ -409,7 +409,7 @@ export const ApproveRequestSchema: GenMessage<ApproveRequest> = /*@__PURE__*/
  */
 export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
   /**
-   * What was done, for people.
+   * A description of what was done.
    *
    * @generated from field: string text = 1;
    */
@@ -519,7 +519,7 @@ export const RejectRequestSchema: GenMessage<RejectRequest> = /*@__PURE__*/
  */
 export type RejectResponse = Message<"evenkeel.v1.RejectResponse"> & {
   /**
-   * What will not be done, for people.
+   * A description of the discarded request.
    *
    * @generated from field: string text = 1;
    */
@@ -561,7 +561,7 @@ export type GetReadinessResponse = Message<"evenkeel.v1.GetReadinessResponse"> &
   speaksPlaintextBeyondLoopback: boolean;
 
   /**
-   * The server's configuration names these.
+   * The administrators in the answering server's configuration.
    *
    * @generated from field: repeated string administrators = 3;
    */
@@ -632,28 +632,36 @@ export const AccessRoleSchema: GenEnum<AccessRole> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_access, 0);
 
 /**
- * Who may do what. Until rights are in force, whoever is let in at all may do everything.
+ * Manages who may do what. Until rights are enabled, every caller that can connect may do everything.
  *
- * Names. A caller is `token:` and the subject of the JWT in its header `authorization: Bearer ...`,
- * else `cert:` and the common name of its certificate, else `local` if it speaks plaintext on
- * loopback. docs/operate/security.md has the forms for other certificates and for further identity providers.
+ * ## Names
  *
- * Refusals, in all services. UNAUTHENTICATED: the caller has no name. PERMISSION_DENIED: its grants
- * don't allow the request. Both are final. With the trailer `evenkeel-nothing-done` nothing was
- * begun of the call, or of any message of the stream that has no answer. With `evenkeel-message`
- * that message alone is refused, and the others may be sent on a new stream. A stream ends with its
- * token: then `evenkeel-nothing-done` is `token_expired`, and the client goes on with a new one.
- * With the trailer `evenkeel-key-unknown` no key of this server fits the token. Another server may
- * have newer keys, so each is worth one try.
+ * A caller's name is `token:` followed by the subject of the JWT in its header `authorization: Bearer ...`.
+ * Without a token it is `cert:` followed by the common name of its certificate, and for plaintext on loopback
+ * it is `local`. docs/operate/security.md has the forms for other certificates and further identity
+ * providers.
  *
- * Four eyes. A call that needs a second person fails with FAILED_PRECONDITION (`approval_needed`).
- * The text has the number of the request, which ListGrants shows too.
+ * ## Refused callers
+ *
+ * In all services, UNAUTHENTICATED means that the caller has no valid name, and PERMISSION_DENIED that its
+ * grants do not allow the request. A retry does not help with either. Trailers add detail:
+ *
+ * - `evenkeel-nothing-done`: nothing of the call, or of the stream's unanswered messages, was started. If its
+ *   value is `token_expired`, the stream ended because its token did. Continue with a new token.
+ * - `evenkeel-message`: only this message of the stream was refused. The others can be sent on a new stream.
+ * - `evenkeel-key-unknown`: none of this server's keys fits the token. Another server may have newer keys, so
+ *   try each once.
+ *
+ * ## Four eyes
+ *
+ * A call that needs a second person's approval returns FAILED_PRECONDITION (`approval_needed`), and its
+ * request waits. The text has the number of the request, which ListGrants shows too.
  *
  * @generated from service evenkeel.v1.Access
  */
 export const Access: GenService<{
   /**
-   * The caller's name and grants, as the answering server knows them.
+   * Returns the caller's name and grants, as the answering server knows them.
    *
    * @generated from rpc evenkeel.v1.Access.WhoAmI
    */
@@ -663,7 +671,7 @@ export const Access: GenService<{
     output: typeof WhoAmIResponseSchema;
   },
   /**
-   * All grants, and the requests that wait for a second person, as of now (linearizable).
+   * Returns all grants, and the requests that wait for approval. Linearizable.
    *
    * @generated from rpc evenkeel.v1.Access.ListGrants
    */
@@ -673,9 +681,9 @@ export const Access: GenService<{
     output: typeof ListGrantsResponseSchema;
   },
   /**
-   * Gives a name a role. A grant replaces the one with the same name, role and ledger, and adds to
-   * all others. The first one of a cluster is FAILED_PRECONDITION (`release_too_old`,
-   * `servers_not_ready`) until all servers answer and know rights.
+   * Gives a name a role. The grant replaces one with the same name, role and ledger, and adds to all others.
+   * A cluster's first grant fails with FAILED_PRECONDITION (`release_too_old`, `servers_not_ready`) until all
+   * servers answer and support rights.
    *
    * @generated from rpc evenkeel.v1.Access.GrantRole
    */
@@ -685,8 +693,8 @@ export const Access: GenService<{
     output: typeof GrantRoleResponseSchema;
   },
   /**
-   * Takes a role away, from open streams too. FAILED_PRECONDITION: `last_administrator`,
-   * `granted_everywhere`, `configured_administrator`.
+   * Takes a role away, with effect on open streams too. Fails with FAILED_PRECONDITION: `last_administrator`,
+   * `granted_everywhere` or `configured_administrator`.
    *
    * @generated from rpc evenkeel.v1.Access.RevokeRole
    */
@@ -696,8 +704,8 @@ export const Access: GenService<{
     output: typeof RevokeRoleResponseSchema;
   },
   /**
-   * Puts rights in force, for good. FAILED_PRECONDITION while a server is of an older release,
-   * doesn't answer, speaks plaintext beyond loopback, or names no administrator.
+   * Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server is too old,
+   * does not answer, accepts plaintext beyond loopback, or has no administrator in its configuration.
    *
    * @generated from rpc evenkeel.v1.Access.EnableRights
    */
@@ -707,8 +715,9 @@ export const Access: GenService<{
     output: typeof EnableRightsResponseSchema;
   },
   /**
-   * Carries out a request that somebody else has made. It waits on if that fails. NOT_FOUND
-   * (`request_unknown`); PERMISSION_DENIED (`own_request`, or the caller or the asker is `local`).
+   * Carries out a request that somebody else has made. If that fails, the request keeps waiting. Fails with
+   * NOT_FOUND (`request_unknown`), or with PERMISSION_DENIED for the caller's own request (`own_request`) and
+   * if either person is `local`.
    *
    * @generated from rpc evenkeel.v1.Access.Approve
    */
@@ -718,7 +727,7 @@ export const Access: GenService<{
     output: typeof ApproveResponseSchema;
   },
   /**
-   * Drops a request that waits.
+   * Discards a request that waits for approval.
    *
    * @generated from rpc evenkeel.v1.Access.Reject
    */
@@ -728,7 +737,7 @@ export const Access: GenService<{
     output: typeof RejectResponseSchema;
   },
   /**
-   * Between servers: whether the answering one is ready for rights.
+   * Reports whether the answering server is ready for rights to be enabled.
    *
    * @generated from rpc evenkeel.v1.Access.GetReadiness
    */

@@ -34,7 +34,7 @@ export const GetCheckpointRequestSchema: GenMessage<GetCheckpointRequest> = /*@_
  */
 export type GetCheckpointResponse = Message<"evenkeel.v1.GetCheckpointResponse"> & {
   /**
-   * The note is a signed one, as C2SP's tlog-checkpoint has it.
+   * A signed note in the C2SP tlog-checkpoint format.
    *
    * @generated from field: string note = 1;
    */
@@ -95,14 +95,14 @@ export type GetAuditKeysResponse = Message<"evenkeel.v1.GetAuditKeysResponse"> &
   logKeys: string[];
 
   /**
-   * The server's secret file has so many lines.
+   * The number of lines in the server's secret file.
    *
    * @generated from field: uint32 generations = 6;
    */
   generations: number;
 
   /**
-   * The keys that the other servers have last told the answering one, as C2SP's vkey. Each has its server in its name.
+   * The keys that the other servers last reported, as C2SP vkeys. Each key's name identifies its server.
    *
    * @generated from field: repeated string other_cosigner_keys = 7;
    */
@@ -157,7 +157,7 @@ export const SealResponseSchema: GenMessage<SealResponse> = /*@__PURE__*/
  */
 export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
   /**
-   * Ids are bytes, big-endian, as in Ledger. A bool that is false is no scope.
+   * What to export. Ids are big-endian bytes, as in the service Ledger. A bool must be true to select its scope.
    *
    * @generated from oneof evenkeel.v1.ExportRequest.scope
    */
@@ -171,6 +171,8 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
     case: "all";
   } | {
     /**
+     * One ledger.
+     *
      * @generated from field: uint32 ledger = 2;
      */
     value: number;
@@ -193,19 +195,23 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
     case: "balance";
   } | {
     /**
+     * The trial balance.
+     *
      * @generated from field: bool trial_balance = 5;
      */
     value: boolean;
     case: "trialBalance";
   } | {
     /**
+     * One transfer.
+     *
      * @generated from field: bytes transfer = 6;
      */
     value: Uint8Array;
     case: "transfer";
   } | {
     /**
-     * Only the proof that the logs go on from the checkpoints in `since`.
+     * Only the proof that the logs extend the checkpoints in `since`.
      *
      * @generated from field: bool consistency = 7;
      */
@@ -214,13 +220,15 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * A period without `from` begins with the books.
+   * The start of the period. If absent, the period starts with the books.
    *
    * @generated from field: evenkeel.v1.ExportPoint from = 8;
    */
   from?: ExportPoint | undefined;
 
   /**
+   * The end of the period. If absent, a new epoch is sealed.
+   *
    * @generated from field: evenkeel.v1.ExportPoint to = 9;
    */
   to?: ExportPoint | undefined;
@@ -255,7 +263,8 @@ export type ExportPoint = Message<"evenkeel.v1.ExportPoint"> & {
     case: "epoch";
   } | {
     /**
-     * A time in ns since 1970. The seals around it count, so that nothing of the period is left out.
+     * A time in nanoseconds since 1970. The period is widened to the surrounding seals, so that nothing is
+     * left out.
      *
      * @generated from field: fixed64 timestamp = 2;
      */
@@ -272,7 +281,8 @@ export const ExportPointSchema: GenMessage<ExportPoint> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 7);
 
 /**
- * The next bytes of a file. A file may be empty, and its pieces may lie apart. The last one is of MANIFEST: without it the bundle is not whole.
+ * The next piece of a file. A file may be empty, and pieces of different files may alternate. The last piece
+ * belongs to MANIFEST, without which the bundle is incomplete.
  *
  * @generated from message evenkeel.v1.ExportResponse
  */
@@ -363,7 +373,7 @@ export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PUR
   messageDesc(file_evenkeel_v1_audit, 11);
 
 /**
- * The first leaves of a log, and the root over them.
+ * The Merkle root over the first `size` leaves of a log.
  *
  * @generated from message evenkeel.v1.LogHead
  */
@@ -432,14 +442,15 @@ export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
  */
 export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
   /**
-   * A signature's line of a note; empty: this server is not so far yet, or comes to another root.
+   * The signature line of a note. Empty if this server has not reached that size, or has computed another
+   * root.
    *
    * @generated from field: string line = 1;
    */
   line: string;
 
   /**
-   * The server that was asked comes to another root: one of the two computed wrongly.
+   * This server has computed another root, so one of the two servers is wrong.
    *
    * @generated from field: bool differs = 2;
    */
@@ -453,8 +464,8 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
   key: string;
 
   /**
-   * If this is not 0, the server has signed so many leaves before, and signs no smaller tree. The line, if there is one, is of
-   * that larger tree: ask again with the newest head.
+   * If not 0, the server has already signed a larger tree of this size, and signs no smaller one. Any `line`
+   * belongs to that tree. Ask again with the latest head.
    *
    * @generated from field: uint64 signed_size = 4;
    */
@@ -499,18 +510,20 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
   messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
- * The audit log: what auditors can check without trusting the bank's servers; docs/reference/audit-format.md says what it holds.
- * Log 0 is that of the epochs, log n that of unit n. FAILED_PRECONDITION (`audit_off`) from a server that keeps none.
- * Where units live on some of the servers, only the keepers have log 0 and serve Seal, Export, Backup and RotateKeys. The others
- * answer UNAVAILABLE (`not_keeper`), and (`no_copy`) for the checkpoint of a unit that they lack. The trailer `evenkeel-servers`
- * then has the addresses of the servers to ask.
- * Fields that a server doesn't know are refused or ignored as in ledger.proto.
+ * Serves the audit logs, with which auditors can check the books without trusting the servers.
+ * docs/reference/audit-format.md specifies them. Log 0 records the epochs, and log n belongs to unit n. A
+ * server that keeps no audit logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in
+ * the service Ledger.
+ *
+ * If units are placed on some of the servers, only those with a full replica have log 0 and serve Seal,
+ * Export, Backup and RotateKeys. The others answer UNAVAILABLE (`not_keeper`), or UNAVAILABLE (`no_copy`) for
+ * the checkpoint of a unit that they lack. The trailer `evenkeel-servers` then lists the servers to ask.
  *
  * @generated from service evenkeel.v1.Audit
  */
 export const Audit: GenService<{
   /**
-   * The newest checkpoint of a log that this server has. NOT_FOUND (`no_checkpoint`): there is none yet.
+   * Returns this server's latest checkpoint of a log, or NOT_FOUND (`no_checkpoint`) if there is none yet.
    *
    * @generated from rpc evenkeel.v1.Audit.GetCheckpoint
    */
@@ -520,7 +533,7 @@ export const Audit: GenService<{
     output: typeof GetCheckpointResponseSchema;
   },
   /**
-   * Whose signatures count, for a policy.
+   * Returns the public keys that an auditor needs for a verification policy.
    *
    * @generated from rpc evenkeel.v1.Audit.GetAuditKeys
    */
@@ -530,8 +543,8 @@ export const Audit: GenService<{
     output: typeof GetAuditKeysResponseSchema;
   },
   /**
-   * Takes a new epoch, and waits until this server has checkpoints of all logs that cover it, signed by two zones.
-   * UNAVAILABLE if that takes too long: what is sealed stays so.
+   * Seals a new epoch, and waits until this server has checkpoints of all logs that cover it, signed by two
+   * zones. Fails with UNAVAILABLE if that takes too long; what was sealed stays sealed.
    *
    * @generated from rpc evenkeel.v1.Audit.Seal
    */
@@ -541,9 +554,12 @@ export const Audit: GenService<{
     output: typeof SealResponseSchema;
   },
   /**
-   * A bundle that auditors check by themselves: its files, piece by piece. Without `to` a new epoch is sealed first, so that all that was
-   * answered until now is in it. UNAVAILABLE: no other zone signs it. INVALID_ARGUMENT `bad_range`; NOT_FOUND `no_seal` or `no_checkpoint` of a
-   * time or epoch that none covers, `account_not_found`, `transfer_not_found`, `ledger_not_found`. RESOURCE_EXHAUSTED: ask another server.
+   * Streams the files of a bundle that auditors can verify offline. Without `to`, a new epoch is sealed
+   * first, so that the bundle includes everything acknowledged so far.
+   *
+   * Fails with UNAVAILABLE if no second zone signs, INVALID_ARGUMENT (`bad_range`), RESOURCE_EXHAUSTED (ask
+   * another server), or NOT_FOUND: `no_seal` or `no_checkpoint` if none covers the time or epoch,
+   * `account_not_found`, `transfer_not_found` or `ledger_not_found`.
    *
    * @generated from rpc evenkeel.v1.Audit.Export
    */
@@ -553,8 +569,9 @@ export const Audit: GenService<{
     output: typeof ExportResponseSchema;
   },
   /**
-   * Seals a new epoch, and gives the files of its cut for `evenkeel backup`: docs/operate/backup.md says what they hold. It fails as Export does,
-   * and with INVALID_ARGUMENT `backup_foreign` if the backup so far is of another cluster.
+   * Seals a new epoch, and streams the files of its cut for `evenkeel backup` (see docs/reference/storage-formats.md).
+   * Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
+   * another cluster.
    *
    * @generated from rpc evenkeel.v1.Audit.Backup
    */
@@ -564,8 +581,8 @@ export const Audit: GenService<{
     output: typeof ExportResponseSchema;
   },
   /**
-   * Has all logs signed by the keys of the next line of the secret file from now on, which all servers must have by then. The
-   * answer comes once they are. One that broke off is completed by the next call. FAILED_PRECONDITION, and nothing has changed,
+   * Switches all logs to the keys from the next line of the secret file, and returns once they are in use. If
+   * the call is interrupted, the next one completes it. Fails with FAILED_PRECONDITION, and changes nothing,
    * if a server lacks that line.
    *
    * @generated from rpc evenkeel.v1.Audit.RotateKeys
@@ -576,7 +593,7 @@ export const Audit: GenService<{
     output: typeof RotateKeysResponseSchema;
   },
   /**
-   * Between servers: signs those of the checkpoints that this server comes to by itself, from what it has applied.
+   * Signs each of the given log heads that matches what this server has computed from its own replica.
    *
    * @generated from rpc evenkeel.v1.Audit.Cosign
    */
@@ -586,7 +603,7 @@ export const Audit: GenService<{
     output: typeof CosignResponseSchema;
   },
   /**
-   * Between servers: new checkpoints, to be kept. Wrong ones are dropped.
+   * Passes new checkpoints to this server for storage. Invalid ones are dropped.
    *
    * @generated from rpc evenkeel.v1.Audit.KeepCheckpoints
    */

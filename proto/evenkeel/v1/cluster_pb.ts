@@ -81,51 +81,53 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   registryLeaderServerId: number;
 
   /**
-   * Why the answering server does not lead if it can help it, within the last seconds: "disk stalled", "event loop stalled",
-   * "disk full", "books locked by another program", "registry behind" or "clock off". Empty: it is well.
+   * Why the answering server has avoided leading within the last seconds: "disk stalled", "event loop
+   * stalled", "disk full", "books locked by another program", "registry behind" or "clock off". Empty if it
+   * is healthy.
    *
    * @generated from field: string ailment = 10;
    */
   ailment: string;
 
   /**
-   * The answering server's clock less the median of all that it is in touch with, its own among them.
+   * The answering server's clock minus the median of its own and those of the servers that it reaches.
    *
    * @generated from field: sint64 clock_error_ms = 11;
    */
   clockErrorMs: bigint;
 
   /**
-   * Servers that the answering one knows, and that refuse it or that it refuses: they count for nothing with each other.
+   * Known servers that refuse the answering server's connections, or whose connections it refuses.
    *
    * @generated from field: repeated evenkeel.v1.RefusedPeer refused_peers = 12;
    */
   refusedPeers: RefusedPeer[];
 
   /**
-   * Replicas of the answering server that may lack what they have acknowledged, for its log is damaged; the
-   * registry's too, as unit 0. Empty: all are whole.
+   * The answering server's replicas whose log is corrupt, and which may lack entries that they acknowledged.
+   * Unit 0 is the registry.
    *
    * @generated from field: repeated evenkeel.v1.Recovery recoveries = 13;
    */
   recoveries: Recovery[];
 
   /**
-   * The newest rules that the answering server's release can apply: a unit goes over to them once all that replicate it can.
+   * The highest cluster version that the answering server supports. A unit switches to a version once all its
+   * replicas support it.
    *
    * @generated from field: uint32 rule_version = 14;
    */
   ruleVersion: number;
 
   /**
-   * Audit logs of the answering server that are not as they should be.
+   * The answering server's audit logs that are lagging or have failed.
    *
    * @generated from field: repeated evenkeel.v1.AuditTrouble audit_troubles = 15;
    */
   auditTroubles: AuditTrouble[];
 
   /**
-   * The program that the answering server runs. Absent: the first release, which does not tell.
+   * The program that the answering server runs. Absent from release 0.1.0.
    *
    * @generated from field: evenkeel.v1.Program program = 16;
    */
@@ -139,56 +141,58 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   tls?: Tls | undefined;
 
   /**
-   * How the answering server stands with rights. Absent: its release knows none.
+   * The state of access control on the answering server. Absent from release 0.1.0.
    *
    * @generated from field: evenkeel.v1.AccessStatus access = 18;
    */
   access?: AccessStatus | undefined;
 
   /**
-   * The registry's rule for commits. Each unit says whether it has gone over. Unspecified: the release knows zones alone.
+   * What commits are configured to survive. Each unit reports whether it has switched to this. Unspecified
+   * from a release that knows only zones.
    *
    * @generated from field: evenkeel.v1.Survives survives = 19;
    */
   survives: Survives;
 
   /**
-   * A unit with a placement has this many copies that vote.
+   * The number of voting replicas of a unit that has a placement.
    *
    * @generated from field: uint32 copies = 20;
    */
   copies: number;
 
   /**
-   * These servers hold every unit, keep the log of epochs, and give exports and backups. Empty: all servers do.
+   * The servers with a full replica of all units. They keep the log of epochs, and serve exports and backups.
+   * Empty if all servers do.
    *
    * @generated from field: repeated uint32 keepers = 21;
    */
   keepers: number[];
 
   /**
-   * The answering server's disk has this much room beyond its reserve.
+   * The free space on the answering server's disk, beyond its reserve.
    *
    * @generated from field: uint64 room_bytes = 22;
    */
   roomBytes: bigint;
 
   /**
-   * What the answering server has, and has used. Absent: its release does not tell.
+   * The answering server's resources and their use. Absent from older releases.
    *
    * @generated from field: evenkeel.v1.Usage usage = 23;
    */
   usage?: Usage | undefined;
 
   /**
-   * Absent: the answering server has no console, or none that the machines of its users reach.
+   * Absent if the answering server has no console that other machines can reach.
    *
    * @generated from field: evenkeel.v1.ConsoleInfo console = 24;
    */
   console?: ConsoleInfo | undefined;
 
   /**
-   * Absent: the answering server's release does not tell.
+   * Absent from releases up to 0.2.0.
    *
    * @generated from field: evenkeel.v1.Roster roster = 25;
    */
@@ -275,7 +279,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
   diskBytes: bigint;
 
   /**
-   * The books of all its copies hold this many accounts and transfers. A transfer between two units counts in both.
+   * The accounts and transfers in all of the server's replicas. A transfer between two units counts in both.
    *
    * @generated from field: uint64 rows = 4;
    */
@@ -297,34 +301,34 @@ export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
- * The registry has given a unit these servers. The keepers hold it too.
+ * The servers that hold a unit, in addition to those with a full replica.
  *
  * @generated from message evenkeel.v1.Placement
  */
 export type Placement = Message<"evenkeel.v1.Placement"> & {
   /**
-   * The first server leads while all is well. A removed one stays until another takes its place.
+   * The first server is the preferred leader. A removed server stays listed until another replaces it.
    *
    * @generated from field: repeated uint32 servers = 1;
    */
   servers: number[];
 
   /**
-   * No copy may lie outside these zones. Empty: any zone will do.
+   * All replicas must be in these zones. Empty if any zone is allowed.
    *
    * @generated from field: repeated string zones = 2;
    */
   zones: string[];
 
   /**
-   * While a copy moves, these are the servers from before the move.
+   * While a replica is moving: the servers before the move.
    *
    * @generated from field: repeated uint32 before = 3;
    */
   before: number[];
 
   /**
-   * The unit is to get these servers, copy by copy. Empty: it has, or is getting, its last ones.
+   * The servers that the unit is moving to, one replica at a time. Empty if no further move is planned.
    *
    * @generated from field: repeated uint32 goal = 4;
    */
@@ -385,7 +389,7 @@ export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
- * What is absent stays as it is.
+ * Fields that are not set stay unchanged.
  *
  * @generated from message evenkeel.v1.SetZoneRequest
  */
@@ -565,7 +569,7 @@ export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
   apply: boolean;
 
   /**
-   * 3 or 5. 0: as many as now.
+   * The number of replicas of each unit, 3 or 5. 0 keeps the current number.
    *
    * @generated from field: uint32 copies = 2;
    */
@@ -663,7 +667,7 @@ export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
  */
 export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
   /**
-   * Units that stay as they are, or as was decided before, are left out.
+   * The new moves. Units that stay, or whose move was decided earlier, are left out.
    *
    * @generated from field: repeated evenkeel.v1.UnitMove moves = 1;
    */
@@ -716,14 +720,14 @@ export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
  */
 export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
   /**
-   * Whether grants count, as far as the server has heard.
+   * Whether grants are enforced, as far as this server knows.
    *
    * @generated from field: bool in_force = 1;
    */
   inForce: boolean;
 
   /**
-   * Each line tells operators of something that they must mend.
+   * Problems that an operator must fix, one in each line.
    *
    * @generated from field: repeated string troubles = 2;
    */
@@ -742,7 +746,7 @@ export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
  */
 export type Tls = Message<"evenkeel.v1.Tls"> & {
   /**
-   * Who may do without TLS: "off", "loopback" or "all".
+   * Which clients may connect without TLS: "off" (none), "loopback" or "all".
    *
    * @generated from field: string plaintext = 1;
    */
@@ -756,7 +760,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
   serialNumber: string;
 
   /**
-   * When the certificate ends, or one on the way to its CA, in milliseconds since 1970.
+   * The earliest expiry in the certificate's chain, in milliseconds since 1970.
    *
    * @generated from field: int64 expires_at_ms = 3;
    */
@@ -832,21 +836,21 @@ export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
  */
 export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
   /**
-   * Log 0 is that of the epochs, log n that of unit n.
+   * 0 for the log of epochs, or the number of a unit.
    *
    * @generated from field: uint32 log = 1;
    */
   log: number;
 
   /**
-   * For how long no checkpoint has come, though there is news.
+   * How long new entries have been waiting for a checkpoint.
    *
    * @generated from field: uint64 unsigned_ms = 2;
    */
   unsignedMs: bigint;
 
   /**
-   * Why the log stands still, or can't be trusted. Empty: it only lags.
+   * Why the log has stopped or cannot be trusted. Empty if it is only lagging.
    *
    * @generated from field: string error = 3;
    */
@@ -870,7 +874,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
   serverId: number;
 
   /**
-   * The reason says what to do, too.
+   * The cause, and what to do about it.
    *
    * @generated from field: string reason = 2;
    */
@@ -885,7 +889,7 @@ export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
- * A replica with a damaged log. It takes what it lacks from its leader, and is whole again by itself.
+ * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
  *
  * @generated from message evenkeel.v1.Recovery
  */
@@ -903,22 +907,22 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
   lastIndex: bigint;
 
   /**
-   * The log went no further than this before the damage, and the replica votes for a server that holds all of that.
-   * 0: nothing tells how far it went, so it votes for none.
+   * An upper bound of the log before the damage. The replica votes only for a server whose log reaches it. 0
+   * if the bound is unknown, in which case it votes for none.
    *
    * @generated from field: uint64 held_index = 3;
    */
   heldIndex: bigint;
 
   /**
-   * The replica is whole at the latest once it holds all up to here. 0: no leader has told.
+   * The replica has recovered at the latest when it reaches this index. 0 until a leader has set it.
    *
    * @generated from field: uint64 goal_index = 4;
    */
   goalIndex: bigint;
 
   /**
-   * The leader that sends what the replica lacks. 0: it waits for one.
+   * The leader that sends the lost entries. 0 while there is none.
    *
    * @generated from field: uint32 leader_server_id = 5;
    */
@@ -933,7 +937,7 @@ export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
- * A data centre.
+ * A group of servers that may fail together, usually one data centre.
  *
  * @generated from message evenkeel.v1.Zone
  */
@@ -944,7 +948,8 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
   name: string;
 
   /**
-   * The zone has a share of the unit leaders by its weight against those of the other zones. 0 = it leads only when it must.
+   * The zone's share of the unit leaders, relative to the other zones. With 0 it leads only if no other zone
+   * can.
    *
    * @generated from field: uint32 leader_weight = 2;
    */
@@ -1009,7 +1014,7 @@ export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
- * A book: one currency, or any other quantity that is counted, such as points or pledged goods.
+ * A ledger holds one currency, or another countable quantity such as points or pledged goods.
  *
  * @generated from message evenkeel.v1.LedgerInfo
  */
@@ -1063,9 +1068,8 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
   currency: string;
 
   /**
-   * 0 .. 18: 2^128 minor units at scale 18 leave 20 digits before the point. Of an ISO 4217 code it
-   * must be the one that the standard gives (EUR 2, JPY 0), so that a slip of the keyboard can't last
-   * for ever; where you need another scale take a name of your own.
+   * The number of decimal places, from 0 to 18. For an ISO 4217 code it must be the standard's (EUR 2, JPY
+   * 0), because a mistake could never be corrected. For another scale, choose a name of your own.
    *
    * @generated from field: uint32 scale = 3;
    */
@@ -1184,7 +1188,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
   serverIds: number[];
 
   /**
-   * Take them out also if the loss of one zone could stop the cluster from then on.
+   * Remove the servers even if the loss of one zone could then stop the cluster.
    *
    * @generated from field: bool accept_risk = 2;
    */
@@ -1284,14 +1288,14 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
   unitId: number;
 
   /**
-   * Give only transfers that have been on their way for at least so long.
+   * Return only crossings that have been open for at least this long.
    *
    * @generated from field: uint32 min_age_ms = 2;
    */
   minAgeMs: number;
 
   /**
-   * An answer has at most so many crossings, 1 .. 1000. 0 = 1000.
+   * The maximum number of crossings, up to 1000. 0 means 1000.
    *
    * @generated from field: uint32 limit = 3;
    */
@@ -1330,7 +1334,7 @@ export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsRespon
   messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
- * Ids and amount as in Transfer.
+ * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
  *
  * @generated from message evenkeel.v1.OpenCrossing
  */
@@ -1413,8 +1417,9 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
   epoch: number;
 
   /**
-   * Rows of a page, codes and pairs together, up to 8,190; see "Pages" in ledger.proto. 0: all at once. Where that has more than the
-   * 4 MiB that gRPC's clients take unless told otherwise, as with hundreds of units, the answer is FAILED_PRECONDITION (`answer_too_long`).
+   * The maximum number of rows in a page, counting codes and pairs, up to 8,190. 0 returns everything at
+   * once, or FAILED_PRECONDITION (`answer_too_long`) if that would exceed the 4 MiB that gRPC clients accept
+   * by default.
    *
    * @generated from field: uint32 limit = 2;
    */
@@ -1426,7 +1431,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
   pageToken: Uint8Array;
 
   /**
-   * Give the sums of this ledger alone. 0: of all ledgers. An unknown one is INVALID_ARGUMENT. `wrong` tells of all ledgers anyway.
+   * Return only this ledger, which must exist, or all if 0. `wrong` always covers all ledgers.
    *
    * @generated from field: uint32 ledger = 4;
    */
@@ -1455,14 +1460,15 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
   ledgers: LedgerBalance[];
 
   /**
-   * Lines for people say what does not add up. Any line means that money was made or lost. Of pages only the first has them.
+   * A description of each sum that does not balance, on the first page only. Any entry means that money was
+   * created or lost.
    *
    * @generated from field: repeated string wrong = 3;
    */
   wrong: string[];
 
   /**
-   * A ledger that is not at its end goes on with the next page.
+   * Empty on the last page. A ledger's rows may continue on the next page.
    *
    * @generated from field: bytes next_page_token = 4;
    */
@@ -1547,7 +1553,8 @@ export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
- * Sums are as amounts in Transfer, but may be longer than 16 bytes.
+ * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
+ * bytes.
  *
  * @generated from message evenkeel.v1.CodeBalance
  */
@@ -1595,8 +1602,8 @@ export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
- * What went from debit accounts of one unit to credit accounts of another. Sent and received differ by what is on its way,
- * and by nothing else.
+ * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
+ * exactly the amounts in transit.
  *
  * @generated from message evenkeel.v1.ClearingPair
  */
@@ -1723,78 +1730,82 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   role: Role;
 
   /**
-   * Voters have their place in the unit: they vote, or stand by for a vote (standbys). Learners follow until they can have a
-   * place. The answering server may not know of the newest change.
+   * The full members of the unit, including standbys. The answering server may not know of the latest change.
    *
    * @generated from field: repeated uint32 voters = 12;
    */
   voters: number[];
 
   /**
+   * Servers that are catching up before they become voters.
+   *
    * @generated from field: repeated uint32 learners = 13;
    */
   learners: number[];
 
   /**
-   * The unit goes by these rules here. A release that doesn't know them can't hold a replica any more.
+   * The cluster version that this replica applies. A release that does not support it cannot hold a replica.
    *
    * @generated from field: uint32 rule_version = 14;
    */
   ruleVersion: number;
 
   /**
-   * After this log index the replica was first found to hold other books than its leader. 0: it was not.
+   * The log index at which this replica's books were first found to differ from the leader's. 0 if they never
+   * did.
    *
    * @generated from field: uint64 differs_index = 15;
    */
   differsIndex: bigint;
 
   /**
-   * The answering server has applied so many transfers as the unit's leader since it started, refused ones among them.
+   * The transfers, including refused ones, that the answering server has applied as the unit's leader since
+   * it started.
    *
    * @generated from field: uint64 transfers_led = 16;
    */
   transfersLed: bigint;
 
   /**
-   * The unit's leader has not answered so many requests of the answering server.
+   * The answering server's requests that wait for the unit's leader.
    *
    * @generated from field: uint32 unanswered_requests = 17;
    */
   unansweredRequests: number;
 
   /**
-   * This many transfers are on their way from this unit to another, and this long the oldest has been. ListOpenCrossings
-   * lists them.
+   * The open transfers from this unit to another. ListOpenCrossings lists them.
    *
    * @generated from field: uint64 open_crossings = 18;
    */
   openCrossings: bigint;
 
   /**
+   * The age of the oldest of them.
+   *
    * @generated from field: uint64 oldest_crossing_age_ms = 19;
    */
   oldestCrossingAgeMs: bigint;
 
   /**
-   * Why the answering server books nothing of this unit for now, as its leader, or takes no entries of its leader's:
-   * "disk full" or "audit log behind". Empty: it does.
+   * Why the answering server has paused booking or replicating this unit: "disk full" or "audit log behind".
+   * Empty if it has not.
    *
    * @generated from field: string standstill = 20;
    */
   standstill: string;
 
   /**
-   * By how much the newest booked time of the unit is ahead of the answering server's clock; 0: it is not. What is booked gets later
-   * times still, and a pending transfer expires once the clock has come to its time.
+   * How far the unit's latest timestamp is ahead of the answering server's clock, or 0. New bookings get
+   * later timestamps still, and pending transfers expire only when the clock reaches their time.
    *
    * @generated from field: uint64 time_ahead_ms = 21;
    */
   timeAheadMs: bigint;
 
   /**
-   * These voters follow without a vote for now, for with it the loss of one zone could stop the unit. They take one over from a
-   * server that is removed or away for long.
+   * Voters that currently have no vote, because with it the loss of one zone could stop the unit. A standby
+   * takes over the vote of a server that is removed or down for long.
    *
    * @generated from field: repeated uint32 standbys = 22;
    */
@@ -1808,7 +1819,8 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   placement?: Placement | undefined;
 
   /**
-   * The answering server's replica commits by this rule. Unspecified: it has no replica, or its release knows zones alone.
+   * What this replica's commits survive. Unspecified without a replica, or from a release that knows only
+   * zones.
    *
    * @generated from field: evenkeel.v1.Survives survives = 24;
    */
@@ -1822,8 +1834,8 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   booksBytes: bigint;
 
   /**
-   * The answering server has a copy of the unit, perhaps one that is yet to catch up, or to be deleted. The first release
-   * has one of each unit, and doesn't say so.
+   * Whether the answering server has a replica of the unit, even one that is catching up or due to be
+   * deleted. Release 0.1.0 has a replica of each unit, but does not set this field.
    *
    * @generated from field: bool has_copy = 26;
    */
@@ -1862,7 +1874,7 @@ export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
- * A commit outlives the loss of any one of these.
+ * The failure that a committed write survives.
  *
  * @generated from enum evenkeel.v1.Survives
  */
@@ -1873,18 +1885,22 @@ export const Survives = {
   UNSPECIFIED: 0,
 
   /**
+   * The loss of any one zone.
+   *
    * @generated from enum value: SURVIVES_ZONE = 1;
    */
   ZONE: 1,
 
   /**
+   * The loss of any one city.
+   *
    * @generated from enum value: SURVIVES_CITY = 2;
    */
   CITY: 2,
 } as const;
 
 /**
- * A commit outlives the loss of any one of these.
+ * The failure that a committed write survives.
  *
  * @generated from enum evenkeel.v1.Survives
  */
@@ -1906,8 +1922,8 @@ export const CrossingStep = {
   UNSPECIFIED: 0,
 
   /**
-   * The amount is earmarked in the home unit, which has no decision of the far unit yet. Or a pending transfer
-   * has ended in the home unit, and the far unit has not followed yet.
+   * The home unit has reserved the amount and waits for the far unit's decision. Or a pending transfer has
+   * been resolved in the home unit, and not yet in the far unit.
    *
    * @generated from enum value: CROSSING_STEP_RESERVED = 1;
    */
@@ -1954,7 +1970,7 @@ export const Role = {
   FOLLOWER: 2,
 
   /**
-   * The server asks for votes, or for whether it would get them.
+   * The server is asking for votes or pre-votes.
    *
    * @generated from enum value: ROLE_CANDIDATE = 3;
    */
@@ -1985,14 +2001,23 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_cluster, 2);
 
 /**
- * The cluster, and the ledgers that there are. For operators, dashboards and clients that look for
- * servers. Errors, and what becomes of fields that a server doesn't know, as in ledger.proto.
+ * Describes and changes the cluster and its ledgers. Errors and unknown fields are handled as in the service
+ * Ledger.
+ *
+ * The calls from AddZone to Survive change the layout: which zones exist, where units have their replicas,
+ * and what a commit must survive. Each returns once the change is decided. Replicas and leaders then move in
+ * the background, and GetTopology shows the progress. A refusal changes nothing. All of them fail with
+ * FAILED_PRECONDITION while a server is too old for them (`release_too_old`), or while one that may be too
+ * old does not answer (`server_silent`).
+ *
+ * Fields named `copies` count replicas, `keepers` are the servers with a full replica of all units, and
+ * `rule_version` is the cluster version.
  *
  * @generated from service evenkeel.v1.Cluster
  */
 export const Cluster: GenService<{
   /**
-   * The cluster as the answering server sees it now: another may know more.
+   * Returns the cluster as the answering server sees it. Another server may have newer information.
    *
    * @generated from rpc evenkeel.v1.Cluster.GetTopology
    */
@@ -2002,10 +2027,10 @@ export const Cluster: GenService<{
     output: typeof GetTopologyResponseSchema;
   },
   /**
-   * Adds a ledger. Any server takes it, and once it is answered every server takes accounts and
-   * transfers of it. A ledger never changes and never goes. The same again answers `existed`; a
-   * number that is taken by another definition is ALREADY_EXISTS (`ledger_differs`). After UNAVAILABLE
-   * or DEADLINE_EXCEEDED ask again.
+   * Adds a ledger, which can never be changed or removed. Once the call has returned, every server accepts
+   * accounts and transfers in it. The call is safe to retry: the same definition again answers `existed`.
+   * Fails with ALREADY_EXISTS if another ledger has the number (`ledger_differs`) or the name
+   * (`ledger_name_taken`), and with FAILED_PRECONDITION (`too_many_ledgers`).
    *
    * @generated from rpc evenkeel.v1.Cluster.CreateLedger
    */
@@ -2015,7 +2040,7 @@ export const Cluster: GenService<{
     output: typeof CreateLedgerResponseSchema;
   },
   /**
-   * All ledgers, ascending by number, as of now (linearizable).
+   * Returns all ledgers in the order of their numbers. Linearizable.
    *
    * @generated from rpc evenkeel.v1.Cluster.ListLedgers
    */
@@ -2025,11 +2050,13 @@ export const Cluster: GenService<{
     output: typeof ListLedgersResponseSchema;
   },
   /**
-   * Makes a server a member. It is to run already, configured with `join` and the addresses of the others.
-   * Each unit's leader brings it in: it catches up while the others serve, and gets a vote by itself
-   * when it is close, unless the loss of a zone could then stop the unit: so it stands by (Unit.standbys). ALREADY_EXISTS (`member_exists`) if it is one; FAILED_PRECONDITION: `server_id_used`
-   * (an id is never used again), `zone_unknown`, `too_many_servers`, `change_in_flight` (an earlier
-   * change is not through: ask again). Answered once it is decided; GetTopology shows how far it is.
+   * Makes a server a member. It must already be running, configured with `join` and the addresses of the
+   * others. The call returns once the change is decided. The server then catches up in the background and
+   * becomes a voter, or a standby if with its vote the loss of one zone could stop a unit.
+   *
+   * Fails with ALREADY_EXISTS (`member_exists`), or with FAILED_PRECONDITION: `server_id_used` (ids are never
+   * reused), `zone_unknown`, `too_many_servers`, or `change_in_flight` (retry when the earlier change is
+   * complete).
    *
    * @generated from rpc evenkeel.v1.Cluster.AddServer
    */
@@ -2039,9 +2066,9 @@ export const Cluster: GenService<{
     output: typeof AddServerResponseSchema;
   },
   /**
-   * Takes servers out, for good. NOT_FOUND (`member_unknown`); FAILED_PRECONDITION: `last_voter`,
-   * `quorum_at_risk` (too many at once, or too few of the others answer), `zone_loss_at_risk` (any one zone may be lost now, and
-   * might not be from then on: see accept_risk), `change_in_flight`.
+   * Removes servers permanently. Fails with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION:
+   * `last_voter`, `quorum_at_risk` (too many at once, or too few of the others answer), `zone_loss_at_risk`
+   * (the cluster would stop surviving the loss of a zone; see `accept_risk`), or `change_in_flight`.
    *
    * @generated from rpc evenkeel.v1.Cluster.RemoveServers
    */
@@ -2051,9 +2078,9 @@ export const Cluster: GenService<{
     output: typeof RemoveServersResponseSchema;
   },
   /**
-   * From now on no unit is led in the zone: its leaders go elsewhere one after the other, without a
-   * failed request, and then its servers may be stopped. FAILED_PRECONDITION: `quorum_at_risk` if the others
-   * would be no quorum without it, `zone_unknown`. The same again does nothing.
+   * Moves all leaders out of a zone, one at a time and without failing requests, so that its servers can be
+   * stopped. Repeating the call has no effect. Fails with FAILED_PRECONDITION: `zone_unknown`, or
+   * `quorum_at_risk` if the other zones would have no majority.
    *
    * @generated from rpc evenkeel.v1.Cluster.DrainZone
    */
@@ -2063,7 +2090,7 @@ export const Cluster: GenService<{
     output: typeof DrainZoneResponseSchema;
   },
   /**
-   * The zone leads again: its leaders come home one at a time, once it has kept up for a while.
+   * Lets a drained zone lead again. Leaders return one at a time, once it has stayed caught up for a while.
    *
    * @generated from rpc evenkeel.v1.Cluster.RestoreZone
    */
@@ -2073,12 +2100,8 @@ export const Cluster: GenService<{
     output: typeof RestoreZoneResponseSchema;
   },
   /**
-   * The calls from here to Survive change the layout: which zones there are, where units live, and what a commit rests on.
-   * Each is answered once it is decided; copies and leaders follow by themselves, and GetTopology shows how far they are.
-   * A refusal changes nothing. All may fail with FAILED_PRECONDITION: `release_too_old` until all servers run a release
-   * that knows these calls, `server_silent` if one that may be older doesn't answer.
-   *
-   * Adds a zone, in which servers may then be added. ALREADY_EXISTS (`zone_exists`); FAILED_PRECONDITION: `too_many_zones`.
+   * Adds a zone, to which servers can then be added. Fails with ALREADY_EXISTS (`zone_exists`) or
+   * FAILED_PRECONDITION (`too_many_zones`).
    *
    * @generated from rpc evenkeel.v1.Cluster.AddZone
    */
@@ -2088,8 +2111,8 @@ export const Cluster: GenService<{
     output: typeof AddZoneResponseSchema;
   },
   /**
-   * Gives a zone another weight, which takes effect by hand-overs, one at a time, or while it has no servers another
-   * city. FAILED_PRECONDITION: `zone_unknown`, `zone_in_use`, `no_leading_zone`.
+   * Changes a zone's leader weight or, while it has no servers, its city. Leaders move one at a time. Fails
+   * with FAILED_PRECONDITION: `zone_unknown`, `zone_in_use` or `no_leading_zone`.
    *
    * @generated from rpc evenkeel.v1.Cluster.SetZone
    */
@@ -2099,7 +2122,8 @@ export const Cluster: GenService<{
     output: typeof SetZoneResponseSchema;
   },
   /**
-   * FAILED_PRECONDITION: `zone_unknown`, `zone_in_use` (it has servers), `change_in_flight` (copies have yet to leave it).
+   * Removes an empty zone. Fails with FAILED_PRECONDITION: `zone_unknown`, `zone_in_use` (it has servers) or
+   * `change_in_flight` (replicas are still leaving it).
    *
    * @generated from rpc evenkeel.v1.Cluster.RemoveZone
    */
@@ -2109,10 +2133,12 @@ export const Cluster: GenService<{
     output: typeof RemoveZoneResponseSchema;
   },
   /**
-   * Moves one copy of a unit to another server, which takes the old one's place in the list, and its lead. NOT_FOUND
-   * (`unit_unknown`, `member_unknown`); ALREADY_EXISTS (`copy_exists`); FAILED_PRECONDITION: `copy_missing`, `move_under_way`,
-   * `server_silent`, `no_room`, `zone_not_allowed`, `zone_loss_at_risk`. A move to a server that has fallen silent may be sent
-   * elsewhere, or back, by a move from that server.
+   * Moves one replica of a unit to another server, which also takes over as leader if the old server led. If
+   * the target stops answering, a second move from it redirects or reverses the first.
+   *
+   * Fails with NOT_FOUND (`unit_unknown`, `member_unknown`), ALREADY_EXISTS (`copy_exists`), or
+   * FAILED_PRECONDITION: `copy_missing`, `move_under_way`, `server_silent`, `no_room`, `zone_not_allowed` or
+   * `zone_loss_at_risk`.
    *
    * @generated from rpc evenkeel.v1.Cluster.MoveUnit
    */
@@ -2122,8 +2148,9 @@ export const Cluster: GenService<{
     output: typeof MoveUnitResponseSchema;
   },
   /**
-   * Limits a unit to zones, and moves the copies that lie elsewhere. NOT_FOUND (`unit_unknown`); FAILED_PRECONDITION:
-   * `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`, `move_under_way`, `server_silent`.
+   * Restricts a unit to some zones, and moves its replicas into them. Fails with NOT_FOUND (`unit_unknown`),
+   * or with FAILED_PRECONDITION: `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`,
+   * `move_under_way` or `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.PlaceUnit
    */
@@ -2133,8 +2160,9 @@ export const Cluster: GenService<{
     output: typeof PlaceUnitResponseSchema;
   },
   /**
-   * Plans how copies and leaders are spread evenly, and carries that out if asked. FAILED_PRECONDITION: `too_few_zones`,
-   * `too_few_cities`, `server_silent`. A copy waits while its new server is not well, as with a full disk.
+   * Plans an even distribution of replicas and leaders, and optionally applies it. A move waits while its
+   * target is unhealthy, for example with a full disk. Fails with FAILED_PRECONDITION: `too_few_zones`,
+   * `too_few_cities` or `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.BalanceUnits
    */
@@ -2144,8 +2172,9 @@ export const Cluster: GenService<{
     output: typeof BalanceUnitsResponseSchema;
   },
   /**
-   * Chooses the two servers that hold every unit. One of them must be a keeper already. NOT_FOUND (`member_unknown`);
-   * FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent`.
+   * Chooses the two servers that hold a full replica of all units. One of them must hold one already. Fails
+   * with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
+   * `zone_not_allowed` or `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.SetKeepers
    */
@@ -2155,7 +2184,8 @@ export const Cluster: GenService<{
     output: typeof SetKeepersResponseSchema;
   },
   /**
-   * Says what a commit must outlive. FAILED_PRECONDITION: `city_silent`, `too_few_cities`.
+   * Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
+   * `city_silent` or `too_few_cities`.
    *
    * @generated from rpc evenkeel.v1.Cluster.Survive
    */
@@ -2165,8 +2195,8 @@ export const Cluster: GenService<{
     output: typeof SurviveResponseSchema;
   },
   /**
-   * Transfers on their way out of a unit: begun there, and not yet booked or given up. As of now (linearizable), the
-   * oldest first. Mostly none is older than a few round trips; one that grows old waits for its far unit.
+   * Returns the transfers between units that have started in one unit and are not complete, oldest first.
+   * Linearizable. A crossing normally lasts a few round trips, so an old one is waiting for its other unit.
    *
    * @generated from rpc evenkeel.v1.Cluster.ListOpenCrossings
    */
@@ -2176,11 +2206,13 @@ export const Cluster: GenService<{
     output: typeof ListOpenCrossingsResponseSchema;
   },
   /**
-   * Sums over all accounts of all units at one consistent cut: what one unit shows as received, the other shows as sent.
-   * UNAVAILABLE if any unit does not answer: there is no part of a trial balance. INVALID_ARGUMENT: there is no such epoch
-   * yet; NOT_FOUND (`epoch_gone`): it is no longer kept. FAILED_PRECONDITION (`release_too_old`) until all servers run a
-   * release that can take one. Operators and auditors get all ledgers. Other callers get the ledgers in which they are
-   * reader and writer of all codes, and one new epoch a second from each server (else RESOURCE_EXHAUSTED).
+   * Returns the sums of all accounts at one consistent cut through all units. Operators and auditors get all
+   * ledgers. Other callers get the ledgers in which they are reader and writer of all codes, and may start
+   * one new epoch a second at each server (beyond that, RESOURCE_EXHAUSTED).
+   *
+   * Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet,
+   * NOT_FOUND (`epoch_gone`) if it has been discarded, and FAILED_PRECONDITION (`release_too_old`) while a
+   * server is too old for the call.
    *
    * @generated from rpc evenkeel.v1.Cluster.GetTrialBalance
    */

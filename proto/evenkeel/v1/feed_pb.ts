@@ -13,23 +13,26 @@ export const file_evenkeel_v1_feed: GenFile = /*@__PURE__*/
   fileDesc("ChZldmVua2VlbC92MS9mZWVkLnByb3RvEgtldmVua2VlbC52MSKWBgoHRmVlZFJvdxIMCgR1bml0GAEgASgNEhAKCHNlcXVlbmNlGAIgASgGEhEKCXRpbWVzdGFtcBgDIAEoBhIMCgRraW5kGAQgASgJEgwKBHNpZGUYBSABKAkSCgoCaWQYBiABKAkSDgoGbGVkZ2VyGAcgASgNEgwKBGNvZGUYCCABKA0SDQoFZmxhZ3MYCSABKA0SFQoNdXNlcl9kYXRhXzEyOBgKIAEoCRIUCgx1c2VyX2RhdGFfNjQYCyABKAYSFAoMdXNlcl9kYXRhXzMyGAwgASgNEhgKEGRlYml0X2FjY291bnRfaWQYDSABKAkSGQoRY3JlZGl0X2FjY291bnRfaWQYDiABKAkSGgoSZGViaXRfYWNjb3VudF9jb2RlGA8gASgNEhsKE2NyZWRpdF9hY2NvdW50X2NvZGUYECABKA0SDgoGYW1vdW50GBEgASgJEhgKEHJlcXVlc3RlZF9hbW91bnQYEiABKAkSEgoKcGVuZGluZ19pZBgTIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgUIAEoBhIPCgdkZWJpdGVkGBUgASgJEhAKCGNyZWRpdGVkGBYgASgJEhAKCHJlc2VydmVkGBcgASgJEhAKCHJlbGVhc2VkGBggASgJEiQKHGRlYml0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYGSABKAkSIwobZGViaXRfYWNjb3VudF9kZWJpdHNfcG9zdGVkGBogASgJEiUKHWRlYml0X2FjY291bnRfY3JlZGl0c19wZW5kaW5nGBsgASgJEiQKHGRlYml0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYHCABKAkSJQodY3JlZGl0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYHSABKAkSJAocY3JlZGl0X2FjY291bnRfZGViaXRzX3Bvc3RlZBgeIAEoCRImCh5jcmVkaXRfYWNjb3VudF9jcmVkaXRzX3BlbmRpbmcYHyABKAkSJQodY3JlZGl0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYICABKAlCMgoLZXZlbmtlZWwudjFCCUZlZWRQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
- * One event as one account sees it: the value of a message that `evenkeel feed` writes to Kafka.
- * The message's key is the account's id. docs/operate/feeds.md is the manual.
+ * The value of a message that `evenkeel feed` writes to Kafka: one event as it affects one account. The
+ * message's key is that account's id. See docs/operate/feeds.md.
  *
- * Ids, amounts and balances have 128 bits, and are decimal texts. Amounts count the ledger's minor
- * units. Times are nanoseconds since 1970, UTC. What is null in the JSON form is empty or 0 here.
+ * Ids, amounts and balances are 128-bit numbers written as decimal strings. Amounts count the ledger's
+ * smallest unit, and times are nanoseconds since 1970, UTC. A value that is null in the JSON form is empty or
+ * 0 here.
  *
  * @generated from message evenkeel.v1.FeedRow
  */
 export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   /**
-   * Unit, sequence and side name a message. The sequence rises with each event of the unit, with gaps.
+   * Unit, sequence and side together identify a message.
    *
    * @generated from field: uint32 unit = 1;
    */
   unit: number;
 
   /**
+   * Rises with each event of the unit, with gaps.
+   *
    * @generated from field: fixed64 sequence = 2;
    */
   sequence: bigint;
@@ -115,7 +118,7 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   creditAccountCode: number;
 
   /**
-   * The messages of both sides have the amount, so don't sum it.
+   * The messages of both sides carry the amount, so a sum over this field counts it twice.
    *
    * @generated from field: string amount = 17;
    */

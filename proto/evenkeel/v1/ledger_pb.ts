@@ -13,67 +13,80 @@ export const file_evenkeel_v1_ledger: GenFile = /*@__PURE__*/
   fileDesc("ChhldmVua2VlbC92MS9sZWRnZXIucHJvdG8SC2V2ZW5rZWVsLnYxIvgBCgdBY2NvdW50EgoKAmlkGAEgASgMEhYKDmRlYml0c19wZW5kaW5nGAIgASgMEhUKDWRlYml0c19wb3N0ZWQYAyABKAwSFwoPY3JlZGl0c19wZW5kaW5nGAQgASgMEhYKDmNyZWRpdHNfcG9zdGVkGAUgASgMEhUKDXVzZXJfZGF0YV8xMjgYBiABKAwSFAoMdXNlcl9kYXRhXzY0GAcgASgGEhQKDHVzZXJfZGF0YV8zMhgIIAEoDRIOCgZsZWRnZXIYCSABKA0SDAoEY29kZRgKIAEoDRINCgVmbGFncxgLIAEoDRIRCgl0aW1lc3RhbXAYDCABKAYi0AIKCFRyYW5zZmVyEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEhIKCnBlbmRpbmdfaWQYBSABKAwSFQoNdXNlcl9kYXRhXzEyOBgGIAEoDBIUCgx1c2VyX2RhdGFfNjQYByABKAYSFAoMdXNlcl9kYXRhXzMyGAggASgNEg8KB3RpbWVvdXQYCSABKA0SDgoGbGVkZ2VyGAogASgNEgwKBGNvZGUYCyABKA0SDQoFZmxhZ3MYDCABKA0SEQoJdGltZXN0YW1wGA0gASgGEjAKDXBlbmRpbmdfc3RhdGUYDiABKA4yGS5ldmVua2VlbC52MS5QZW5kaW5nU3RhdGUSGQoRZXhwaXJlc190aW1lc3RhbXAYDyABKAYiPwoVQ3JlYXRlQWNjb3VudHNSZXF1ZXN0EiYKCGFjY291bnRzGAEgAygLMhQuZXZlbmtlZWwudjEuQWNjb3VudCJLChZDcmVhdGVBY2NvdW50c1Jlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5ldmVua2VlbC52MS5DcmVhdGVBY2NvdW50UmVzdWx0IlQKE0NyZWF0ZUFjY291bnRSZXN1bHQSKgoGc3RhdHVzGAEgASgOMhouZXZlbmtlZWwudjEuQWNjb3VudFN0YXR1cxIRCgl0aW1lc3RhbXAYAiABKAYidwoWQ3JlYXRlVHJhbnNmZXJzUmVxdWVzdBIoCgl0cmFuc2ZlcnMYASADKAsyFS5ldmVua2VlbC52MS5UcmFuc2ZlchIQCghiYWxhbmNlcxgCIAEoCBIRCglhbnlfb3JkZXIYAyABKAgSDgoGYnVuZGxlGAQgASgIInAKF0NyZWF0ZVRyYW5zZmVyc1Jlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5ldmVua2VlbC52MS5DcmVhdGVUcmFuc2ZlclJlc3VsdBIPCgdtZXNzYWdlGAIgASgNEhAKCG1lc3NhZ2VzGAMgAygNIrMBChRDcmVhdGVUcmFuc2ZlclJlc3VsdBIrCgZzdGF0dXMYASABKA4yGy5ldmVua2VlbC52MS5UcmFuc2ZlclN0YXR1cxIRCgl0aW1lc3RhbXAYAiABKAYSLAoNZGViaXRfYWNjb3VudBgDIAEoCzIVLmV2ZW5rZWVsLnYxLkJhbGFuY2VzEi0KDmNyZWRpdF9hY2NvdW50GAQgASgLMhUuZXZlbmtlZWwudjEuQmFsYW5jZXMiagoIQmFsYW5jZXMSFgoOZGViaXRzX3BlbmRpbmcYASABKAwSFQoNZGViaXRzX3Bvc3RlZBgCIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYAyABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBCABKAwiOAoVTG9va3VwQWNjb3VudHNSZXF1ZXN0EgsKA2lkcxgBIAMoDBISCgpjb25zaXN0ZW50GAIgASgIIkAKFkxvb2t1cEFjY291bnRzUmVzcG9uc2USJgoIYWNjb3VudHMYASADKAsyFC5ldmVua2VlbC52MS5BY2NvdW50IjkKFkxvb2t1cFRyYW5zZmVyc1JlcXVlc3QSCwoDaWRzGAEgAygMEhIKCmNvbnNpc3RlbnQYAiABKAgiQwoXTG9va3VwVHJhbnNmZXJzUmVzcG9uc2USKAoJdHJhbnNmZXJzGAEgAygLMhUuZXZlbmtlZWwudjEuVHJhbnNmZXIi6wIKGkdldEFjY291bnRUcmFuc2ZlcnNSZXF1ZXN0EhIKCmFjY291bnRfaWQYASABKAwSFgoOZnJvbV90aW1lc3RhbXAYAiABKAYSFAoMdG9fdGltZXN0YW1wGAMgASgGEhAKCHJldmVyc2VkGAQgASgIEg0KBWxpbWl0GAUgASgNEhcKDXVzZXJfZGF0YV8xMjgYBiABKAxIABIWCgx1c2VyX2RhdGFfNjQYByABKAZIARIWCgx1c2VyX2RhdGFfMzIYCCABKA1IAhIOCgRjb2RlGAkgASgNSAMSJgoEc2lkZRgKIAEoDjIYLmV2ZW5rZWVsLnYxLkFjY291bnRTaWRlEhAKCGJhbGFuY2VzGAsgASgIEhIKCnBhZ2VfdG9rZW4YDCABKAxCEgoQaWZfdXNlcl9kYXRhXzEyOEIRCg9pZl91c2VyX2RhdGFfNjRCEQoPaWZfdXNlcl9kYXRhXzMyQgkKB2lmX2NvZGUijgEKG0dldEFjY291bnRUcmFuc2ZlcnNSZXNwb25zZRIlCgdhY2NvdW50GAEgASgLMhQuZXZlbmtlZWwudjEuQWNjb3VudBIvCgl0cmFuc2ZlcnMYAiADKAsyHC5ldmVua2VlbC52MS5BY2NvdW50VHJhbnNmZXISFwoPbmV4dF9wYWdlX3Rva2VuGAMgASgMIncKFEdldFN0YXRlbWVudHNSZXF1ZXN0EhMKC2FjY291bnRfaWRzGAEgAygMEjYKBXF1ZXJ5GAIgASgLMicuZXZlbmtlZWwudjEuR2V0QWNjb3VudFRyYW5zZmVyc1JlcXVlc3QSEgoKY29uc2lzdGVudBgDIAEoCCJVChVHZXRTdGF0ZW1lbnRzUmVzcG9uc2USPAoKc3RhdGVtZW50cxgBIAMoCzIoLmV2ZW5rZWVsLnYxLkdldEFjY291bnRUcmFuc2ZlcnNSZXNwb25zZSJ9Cg9BY2NvdW50VHJhbnNmZXISJwoIdHJhbnNmZXIYASABKAsyFS5ldmVua2VlbC52MS5UcmFuc2ZlchIYChBib29rZWRfdGltZXN0YW1wGAIgASgGEicKCGJhbGFuY2VzGAMgASgLMhUuZXZlbmtlZWwudjEuQmFsYW5jZXMiQQoYR2V0QWNjb3VudEJhbGFuY2VSZXF1ZXN0EhIKCmFjY291bnRfaWQYASABKAwSEQoJdGltZXN0YW1wGAIgASgGImMKGUdldEFjY291bnRCYWxhbmNlUmVzcG9uc2USJwoIYmFsYW5jZXMYASABKAsyFS5ldmVua2VlbC52MS5CYWxhbmNlcxIOCgZsZWRnZXIYAiABKA0SDQoFZmluYWwYAyABKAgi0AIKFFF1ZXJ5QWNjb3VudHNSZXF1ZXN0EhcKDXVzZXJfZGF0YV8xMjgYASABKAxIABIWCgx1c2VyX2RhdGFfNjQYAiABKAZIARIWCgx1c2VyX2RhdGFfMzIYAyABKA1IAhIQCgZsZWRnZXIYBCABKA1IAxIOCgRjb2RlGAUgASgNSAQSFgoOZnJvbV90aW1lc3RhbXAYBiABKAYSFAoMdG9fdGltZXN0YW1wGAcgASgGEhAKCHJldmVyc2VkGAggASgIEg0KBWxpbWl0GAkgASgNEhIKCnBhZ2VfdG9rZW4YCiABKAwSDAoEdW5pdBgLIAEoDRIKCgJhdBgMIAEoBkISChBpZl91c2VyX2RhdGFfMTI4QhEKD2lmX3VzZXJfZGF0YV82NEIRCg9pZl91c2VyX2RhdGFfMzJCCwoJaWZfbGVkZ2VyQgkKB2lmX2NvZGUiWAoVUXVlcnlBY2NvdW50c1Jlc3BvbnNlEiYKCGFjY291bnRzGAEgAygLMhQuZXZlbmtlZWwudjEuQWNjb3VudBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAwitwMKFVF1ZXJ5VHJhbnNmZXJzUmVxdWVzdBIXCg11c2VyX2RhdGFfMTI4GAEgASgMSAASFgoMdXNlcl9kYXRhXzY0GAIgASgGSAESFgoMdXNlcl9kYXRhXzMyGAMgASgNSAISEAoGbGVkZ2VyGAQgASgNSAMSDgoEY29kZRgFIAEoDUgEEhYKDmZyb21fdGltZXN0YW1wGAYgASgGEhQKDHRvX3RpbWVzdGFtcBgHIAEoBhIUCgphbW91bnRfbWluGAggASgMSAUSFAoKYW1vdW50X21heBgJIAEoDEgGEjAKDXBlbmRpbmdfc3RhdGUYCiABKA4yGS5ldmVua2VlbC52MS5QZW5kaW5nU3RhdGUSEAoIcmV2ZXJzZWQYCyABKAgSDQoFbGltaXQYDCABKA0SEgoKcGFnZV90b2tlbhgNIAEoDEISChBpZl91c2VyX2RhdGFfMTI4QhEKD2lmX3VzZXJfZGF0YV82NEIRCg9pZl91c2VyX2RhdGFfMzJCCwoJaWZfbGVkZ2VyQgkKB2lmX2NvZGVCDwoNaWZfYW1vdW50X21pbkIPCg1pZl9hbW91bnRfbWF4ImIKFlF1ZXJ5VHJhbnNmZXJzUmVzcG9uc2USLwoJdHJhbnNmZXJzGAEgAygLMhwuZXZlbmtlZWwudjEuUXVlcmllZFRyYW5zZmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoDCJUCg9RdWVyaWVkVHJhbnNmZXISJwoIdHJhbnNmZXIYASABKAsyFS5ldmVua2VlbC52MS5UcmFuc2ZlchIYChBib29rZWRfdGltZXN0YW1wGAIgASgGImMKEldhdGNoRXZlbnRzUmVxdWVzdBIMCgR1bml0GAEgASgNEhcKD2FmdGVyX3RpbWVzdGFtcBgCIAEoBhIOCgZjdXJzb3IYAyABKAwSFgoOdGVsbF9jYXVnaHRfdXAYBCABKAgiTAoTV2F0Y2hFdmVudHNSZXNwb25zZRIiCgZldmVudHMYASADKAsyEi5ldmVua2VlbC52MS5FdmVudBIRCgljYXVnaHRfdXAYAiABKAgi8wMKBUV2ZW50EiQKBGtpbmQYASABKA4yFi5ldmVua2VlbC52MS5FdmVudEtpbmQSEQoJdGltZXN0YW1wGAIgASgGEg4KBmN1cnNvchgDIAEoDBIlCgdhY2NvdW50GAQgASgLMhQuZXZlbmtlZWwudjEuQWNjb3VudBInCgh0cmFuc2ZlchgFIAEoCzIVLmV2ZW5rZWVsLnYxLlRyYW5zZmVyEhoKEHJlcXVlc3RlZF9hbW91bnQYBiABKAxIABIvChBwZW5kaW5nX3RyYW5zZmVyGAcgASgLMhUuZXZlbmtlZWwudjEuVHJhbnNmZXISJAoEc2lkZRgIIAEoDjIWLmV2ZW5rZWVsLnYxLkV2ZW50U2lkZRIsCg1kZWJpdF9hY2NvdW50GAkgASgLMhUuZXZlbmtlZWwudjEuQmFsYW5jZXMSLQoOY3JlZGl0X2FjY291bnQYCiABKAsyFS5ldmVua2VlbC52MS5CYWxhbmNlcxIyChRkZWJpdF9hY2NvdW50X3JlY29yZBgLIAEoCzIULmV2ZW5rZWVsLnYxLkFjY291bnQSMwoVY3JlZGl0X2FjY291bnRfcmVjb3JkGAwgASgLMhQuZXZlbmtlZWwudjEuQWNjb3VudEIYChZnaXZlbl9yZXF1ZXN0ZWRfYW1vdW50KoYCCgtBY2NvdW50RmxhZxIVChFBQ0NPVU5UX0ZMQUdfTk9ORRAAEhcKE0FDQ09VTlRfRkxBR19MSU5LRUQQARIvCitBQ0NPVU5UX0ZMQUdfREVCSVRTX01VU1RfTk9UX0VYQ0VFRF9DUkVESVRTEAISLworQUNDT1VOVF9GTEFHX0NSRURJVFNfTVVTVF9OT1RfRVhDRUVEX0RFQklUUxAEEhgKFEFDQ09VTlRfRkxBR19ISVNUT1JZEAgSGQoVQUNDT1VOVF9GTEFHX0lNUE9SVEVEEBASFwoTQUNDT1VOVF9GTEFHX0NMT1NFRBAgEhcKE0FDQ09VTlRfRkxBR19TUFJFQUQQQCqQAQoMUGVuZGluZ1N0YXRlEhYKElBFTkRJTkdfU1RBVEVfTk9ORRAAEhkKFVBFTkRJTkdfU1RBVEVfUEVORElORxABEhgKFFBFTkRJTkdfU1RBVEVfUE9TVEVEEAISGAoUUEVORElOR19TVEFURV9WT0lERUQQAxIZChVQRU5ESU5HX1NUQVRFX0VYUElSRUQQBCrVAgoMVHJhbnNmZXJGbGFnEhYKElRSQU5TRkVSX0ZMQUdfTk9ORRAAEhgKFFRSQU5TRkVSX0ZMQUdfTElOS0VEEAESGQoVVFJBTlNGRVJfRkxBR19QRU5ESU5HEAISJwojVFJBTlNGRVJfRkxBR19QT1NUX1BFTkRJTkdfVFJBTlNGRVIQBBInCiNUUkFOU0ZFUl9GTEFHX1ZPSURfUEVORElOR19UUkFOU0ZFUhAIEiEKHVRSQU5TRkVSX0ZMQUdfQkFMQU5DSU5HX0RFQklUEBASIgoeVFJBTlNGRVJfRkxBR19CQUxBTkNJTkdfQ1JFRElUECASHwobVFJBTlNGRVJfRkxBR19DTE9TSU5HX0RFQklUEEASIQocVFJBTlNGRVJfRkxBR19DTE9TSU5HX0NSRURJVBCAARIbChZUUkFOU0ZFUl9GTEFHX0lNUE9SVEVEEIACKlcKC0FjY291bnRTaWRlEhUKEUFDQ09VTlRfU0lERV9CT1RIEAASFwoTQUNDT1VOVF9TSURFX0RFQklUUxABEhgKFEFDQ09VTlRfU0lERV9DUkVESVRTEAIqvgEKCUV2ZW50S2luZBIaChZFVkVOVF9LSU5EX1VOU1BFQ0lGSUVEEAASHgoaRVZFTlRfS0lORF9BQ0NPVU5UX0NSRUFURUQQARIXChNFVkVOVF9LSU5EX1RSQU5TRkVSEAISFgoSRVZFTlRfS0lORF9QRU5ESU5HEAMSFQoRRVZFTlRfS0lORF9QT1NURUQQBBIVChFFVkVOVF9LSU5EX1ZPSURFRBAFEhYKEkVWRU5UX0tJTkRfRVhQSVJFRBAGKk0KCUV2ZW50U2lkZRITCg9FVkVOVF9TSURFX0JPVEgQABIUChBFVkVOVF9TSURFX0RFQklUEAESFQoRRVZFTlRfU0lERV9DUkVESVQQAir0CgoNQWNjb3VudFN0YXR1cxIeChpBQ0NPVU5UX1NUQVRVU19VTlNQRUNJRklFRBAAEiMKFkFDQ09VTlRfU1RBVFVTX0NSRUFURUQQ////////////ARImCiJBQ0NPVU5UX1NUQVRVU19MSU5LRURfRVZFTlRfRkFJTEVEEAESKgomQUNDT1VOVF9TVEFUVVNfTElOS0VEX0VWRU5UX0NIQUlOX09QRU4QAhIpCiVBQ0NPVU5UX1NUQVRVU19USU1FU1RBTVBfTVVTVF9CRV9aRVJPEAMSIQodQUNDT1VOVF9TVEFUVVNfUkVTRVJWRURfRklFTEQQBBIgChxBQ0NPVU5UX1NUQVRVU19SRVNFUlZFRF9GTEFHEAUSJgoiQUNDT1VOVF9TVEFUVVNfSURfTVVTVF9OT1RfQkVfWkVSTxAGEikKJUFDQ09VTlRfU1RBVFVTX0lEX01VU1RfTk9UX0JFX0lOVF9NQVgQBxIvCitBQ0NPVU5UX1NUQVRVU19GTEFHU19BUkVfTVVUVUFMTFlfRVhDTFVTSVZFEAgSLgoqQUNDT1VOVF9TVEFUVVNfREVCSVRTX1BFTkRJTkdfTVVTVF9CRV9aRVJPEAkSLQopQUNDT1VOVF9TVEFUVVNfREVCSVRTX1BPU1RFRF9NVVNUX0JFX1pFUk8QChIvCitBQ0NPVU5UX1NUQVRVU19DUkVESVRTX1BFTkRJTkdfTVVTVF9CRV9aRVJPEAsSLgoqQUNDT1VOVF9TVEFUVVNfQ1JFRElUU19QT1NURURfTVVTVF9CRV9aRVJPEAwSKgomQUNDT1VOVF9TVEFUVVNfTEVER0VSX01VU1RfTk9UX0JFX1pFUk8QDRIoCiRBQ0NPVU5UX1NUQVRVU19DT0RFX01VU1RfTk9UX0JFX1pFUk8QDhIuCipBQ0NPVU5UX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfRkxBR1MQDxI2CjJBQ0NPVU5UX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfVVNFUl9EQVRBXzEyOBAQEjUKMUFDQ09VTlRfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9VU0VSX0RBVEFfNjQQERI1CjFBQ0NPVU5UX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfVVNFUl9EQVRBXzMyEBISLworQUNDT1VOVF9TVEFUVVNfRVhJU1RTX1dJVEhfRElGRkVSRU5UX0xFREdFUhATEi0KKUFDQ09VTlRfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9DT0RFEBQSGQoVQUNDT1VOVF9TVEFUVVNfRVhJU1RTEBUSKgomQUNDT1VOVF9TVEFUVVNfSU1QT1JURURfRVZFTlRfRVhQRUNURUQQFhIuCipBQ0NPVU5UX1NUQVRVU19JTVBPUlRFRF9FVkVOVF9OT1RfRVhQRUNURUQQFxI4CjRBQ0NPVU5UX1NUQVRVU19JTVBPUlRFRF9FVkVOVF9USU1FU1RBTVBfT1VUX09GX1JBTkdFEBgSPAo4QUNDT1VOVF9TVEFUVVNfSU1QT1JURURfRVZFTlRfVElNRVNUQU1QX01VU1RfTk9UX0FEVkFOQ0UQGRI8CjhBQ0NPVU5UX1NUQVRVU19JTVBPUlRFRF9FVkVOVF9USU1FU1RBTVBfTVVTVF9OT1RfUkVHUkVTUxAaEi0KKEFDQ09VTlRfU1RBVFVTX1NQUkVBRF9GTEFHX01VU1RfTUFUQ0hfSUQQgAESLgopQUNDT1VOVF9TVEFUVVNfQ1JPU1NJTkdfQ0hBSU5fVU5TVVBQT1JURUQQgQEqphwKDlRyYW5zZmVyU3RhdHVzEh8KG1RSQU5TRkVSX1NUQVRVU19VTlNQRUNJRklFRBAAEiQKF1RSQU5TRkVSX1NUQVRVU19DUkVBVEVEEP///////////wESJwojVFJBTlNGRVJfU1RBVFVTX0xJTktFRF9FVkVOVF9GQUlMRUQQARIrCidUUkFOU0ZFUl9TVEFUVVNfTElOS0VEX0VWRU5UX0NIQUlOX09QRU4QAhIqCiZUUkFOU0ZFUl9TVEFUVVNfVElNRVNUQU1QX01VU1RfQkVfWkVSTxADEiEKHVRSQU5TRkVSX1NUQVRVU19SRVNFUlZFRF9GTEFHEAQSJwojVFJBTlNGRVJfU1RBVFVTX0lEX01VU1RfTk9UX0JFX1pFUk8QBRIqCiZUUkFOU0ZFUl9TVEFUVVNfSURfTVVTVF9OT1RfQkVfSU5UX01BWBAGEjAKLFRSQU5TRkVSX1NUQVRVU19GTEFHU19BUkVfTVVUVUFMTFlfRVhDTFVTSVZFEAcSNQoxVFJBTlNGRVJfU1RBVFVTX0RFQklUX0FDQ09VTlRfSURfTVVTVF9OT1RfQkVfWkVSTxAIEjgKNFRSQU5TRkVSX1NUQVRVU19ERUJJVF9BQ0NPVU5UX0lEX01VU1RfTk9UX0JFX0lOVF9NQVgQCRI2CjJUUkFOU0ZFUl9TVEFUVVNfQ1JFRElUX0FDQ09VTlRfSURfTVVTVF9OT1RfQkVfWkVSTxAKEjkKNVRSQU5TRkVSX1NUQVRVU19DUkVESVRfQUNDT1VOVF9JRF9NVVNUX05PVF9CRV9JTlRfTUFYEAsSLgoqVFJBTlNGRVJfU1RBVFVTX0FDQ09VTlRTX01VU1RfQkVfRElGRkVSRU5UEAwSKwonVFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfSURfTVVTVF9CRV9aRVJPEA0SLworVFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfSURfTVVTVF9OT1RfQkVfWkVSTxAOEjIKLlRSQU5TRkVSX1NUQVRVU19QRU5ESU5HX0lEX01VU1RfTk9UX0JFX0lOVF9NQVgQDxIwCixUUkFOU0ZFUl9TVEFUVVNfUEVORElOR19JRF9NVVNUX0JFX0RJRkZFUkVOVBAQEjkKNVRSQU5TRkVSX1NUQVRVU19USU1FT1VUX1JFU0VSVkVEX0ZPUl9QRU5ESU5HX1RSQU5TRkVSEBESKwonVFJBTlNGRVJfU1RBVFVTX0xFREdFUl9NVVNUX05PVF9CRV9aRVJPEBMSKQolVFJBTlNGRVJfU1RBVFVTX0NPREVfTVVTVF9OT1RfQkVfWkVSTxAUEisKJ1RSQU5TRkVSX1NUQVRVU19ERUJJVF9BQ0NPVU5UX05PVF9GT1VORBAVEiwKKFRSQU5TRkVSX1NUQVRVU19DUkVESVRfQUNDT1VOVF9OT1RfRk9VTkQQFhI2CjJUUkFOU0ZFUl9TVEFUVVNfQUNDT1VOVFNfTVVTVF9IQVZFX1RIRV9TQU1FX0xFREdFUhAXEkIKPlRSQU5TRkVSX1NUQVRVU19UUkFOU0ZFUl9NVVNUX0hBVkVfVEhFX1NBTUVfTEVER0VSX0FTX0FDQ09VTlRTEBgSLgoqVFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfVFJBTlNGRVJfTk9UX0ZPVU5EEBkSMAosVFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfVFJBTlNGRVJfTk9UX1BFTkRJTkcQGhJDCj9UUkFOU0ZFUl9TVEFUVVNfUEVORElOR19UUkFOU0ZFUl9IQVNfRElGRkVSRU5UX0RFQklUX0FDQ09VTlRfSUQQGxJECkBUUkFOU0ZFUl9TVEFUVVNfUEVORElOR19UUkFOU0ZFUl9IQVNfRElGRkVSRU5UX0NSRURJVF9BQ0NPVU5UX0lEEBwSOQo1VFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfVFJBTlNGRVJfSEFTX0RJRkZFUkVOVF9MRURHRVIQHRI3CjNUUkFOU0ZFUl9TVEFUVVNfUEVORElOR19UUkFOU0ZFUl9IQVNfRElGRkVSRU5UX0NPREUQHhIzCi9UUkFOU0ZFUl9TVEFUVVNfRVhDRUVEU19QRU5ESU5HX1RSQU5TRkVSX0FNT1VOVBAfEjkKNVRSQU5TRkVSX1NUQVRVU19QRU5ESU5HX1RSQU5TRkVSX0hBU19ESUZGRVJFTlRfQU1PVU5UECASMwovVFJBTlNGRVJfU1RBVFVTX1BFTkRJTkdfVFJBTlNGRVJfQUxSRUFEWV9QT1NURUQQIRIzCi9UUkFOU0ZFUl9TVEFUVVNfUEVORElOR19UUkFOU0ZFUl9BTFJFQURZX1ZPSURFRBAiEiwKKFRSQU5TRkVSX1NUQVRVU19QRU5ESU5HX1RSQU5TRkVSX0VYUElSRUQQIxIvCitUUkFOU0ZFUl9TVEFUVVNfRVhJU1RTX1dJVEhfRElGRkVSRU5UX0ZMQUdTECQSOgo2VFJBTlNGRVJfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9ERUJJVF9BQ0NPVU5UX0lEECUSOwo3VFJBTlNGRVJfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9DUkVESVRfQUNDT1VOVF9JRBAmEjAKLFRSQU5TRkVSX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfQU1PVU5UECcSNAowVFJBTlNGRVJfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9QRU5ESU5HX0lEECgSNwozVFJBTlNGRVJfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9VU0VSX0RBVEFfMTI4ECkSNgoyVFJBTlNGRVJfU1RBVFVTX0VYSVNUU19XSVRIX0RJRkZFUkVOVF9VU0VSX0RBVEFfNjQQKhI2CjJUUkFOU0ZFUl9TVEFUVVNfRVhJU1RTX1dJVEhfRElGRkVSRU5UX1VTRVJfREFUQV8zMhArEjEKLVRSQU5TRkVSX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfVElNRU9VVBAsEi4KKlRSQU5TRkVSX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfQ09ERRAtEhoKFlRSQU5TRkVSX1NUQVRVU19FWElTVFMQLhIsCihUUkFOU0ZFUl9TVEFUVVNfT1ZFUkZMT1dTX0RFQklUU19QRU5ESU5HEC8SLQopVFJBTlNGRVJfU1RBVFVTX09WRVJGTE9XU19DUkVESVRTX1BFTkRJTkcQMBIrCidUUkFOU0ZFUl9TVEFUVVNfT1ZFUkZMT1dTX0RFQklUU19QT1NURUQQMRIsCihUUkFOU0ZFUl9TVEFUVVNfT1ZFUkZMT1dTX0NSRURJVFNfUE9TVEVEEDISJAogVFJBTlNGRVJfU1RBVFVTX09WRVJGTE9XU19ERUJJVFMQMxIlCiFUUkFOU0ZFUl9TVEFUVVNfT1ZFUkZMT1dTX0NSRURJVFMQNBIlCiFUUkFOU0ZFUl9TVEFUVVNfT1ZFUkZMT1dTX1RJTUVPVVQQNRIjCh9UUkFOU0ZFUl9TVEFUVVNfRVhDRUVEU19DUkVESVRTEDYSIgoeVFJBTlNGRVJfU1RBVFVTX0VYQ0VFRFNfREVCSVRTEDcSKwonVFJBTlNGRVJfU1RBVFVTX0lNUE9SVEVEX0VWRU5UX0VYUEVDVEVEEDgSLworVFJBTlNGRVJfU1RBVFVTX0lNUE9SVEVEX0VWRU5UX05PVF9FWFBFQ1RFRBA5EjkKNVRSQU5TRkVSX1NUQVRVU19JTVBPUlRFRF9FVkVOVF9USU1FU1RBTVBfT1VUX09GX1JBTkdFEDoSPQo5VFJBTlNGRVJfU1RBVFVTX0lNUE9SVEVEX0VWRU5UX1RJTUVTVEFNUF9NVVNUX05PVF9BRFZBTkNFEDsSPQo5VFJBTlNGRVJfU1RBVFVTX0lNUE9SVEVEX0VWRU5UX1RJTUVTVEFNUF9NVVNUX05PVF9SRUdSRVNTEDwSSApEVFJBTlNGRVJfU1RBVFVTX0lNUE9SVEVEX0VWRU5UX1RJTUVTVEFNUF9NVVNUX1BPU1REQVRFX0RFQklUX0FDQ09VTlQQPRJJCkVUUkFOU0ZFUl9TVEFUVVNfSU1QT1JURURfRVZFTlRfVElNRVNUQU1QX01VU1RfUE9TVERBVEVfQ1JFRElUX0FDQ09VTlQQPhI3CjNUUkFOU0ZFUl9TVEFUVVNfSU1QT1JURURfRVZFTlRfVElNRU9VVF9NVVNUX0JFX1pFUk8QPxI0CjBUUkFOU0ZFUl9TVEFUVVNfQ0xPU0lOR19UUkFOU0ZFUl9NVVNUX0JFX1BFTkRJTkcQQBIwCixUUkFOU0ZFUl9TVEFUVVNfREVCSVRfQUNDT1VOVF9BTFJFQURZX0NMT1NFRBBBEjEKLVRSQU5TRkVSX1NUQVRVU19DUkVESVRfQUNDT1VOVF9BTFJFQURZX0NMT1NFRBBCEjAKLFRSQU5TRkVSX1NUQVRVU19FWElTVFNfV0lUSF9ESUZGRVJFTlRfTEVER0VSEEMSJQohVFJBTlNGRVJfU1RBVFVTX0lEX0FMUkVBRFlfRkFJTEVEEEQSLwoqVFJBTlNGRVJfU1RBVFVTX0NST1NTSU5HX0NIQUlOX1VOU1VQUE9SVEVEEIABEj0KOFRSQU5TRkVSX1NUQVRVU19TUFJFQURfQUNDT1VOVF9NVVNUX05PVF9CQUxBTkNFX09SX0NMT1NFEIEBMokICgZMZWRnZXISWQoOQ3JlYXRlQWNjb3VudHMSIi5ldmVua2VlbC52MS5DcmVhdGVBY2NvdW50c1JlcXVlc3QaIy5ldmVua2VlbC52MS5DcmVhdGVBY2NvdW50c1Jlc3BvbnNlElwKD0NyZWF0ZVRyYW5zZmVycxIjLmV2ZW5rZWVsLnYxLkNyZWF0ZVRyYW5zZmVyc1JlcXVlc3QaJC5ldmVua2VlbC52MS5DcmVhdGVUcmFuc2ZlcnNSZXNwb25zZRJgCg9TdWJtaXRUcmFuc2ZlcnMSIy5ldmVua2VlbC52MS5DcmVhdGVUcmFuc2ZlcnNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuQ3JlYXRlVHJhbnNmZXJzUmVzcG9uc2UoATABElkKDkxvb2t1cEFjY291bnRzEiIuZXZlbmtlZWwudjEuTG9va3VwQWNjb3VudHNSZXF1ZXN0GiMuZXZlbmtlZWwudjEuTG9va3VwQWNjb3VudHNSZXNwb25zZRJcCg9Mb29rdXBUcmFuc2ZlcnMSIy5ldmVua2VlbC52MS5Mb29rdXBUcmFuc2ZlcnNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuTG9va3VwVHJhbnNmZXJzUmVzcG9uc2USaAoTR2V0QWNjb3VudFRyYW5zZmVycxInLmV2ZW5rZWVsLnYxLkdldEFjY291bnRUcmFuc2ZlcnNSZXF1ZXN0GiguZXZlbmtlZWwudjEuR2V0QWNjb3VudFRyYW5zZmVyc1Jlc3BvbnNlElYKDUdldFN0YXRlbWVudHMSIS5ldmVua2VlbC52MS5HZXRTdGF0ZW1lbnRzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLkdldFN0YXRlbWVudHNSZXNwb25zZRJiChFHZXRBY2NvdW50QmFsYW5jZRIlLmV2ZW5rZWVsLnYxLkdldEFjY291bnRCYWxhbmNlUmVxdWVzdBomLmV2ZW5rZWVsLnYxLkdldEFjY291bnRCYWxhbmNlUmVzcG9uc2USVgoNUXVlcnlBY2NvdW50cxIhLmV2ZW5rZWVsLnYxLlF1ZXJ5QWNjb3VudHNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUXVlcnlBY2NvdW50c1Jlc3BvbnNlElkKDlF1ZXJ5VHJhbnNmZXJzEiIuZXZlbmtlZWwudjEuUXVlcnlUcmFuc2ZlcnNSZXF1ZXN0GiMuZXZlbmtlZWwudjEuUXVlcnlUcmFuc2ZlcnNSZXNwb25zZRJSCgtXYXRjaEV2ZW50cxIfLmV2ZW5rZWVsLnYxLldhdGNoRXZlbnRzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLldhdGNoRXZlbnRzUmVzcG9uc2UwAUI0CgtldmVua2VlbC52MUILTGVkZ2VyUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
+ * An account, with the four sums of the transfers that it took part in.
+ *
  * @generated from message evenkeel.v1.Account
  */
 export type Account = Message<"evenkeel.v1.Account"> & {
   /**
-   * Not 0. The high 64 bits, when not 0, name the party, a customer: accounts of a party live in one
-   * unit, where transfers among them are cheapest. Let parties differ at random: ids that start with
-   * the time would crowd all accounts of a moment into one unit. 2^64-1 there is for the ledger's own,
-   * 2^64-2 for spread accounts.
+   * Chosen by the caller, and not 0. The high 64 bits, unless they are 0, are the party, usually a customer.
+   * A party's accounts are in one unit, where transfers between them are cheapest. Choose parties at random,
+   * because ids that start with the time put all new accounts into the same unit. The party 2^64-1 is
+   * reserved for the ledger, and 2^64-2 for spread accounts.
    *
    * @generated from field: bytes id = 1;
    */
   id: Uint8Array;
 
   /**
-   * The ledger sets all four balances. Leave them empty when creating.
+   * The amount reserved by pending debits. Leave all four balances empty when creating an account.
    *
    * @generated from field: bytes debits_pending = 2;
    */
   debitsPending: Uint8Array;
 
   /**
+   * The sum of posted debits.
+   *
    * @generated from field: bytes debits_posted = 3;
    */
   debitsPosted: Uint8Array;
 
   /**
+   * The amount reserved by pending credits.
+   *
    * @generated from field: bytes credits_pending = 4;
    */
   creditsPending: Uint8Array;
 
   /**
+   * The sum of posted credits.
+   *
    * @generated from field: bytes credits_posted = 5;
    */
   creditsPosted: Uint8Array;
 
   /**
-   * User data is the caller's own, and opaque to the ledger. This field is a number of at most 16 bytes.
+   * A number of at most 16 bytes for the caller's own use. The ledger stores it, and queries can search for
+   * it.
    *
    * @generated from field: bytes user_data_128 = 6;
    */
   userData128: Uint8Array;
 
   /**
+   * A further number for the caller's own use.
+   *
    * @generated from field: fixed64 user_data_64 = 7;
    */
   userData64: bigint;
 
   /**
+   * A further number for the caller's own use.
+   *
    * @generated from field: uint32 user_data_32 = 8;
    */
   userData32: number;
 
   /**
-   * A ledger has one currency and scale, and transfers stay inside it. Not 0.
+   * The ledger, which determines currency and scale. It must exist. Transfers stay within one ledger.
    *
    * @generated from field: uint32 ledger = 9;
    */
   ledger: number;
 
   /**
-   * The caller's chart of accounts says what kind of account this is. 1 .. 65535.
+   * The kind of account in the caller's chart of accounts, from 1 to 65535.
    *
    * @generated from field: uint32 code = 10;
    */
@@ -87,7 +100,7 @@ export type Account = Message<"evenkeel.v1.Account"> & {
   flags: number;
 
   /**
-   * The ledger sets when the account was created. Only an imported account brings its own time; others must have 0.
+   * When the account was created. Leave it 0 unless the account is imported.
    *
    * @generated from field: fixed64 timestamp = 12;
    */
@@ -102,85 +115,90 @@ export const AccountSchema: GenMessage<Account> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_ledger, 0);
 
 /**
+ * A movement of an amount from a debit account to a credit account.
+ *
  * @generated from message evenkeel.v1.Transfer
  */
 export type Transfer = Message<"evenkeel.v1.Transfer"> & {
   /**
-   * Not 0 and not 2^128-1. Best 48 bits of milliseconds, then 80 random bits: duplicates are then
-   * found fastest.
+   * Chosen by the caller, and neither 0 nor 2^128-1. Duplicates are detected fastest if ids ascend: use 48
+   * bits of milliseconds followed by 80 random bits.
    *
    * @generated from field: bytes id = 1;
    */
   id: Uint8Array;
 
   /**
-   * A post or void may leave this account empty: then it is that of the pending transfer.
+   * The account to debit. In a post or void, empty means that of the pending transfer.
    *
    * @generated from field: bytes debit_account_id = 2;
    */
   debitAccountId: Uint8Array;
 
   /**
-   * A post or void may leave this account empty: then it is that of the pending transfer.
+   * The account to credit. In a post or void, empty means that of the pending transfer.
    *
    * @generated from field: bytes credit_account_id = 3;
    */
   creditAccountId: Uint8Array;
 
   /**
-   * In the smallest unit of the ledger's currency. 0 is allowed.
-   * post_pending_transfer: how much of the reserved amount to post; 2^128-1 = all of it, 0 = nothing. Here absent is not
-   * 0: a post without it is INVALID_ARGUMENT, so that no hold is released by a slip. Write a 0 that is meant in at least
-   * one byte, for generated code doesn't send an empty field. (`optional` would tell them apart too, but not every
-   * compiler in use reads it, and a oneof would change the type of the field in programs that are there.)
-   * void_pending_transfer: empty, 0, or exactly the reserved amount.
-   * balancing_*: at most this much. Reads show the amount that was booked.
+   * In the smallest unit of the ledger's currency, and possibly 0. For a balancing transfer it is the
+   * maximum, and reads show what was booked. For a void it is empty, 0 or the reserved amount. For a post it
+   * is how much to post, with 2^128-1 for all. A post without an amount is INVALID_ARGUMENT, so that a
+   * forgotten field cannot release a hold. To post 0, send at least one zero byte: the field is not
+   * `optional`, which older code generators lack, so an empty value is not sent.
    *
    * @generated from field: bytes amount = 4;
    */
   amount: Uint8Array;
 
   /**
-   * Only a post or void names a pending transfer here.
+   * The pending transfer that a post or void resolves. Empty in other transfers.
    *
    * @generated from field: bytes pending_id = 5;
    */
   pendingId: Uint8Array;
 
   /**
-   * User data is the caller's own, and opaque to the ledger. This field is a number of at most 16 bytes.
+   * A number of at most 16 bytes for the caller's own use. The ledger stores it, and queries can search for
+   * it.
    *
    * @generated from field: bytes user_data_128 = 6;
    */
   userData128: Uint8Array;
 
   /**
+   * A further number for the caller's own use.
+   *
    * @generated from field: fixed64 user_data_64 = 7;
    */
   userData64: bigint;
 
   /**
+   * A further number for the caller's own use.
+   *
    * @generated from field: uint32 user_data_32 = 8;
    */
   userData32: number;
 
   /**
-   * A pending transfer expires so many seconds after its timestamp. 0 = never, and of other transfers.
+   * The seconds from its timestamp until a pending transfer expires, or 0 for never. 0 in other transfers.
    *
    * @generated from field: uint32 timeout = 9;
    */
   timeout: number;
 
   /**
-   * Both accounts are of this ledger. A post or void may have 0 for that of the pending transfer.
+   * The ledger of both accounts. In a post or void, 0 means that of the pending transfer.
    *
    * @generated from field: uint32 ledger = 10;
    */
   ledger: number;
 
   /**
-   * The caller says what kind of transfer this is, 1 .. 65535. A post or void may have 0 for what the
-   * pending transfer has, here and in the user_data fields.
+   * The kind of transfer, from 1 to 65535, as the caller defines it. In a post or void, 0 means that of the
+   * pending transfer, here and in the user data.
    *
    * @generated from field: uint32 code = 11;
    */
@@ -194,22 +212,21 @@ export type Transfer = Message<"evenkeel.v1.Transfer"> & {
   flags: number;
 
   /**
-   * The ledger sets when the transfer was booked. Only an imported transfer brings its own time; others must have 0.
+   * When the transfer was booked. Leave it 0 unless the transfer is imported.
    *
    * @generated from field: fixed64 timestamp = 13;
    */
   timestamp: bigint;
 
   /**
-   * The ledger sets what became of a pending transfer. Leave it out when creating.
+   * What became of a pending transfer. Only set in responses.
    *
    * @generated from field: evenkeel.v1.PendingState pending_state = 14;
    */
   pendingState: PendingState;
 
   /**
-   * The ledger sets when a pending transfer with a timeout expires, unless it is resolved before. Leave it
-   * out when creating.
+   * When a pending transfer with a timeout expires, unless it is resolved before. Only set in responses.
    *
    * @generated from field: fixed64 expires_timestamp = 15;
    */
@@ -228,6 +245,8 @@ export const TransferSchema: GenMessage<Transfer> = /*@__PURE__*/
  */
 export type CreateAccountsRequest = Message<"evenkeel.v1.CreateAccountsRequest"> & {
   /**
+   * 1 to 8,190 accounts.
+   *
    * @generated from field: repeated evenkeel.v1.Account accounts = 1;
    */
   accounts: Account[];
@@ -245,6 +264,8 @@ export const CreateAccountsRequestSchema: GenMessage<CreateAccountsRequest> = /*
  */
 export type CreateAccountsResponse = Message<"evenkeel.v1.CreateAccountsResponse"> & {
   /**
+   * One result for each event, in the order of the request.
+   *
    * @generated from field: repeated evenkeel.v1.CreateAccountResult results = 1;
    */
   results: CreateAccountResult[];
@@ -267,7 +288,7 @@ export type CreateAccountResult = Message<"evenkeel.v1.CreateAccountResult"> & {
   status: AccountStatus;
 
   /**
-   * With `created` and `exists` this is the account's timestamp, else the time when the event was judged.
+   * The account's timestamp for `created` and `exists`, and otherwise the time of the refusal.
    *
    * @generated from field: fixed64 timestamp = 2;
    */
@@ -286,6 +307,8 @@ export const CreateAccountResultSchema: GenMessage<CreateAccountResult> = /*@__P
  */
 export type CreateTransfersRequest = Message<"evenkeel.v1.CreateTransfersRequest"> & {
   /**
+   * 1 to 8,190 transfers.
+   *
    * @generated from field: repeated evenkeel.v1.Transfer transfers = 1;
    */
   transfers: Transfer[];
@@ -298,17 +321,17 @@ export type CreateTransfersRequest = Message<"evenkeel.v1.CreateTransfersRequest
   balances: boolean;
 
   /**
-   * On a SubmitTransfers stream the answer may then overtake others, and says which message it is for. In other
-   * calls it means nothing.
+   * SubmitTransfers only: the answer may overtake others, and names its request in `message`.
    *
    * @generated from field: bool any_order = 3;
    */
   anyOrder: boolean;
 
   /**
-   * On a SubmitTransfers stream each transfer then counts as a message of its own with `any_order`: it has its own
-   * number, is refused alone, and waits for no unit that it doesn't need. That costs far less than single messages.
-   * Send it only once the stream's response headers have had `evenkeel-bundles`. In other calls it means nothing.
+   * SubmitTransfers only: the message is a batch of independent transfers. Each counts as a message of its
+   * own with `any_order`, so it has its own number, fails alone, and waits only for its own units. This costs
+   * far less than separate messages. Use it only after the stream's response headers have included
+   * `evenkeel-bundles`, which a caller with a rate limit does not get.
    *
    * @generated from field: bool bundle = 4;
    */
@@ -327,19 +350,22 @@ export const CreateTransfersRequestSchema: GenMessage<CreateTransfersRequest> = 
  */
 export type CreateTransfersResponse = Message<"evenkeel.v1.CreateTransfersResponse"> & {
   /**
+   * One result for each event, in the order of the request.
+   *
    * @generated from field: repeated evenkeel.v1.CreateTransferResult results = 1;
    */
   results: CreateTransferResult[];
 
   /**
-   * The answer to a message with `any_order` says how many were sent on the stream before it, modulo 2^32.
+   * With `any_order`: the number of the request on its stream, counted from 0, modulo 2^32.
    *
    * @generated from field: uint32 message = 2;
    */
   message: number;
 
   /**
-   * An answer to several transfers of a bundle has the number of each here instead, in the order of the results.
+   * Replaces `message` in an answer to several transfers sent with `bundle`: the number of each, in the order
+   * of the results.
    *
    * @generated from field: repeated uint32 messages = 3;
    */
@@ -363,22 +389,24 @@ export type CreateTransferResult = Message<"evenkeel.v1.CreateTransferResult"> &
   status: TransferStatus;
 
   /**
-   * With `created` and `exists` this is the transfer's timestamp, else the time when the event was judged.
+   * The transfer's timestamp for `created` and `exists`, and otherwise the time of the refusal.
    *
    * @generated from field: fixed64 timestamp = 2;
    */
   timestamp: bigint;
 
   /**
-   * Both accounts' balances after the event are there only if asked for. One is absent where its account does not
-   * exist, was not looked at because the event failed before, is not named by a post or void that is sent again, or is
-   * spread: look that one up.
+   * The debit account's balances after the transfer, if requested. Absent if the account is spread or does
+   * not exist, if the transfer was refused before the account was read, or if a repeated post or void does
+   * not name it.
    *
    * @generated from field: evenkeel.v1.Balances debit_account = 3;
    */
   debitAccount?: Balances | undefined;
 
   /**
+   * The same for the credit account.
+   *
    * @generated from field: evenkeel.v1.Balances credit_account = 4;
    */
   creditAccount?: Balances | undefined;
@@ -392,6 +420,8 @@ export const CreateTransferResultSchema: GenMessage<CreateTransferResult> = /*@_
   messageDesc(file_evenkeel_v1_ledger, 7);
 
 /**
+ * The four balances of an account, as described for Account.
+ *
  * @generated from message evenkeel.v1.Balances
  */
 export type Balances = Message<"evenkeel.v1.Balances"> & {
@@ -435,8 +465,7 @@ export type LookupAccountsRequest = Message<"evenkeel.v1.LookupAccountsRequest">
   ids: Uint8Array[];
 
   /**
-   * Give balances that have only whole transfers and chains, as the head of this file says under Consistent
-   * reads.
+   * Return balances that include only whole transfers and chains. See Consistent reads.
    *
    * @generated from field: bool consistent = 2;
    */
@@ -481,8 +510,8 @@ export type LookupTransfersRequest = Message<"evenkeel.v1.LookupTransfersRequest
   ids: Uint8Array[];
 
   /**
-   * Give all members of a chain or none, and pending states that agree with the posts and voids, as the head
-   * of this file says under Consistent reads.
+   * Return all members of a chain or none, and pending states that agree with the posts and voids. See
+   * Consistent reads.
    *
    * @generated from field: bool consistent = 2;
    */
@@ -516,6 +545,8 @@ export const LookupTransfersResponseSchema: GenMessage<LookupTransfersResponse> 
   messageDesc(file_evenkeel_v1_ledger, 12);
 
 /**
+ * Every condition that is set must be met. See Conditions.
+ *
  * @generated from message evenkeel.v1.GetAccountTransfersRequest
  */
 export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfersRequest"> & {
@@ -525,34 +556,35 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   accountId: Uint8Array;
 
   /**
-   * Rows are within both bounds of booked_timestamp, which are included. 0 = no bound. At most 2^63-1, and from not after
-   * to.
+   * The earliest `booked_timestamp`, inclusive. 0 means no bound.
    *
    * @generated from field: fixed64 from_timestamp = 2;
    */
   fromTimestamp: bigint;
 
   /**
+   * The latest `booked_timestamp`, inclusive, at most 2^63-1. 0 means no bound.
+   *
    * @generated from field: fixed64 to_timestamp = 3;
    */
   toTimestamp: bigint;
 
   /**
-   * Give the newest first.
+   * Return the newest first.
    *
    * @generated from field: bool reversed = 4;
    */
   reversed: boolean;
 
   /**
-   * A page has at most so many rows, up to 8,190. 0 = 8,190.
+   * The maximum number of rows in the page, up to 8,190. 0 means 8,190.
    *
    * @generated from field: uint32 limit = 5;
    */
   limit: number;
 
   /**
-   * What is set must be met, as the head of this file says under Conditions.
+   * Only rows with this value.
    *
    * @generated from oneof evenkeel.v1.GetAccountTransfersRequest.if_user_data_128
    */
@@ -565,6 +597,8 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.GetAccountTransfersRequest.if_user_data_64
    */
   ifUserData64: {
@@ -576,6 +610,8 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.GetAccountTransfersRequest.if_user_data_32
    */
   ifUserData32: {
@@ -587,7 +623,7 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   } | { case: undefined; value?: undefined };
 
   /**
-   * A code is 1 .. 65535.
+   * Only rows with this code, from 1 to 65535.
    *
    * @generated from oneof evenkeel.v1.GetAccountTransfersRequest.if_code
    */
@@ -600,7 +636,7 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   } | { case: undefined; value?: undefined };
 
   /**
-   * Give only transfers that have the account on this side.
+   * Return only transfers that have the account on this side.
    *
    * @generated from field: evenkeel.v1.AccountSide side = 10;
    */
@@ -614,6 +650,8 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   balances: boolean;
 
   /**
+   * The previous page's `next_page_token`, or empty for the first page.
+   *
    * @generated from field: bytes page_token = 12;
    */
   pageToken: Uint8Array;
@@ -643,6 +681,8 @@ export type GetAccountTransfersResponse = Message<"evenkeel.v1.GetAccountTransfe
   transfers: AccountTransfer[];
 
   /**
+   * Empty on the last page.
+   *
    * @generated from field: bytes next_page_token = 3;
    */
   nextPageToken: Uint8Array;
@@ -667,18 +707,18 @@ export type GetStatementsRequest = Message<"evenkeel.v1.GetStatementsRequest"> &
   accountIds: Uint8Array[];
 
   /**
-   * This is asked of each account, and has neither account_id nor page_token. All pages together have at
-   * most 8,190 rows; a limit of 0 gives each account an even share of them. A page may end short, once
-   * as many rows as its limit, and at least 32, were looked at.
+   * The query for each account, without `account_id` and `page_token`. All pages together have at most 8,190
+   * rows, and a limit of 0 divides these evenly. A page may end early once as many rows as its limit, and at
+   * least 32, have been examined.
    *
    * @generated from field: evenkeel.v1.GetAccountTransfersRequest query = 2;
    */
   query?: GetAccountTransfersRequest | undefined;
 
   /**
-   * Give accounts and rows that have only whole transfers and chains, as the head of this file says under
-   * Consistent reads. A row that is left out for that may be older than one that is listed; the balances
-   * after each row are those without it. Further pages are plain reads.
+   * Return accounts and rows that include only whole transfers and chains. See Consistent reads. A row that
+   * is left out for this reason may be older than one that is listed, and the balances do not include it.
+   * Further pages are plain reads.
    *
    * @generated from field: bool consistent = 3;
    */
@@ -697,7 +737,7 @@ export const GetStatementsRequestSchema: GenMessage<GetStatementsRequest> = /*@_
  */
 export type GetStatementsResponse = Message<"evenkeel.v1.GetStatementsResponse"> & {
   /**
-   * They come in the order of the ids. A next_page_token leads on in GetAccountTransfers.
+   * In the order of the ids. Pass a `next_page_token` to GetAccountTransfers to continue.
    *
    * @generated from field: repeated evenkeel.v1.GetAccountTransfersResponse statements = 1;
    */
@@ -753,7 +793,7 @@ export type GetAccountBalanceRequest = Message<"evenkeel.v1.GetAccountBalanceReq
   accountId: Uint8Array;
 
   /**
-   * What was booked up to this time counts, that moment included. 0 = now. At most 2^63-1.
+   * Count what was booked up to and including this time, at most 2^63-1. 0 means now.
    *
    * @generated from field: fixed64 timestamp = 2;
    */
@@ -784,8 +824,8 @@ export type GetAccountBalanceResponse = Message<"evenkeel.v1.GetAccountBalanceRe
   ledger: number;
 
   /**
-   * Nothing can be booked any more that would change the answer: the unit, of a spread account each
-   * unit, has booked something at or after that time. False for now, and for a time to come.
+   * True if no later booking can change the answer, because the account's unit (every unit, for a spread
+   * account) has booked something at or after that time. False for the present and the future.
    *
    * @generated from field: bool final = 3;
    */
@@ -800,11 +840,13 @@ export const GetAccountBalanceResponseSchema: GenMessage<GetAccountBalanceRespon
   messageDesc(file_evenkeel_v1_ledger, 19);
 
 /**
+ * Every condition that is set must be met. See Conditions.
+ *
  * @generated from message evenkeel.v1.QueryAccountsRequest
  */
 export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> & {
   /**
-   * What is set must be met, as the head of this file says under Conditions.
+   * Only rows with this value.
    *
    * @generated from oneof evenkeel.v1.QueryAccountsRequest.if_user_data_128
    */
@@ -817,6 +859,8 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.QueryAccountsRequest.if_user_data_64
    */
   ifUserData64: {
@@ -828,6 +872,8 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.QueryAccountsRequest.if_user_data_32
    */
   ifUserData32: {
@@ -839,6 +885,8 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows of this ledger, which must exist.
+   *
    * @generated from oneof evenkeel.v1.QueryAccountsRequest.if_ledger
    */
   ifLedger: {
@@ -850,7 +898,7 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   } | { case: undefined; value?: undefined };
 
   /**
-   * A code is 1 .. 65535.
+   * Only rows with this code, from 1 to 65535.
    *
    * @generated from oneof evenkeel.v1.QueryAccountsRequest.if_code
    */
@@ -863,47 +911,52 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   } | { case: undefined; value?: undefined };
 
   /**
-   * Accounts were created within both bounds, which are included. 0 = no bound. At most 2^63-1, and from not after to.
+   * The earliest time of creation, inclusive. 0 means no bound.
    *
    * @generated from field: fixed64 from_timestamp = 6;
    */
   fromTimestamp: bigint;
 
   /**
+   * The latest time of creation, inclusive, at most 2^63-1. 0 means no bound.
+   *
    * @generated from field: fixed64 to_timestamp = 7;
    */
   toTimestamp: bigint;
 
   /**
-   * Give the newest first.
+   * Return the newest first.
    *
    * @generated from field: bool reversed = 8;
    */
   reversed: boolean;
 
   /**
-   * A page has at most so many accounts, up to 8,190. 0 = 8,190.
+   * The maximum number of rows in the page, up to 8,190. 0 means 8,190.
    *
    * @generated from field: uint32 limit = 9;
    */
   limit: number;
 
   /**
+   * The previous page's `next_page_token`, or empty for the first page.
+   *
    * @generated from field: bytes page_token = 10;
    */
   pageToken: Uint8Array;
 
   /**
-   * Ask this unit alone. It lists every spread account, with the balances of its own part. 0 = all units. FAILED_PRECONDITION
-   * (`release_too_old`) while a server of the cluster can't do that.
+   * Query only this unit, or all units if 0. A single unit lists every spread account, with the balances of
+   * its own part. Fails with FAILED_PRECONDITION (`release_too_old`) while a server of the cluster is too old
+   * for this.
    *
    * @generated from field: uint32 unit = 11;
    */
   unit: number;
 
   /**
-   * Give the balances after all that the unit booked up to this time, that moment included, and leave out accounts that were created
-   * later. The flags are those of now. Needs `unit`. 0 = now. At most 2^63-1.
+   * Return the balances as of this time, inclusive, and leave out accounts that were created later. The flags
+   * are the current ones. Requires `unit`. 0 means now.
    *
    * @generated from field: fixed64 at = 12;
    */
@@ -929,6 +982,8 @@ export type QueryAccountsResponse = Message<"evenkeel.v1.QueryAccountsResponse">
   accounts: Account[];
 
   /**
+   * Empty on the last page.
+   *
    * @generated from field: bytes next_page_token = 2;
    */
   nextPageToken: Uint8Array;
@@ -942,12 +997,14 @@ export const QueryAccountsResponseSchema: GenMessage<QueryAccountsResponse> = /*
   messageDesc(file_evenkeel_v1_ledger, 21);
 
 /**
+ * Every condition that is set must be met. See Conditions. Queries are fastest with user data other than 0,
+ * and next fastest with the pending state PENDING.
+ *
  * @generated from message evenkeel.v1.QueryTransfersRequest
  */
 export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest"> & {
   /**
-   * What is set must be met, as the head of this file says under Conditions. Queries are fastest with user data that is not 0,
-   * and next with pending_state PENDING.
+   * Only rows with this value.
    *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_user_data_128
    */
@@ -960,6 +1017,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_user_data_64
    */
   ifUserData64: {
@@ -971,6 +1030,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows with this value.
+   *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_user_data_32
    */
   ifUserData32: {
@@ -982,6 +1043,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
+   * Only rows of this ledger, which must exist.
+   *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_ledger
    */
   ifLedger: {
@@ -993,7 +1056,7 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
-   * A code is 1 .. 65535.
+   * Only rows with this code, from 1 to 65535.
    *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_code
    */
@@ -1006,20 +1069,21 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
-   * Rows are within both bounds of booked_timestamp, which are included. 0 = no bound. At most 2^63-1, and from not after
-   * to.
+   * The earliest `booked_timestamp`, inclusive. 0 means no bound.
    *
    * @generated from field: fixed64 from_timestamp = 6;
    */
   fromTimestamp: bigint;
 
   /**
+   * The latest `booked_timestamp`, inclusive, at most 2^63-1. 0 means no bound.
+   *
    * @generated from field: fixed64 to_timestamp = 7;
    */
   toTimestamp: bigint;
 
   /**
-   * Amounts are within both bounds, which are included.
+   * The smallest amount, inclusive.
    *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_amount_min
    */
@@ -1032,6 +1096,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
+   * The largest amount, inclusive.
+   *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_amount_max
    */
   ifAmountMax: {
@@ -1043,27 +1109,29 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
-   * Give only pending transfers in this state. NONE = any transfers.
+   * Only pending transfers in this state. NONE matches all transfers.
    *
    * @generated from field: evenkeel.v1.PendingState pending_state = 10;
    */
   pendingState: PendingState;
 
   /**
-   * Give the newest first.
+   * Return the newest first.
    *
    * @generated from field: bool reversed = 11;
    */
   reversed: boolean;
 
   /**
-   * A page has at most so many rows, up to 8,190. 0 = 8,190.
+   * The maximum number of rows in the page, up to 8,190. 0 means 8,190.
    *
    * @generated from field: uint32 limit = 12;
    */
   limit: number;
 
   /**
+   * The previous page's `next_page_token`, or empty for the first page.
+   *
    * @generated from field: bytes page_token = 13;
    */
   pageToken: Uint8Array;
@@ -1086,6 +1154,8 @@ export type QueryTransfersResponse = Message<"evenkeel.v1.QueryTransfersResponse
   transfers: QueriedTransfer[];
 
   /**
+   * Empty on the last page.
+   *
    * @generated from field: bytes next_page_token = 2;
    */
   nextPageToken: Uint8Array;
@@ -1134,15 +1204,15 @@ export type WatchEventsRequest = Message<"evenkeel.v1.WatchEventsRequest"> & {
   unit: number;
 
   /**
-   * Give events after this time. 0 = all. At most 2^63-1.
+   * Start after this time, at most 2^63-1. 0 starts with the first event.
    *
    * @generated from field: fixed64 after_timestamp = 2;
    */
   afterTimestamp: bigint;
 
   /**
-   * Instead of a time: give events after the one that carried this cursor. It is exact also where accounts were
-   * imported, whose timestamps may lie before those of events that were sent already.
+   * Instead of a time: start after the event that had this cursor. Unlike a time, a cursor is also exact if
+   * accounts were imported with timestamps earlier than events already sent.
    *
    * @generated from field: bytes cursor = 3;
    */
@@ -1175,8 +1245,8 @@ export type WatchEventsResponse = Message<"evenkeel.v1.WatchEventsResponse"> & {
   events: Event[];
 
   /**
-   * With this message the stream has sent all that the unit had acknowledged when the stream was opened, or when it last
-   * said so. The unit's leader has confirmed that. It is said about once a second to a reader that keeps up.
+   * True if the stream has now sent all that the unit had acknowledged when the stream was opened, or when
+   * this was last true. The unit's leader confirms it. A reader that keeps up gets it about once a second.
    *
    * @generated from field: bool caught_up = 2;
    */
@@ -1207,7 +1277,7 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   timestamp: bigint;
 
   /**
-   * Another stream goes on after this event if it is given the cursor.
+   * Pass this to WatchEvents to resume after this event.
    *
    * @generated from field: bytes cursor = 3;
    */
@@ -1229,8 +1299,8 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   transfer?: Transfer | undefined;
 
   /**
-   * The amount that was asked for is here only where another one was booked. Of a transfer between units only the unit
-   * that it started at tells, but both do of a balancing member of a chain.
+   * The requested amount, if it differs from the booked one. For a transfer between units only the unit where
+   * it started reports it, except that both do for a balancing member of a chain.
    *
    * @generated from oneof evenkeel.v1.Event.given_requested_amount
    */
@@ -1250,34 +1320,37 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   pendingTransfer?: Transfer | undefined;
 
   /**
-   * A unit may hold one side of the transfer alone.
+   * Which sides of the transfer this unit holds.
    *
    * @generated from field: evenkeel.v1.EventSide side = 8;
    */
   side: EventSide;
 
   /**
-   * Both accounts' balances after the event. Those of a side that another unit holds are absent; of a spread account they
-   * are those of the unit's own part.
+   * The debit account's balances after the event. Absent if another unit holds the account. For a spread
+   * account they are those of this unit's part.
    *
    * @generated from field: evenkeel.v1.Balances debit_account = 9;
    */
   debitAccount?: Balances | undefined;
 
   /**
+   * The same for the credit account.
+   *
    * @generated from field: evenkeel.v1.Balances credit_account = 10;
    */
   creditAccount?: Balances | undefined;
 
   /**
-   * Both accounts with code, user data, when they were created, and the flags that they have now. They come without balances,
-   * which are in debit_account and credit_account.
+   * The debit account's code, user data, time of creation and current flags, without balances.
    *
    * @generated from field: evenkeel.v1.Account debit_account_record = 11;
    */
   debitAccountRecord?: Account | undefined;
 
   /**
+   * The same for the credit account.
+   *
    * @generated from field: evenkeel.v1.Account credit_account_record = 12;
    */
   creditAccountRecord?: Account | undefined;
@@ -1297,12 +1370,14 @@ export const EventSchema: GenMessage<Event> = /*@__PURE__*/
  */
 export const AccountFlag = {
   /**
+   * No flag.
+   *
    * @generated from enum value: ACCOUNT_FLAG_NONE = 0;
    */
   NONE: 0,
 
   /**
-   * This account and the next one of the request are done together or not at all: see Chains.
+   * Links this account to the next one of the request, so that both are created or neither. See Chains.
    *
    * @generated from enum value: ACCOUNT_FLAG_LINKED = 1;
    */
@@ -1323,29 +1398,30 @@ export const AccountFlag = {
   CREDITS_MUST_NOT_EXCEED_DEBITS: 4,
 
   /**
-   * Keep the balances after each transfer for fast reading. Reads give past balances without it too.
+   * Stores the balances after each transfer, which speeds up reading past balances. They can be read without
+   * it too.
    *
    * @generated from enum value: ACCOUNT_FLAG_HISTORY = 8;
    */
   HISTORY: 8,
 
   /**
-   * The account is one of the past, and `timestamp` is when it was opened: see Import.
+   * The account was opened in the past, at `timestamp`. See Imports.
    *
    * @generated from enum value: ACCOUNT_FLAG_IMPORTED = 16;
    */
   IMPORTED: 16,
 
   /**
-   * Refuse all transfers but the void of the transfer that closed the account, and expiry. Given at
-   * creation it is for good; else a transfer with a closing flag sets it, and its void clears it.
+   * Refuse all transfers except voids. If set at creation, the flag is permanent. Otherwise a pending
+   * transfer with a closing flag sets it, and that transfer's void or expiry clears it.
    *
    * @generated from enum value: ACCOUNT_FLAG_CLOSED = 32;
    */
   CLOSED: 32,
 
   /**
-   * The account has a part in every unit: see Spread accounts. Excludes all others but linked.
+   * The account has a part in every unit. Excludes all other flags except `linked`. See Spread accounts.
    *
    * @generated from enum value: ACCOUNT_FLAG_SPREAD = 64;
    */
@@ -1370,7 +1446,7 @@ export const AccountFlagSchema: GenEnum<AccountFlag> = /*@__PURE__*/
  */
 export const PendingState = {
   /**
-   * The transfer is not a pending one. A query for this state gives transfers of any.
+   * The transfer was never pending. In a query, this value matches all transfers.
    *
    * @generated from enum value: PENDING_STATE_NONE = 0;
    */
@@ -1384,16 +1460,22 @@ export const PendingState = {
   PENDING: 1,
 
   /**
+   * A post has booked all or part of the amount.
+   *
    * @generated from enum value: PENDING_STATE_POSTED = 2;
    */
   POSTED: 2,
 
   /**
+   * A void has released the amount.
+   *
    * @generated from enum value: PENDING_STATE_VOIDED = 3;
    */
   VOIDED: 3,
 
   /**
+   * The timeout has passed, and the amount was released.
+   *
    * @generated from enum value: PENDING_STATE_EXPIRED = 4;
    */
   EXPIRED: 4,
@@ -1417,12 +1499,14 @@ export const PendingStateSchema: GenEnum<PendingState> = /*@__PURE__*/
  */
 export const TransferFlag = {
   /**
+   * No flag.
+   *
    * @generated from enum value: TRANSFER_FLAG_NONE = 0;
    */
   NONE: 0,
 
   /**
-   * This transfer and the next one of the request are done together or not at all: see Chains.
+   * Links this transfer to the next one of the request, so that both are booked or neither. See Chains.
    *
    * @generated from enum value: TRANSFER_FLAG_LINKED = 1;
    */
@@ -1451,38 +1535,38 @@ export const TransferFlag = {
   VOID_PENDING_TRANSFER: 8,
 
   /**
-   * Book no more than leaves the debit account's debits, pending ones included, within its posted
-   * credits. Possibly 0, which is a success.
+   * Reduce the amount so that the debit account's pending and posted debits do not exceed its posted credits.
+   * A resulting amount of 0 is a success.
    *
    * @generated from enum value: TRANSFER_FLAG_BALANCING_DEBIT = 16;
    */
   BALANCING_DEBIT: 16,
 
   /**
-   * Book no more than leaves the credit account's credits, pending ones included, within its posted
-   * debits. With both flags the smaller of the two.
+   * Reduce the amount so that the credit account's pending and posted credits do not exceed its posted
+   * debits. With both balancing flags, the smaller amount is booked.
    *
    * @generated from enum value: TRANSFER_FLAG_BALANCING_CREDIT = 32;
    */
   BALANCING_CREDIT: 32,
 
   /**
-   * Close the debit account. Needs pending: voiding it, or its expiry, opens the account again. It
-   * can't be posted, for the account is closed.
+   * Close the debit account. Requires `pending`. The transfer cannot be posted, and its void or expiry
+   * reopens the account.
    *
    * @generated from enum value: TRANSFER_FLAG_CLOSING_DEBIT = 64;
    */
   CLOSING_DEBIT: 64,
 
   /**
-   * Close the credit account. Needs pending, as closing_debit does.
+   * Close the credit account, in the same way as `closing_debit`.
    *
    * @generated from enum value: TRANSFER_FLAG_CLOSING_CREDIT = 128;
    */
   CLOSING_CREDIT: 128,
 
   /**
-   * The transfer is one of the past, and `timestamp` is when it was booked: see Import.
+   * The transfer was booked in the past, at `timestamp`. See Imports.
    *
    * @generated from enum value: TRANSFER_FLAG_IMPORTED = 256;
    */
@@ -1507,6 +1591,8 @@ export const TransferFlagSchema: GenEnum<TransferFlag> = /*@__PURE__*/
  */
 export const AccountSide = {
   /**
+   * Transfers on either side.
+   *
    * @generated from enum value: ACCOUNT_SIDE_BOTH = 0;
    */
   BOTH: 0,
@@ -1519,6 +1605,8 @@ export const AccountSide = {
   DEBITS: 1,
 
   /**
+   * Only transfers that credit the account.
+   *
    * @generated from enum value: ACCOUNT_SIDE_CREDITS = 2;
    */
   CREDITS: 2,
@@ -1545,6 +1633,8 @@ export const EventKind = {
   UNSPECIFIED: 0,
 
   /**
+   * An account was created.
+   *
    * @generated from enum value: EVENT_KIND_ACCOUNT_CREATED = 1;
    */
   ACCOUNT_CREATED: 1,
@@ -1564,16 +1654,22 @@ export const EventKind = {
   PENDING: 3,
 
   /**
+   * A pending transfer was posted.
+   *
    * @generated from enum value: EVENT_KIND_POSTED = 4;
    */
   POSTED: 4,
 
   /**
+   * A pending transfer was voided.
+   *
    * @generated from enum value: EVENT_KIND_VOIDED = 5;
    */
   VOIDED: 5,
 
   /**
+   * A pending transfer expired.
+   *
    * @generated from enum value: EVENT_KIND_EXPIRED = 6;
    */
   EXPIRED: 6,
@@ -1595,6 +1691,8 @@ export const EventKindSchema: GenEnum<EventKind> = /*@__PURE__*/
  */
 export const EventSide = {
   /**
+   * Both accounts are in this unit.
+   *
    * @generated from enum value: EVENT_SIDE_BOTH = 0;
    */
   BOTH: 0,
@@ -1626,189 +1724,221 @@ export const EventSideSchema: GenEnum<EventSide> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_ledger, 5);
 
 /**
- * Outcome of one event of CreateAccounts. Names and numbers never change. New ones may be added:
- * take an unknown status as a refusal.
+ * The result of one account in CreateAccounts. Names and numbers never change, but new ones may be added:
+ * treat an unknown status as a refusal. A refusal leaves the id free for a corrected request. The unchanged
+ * request is refused again, unless the status says that a retry may differ.
  *
  * @generated from enum evenkeel.v1.AccountStatus
  */
 export const AccountStatus = {
   /**
+   * Never sent.
+   *
    * @generated from enum value: ACCOUNT_STATUS_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * Booked now. On the wire -1: the same 32 bits as the 4,294,967,295 that the ledger stores.
+   * Success: this request created the account. The number -1 has the same 32 bits as the 4,294,967,295 that
+   * the ledger stores.
    *
    * @generated from enum value: ACCOUNT_STATUS_CREATED = -1;
    */
   CREATED: -1,
 
   /**
-   * Another event of its chain failed: nothing of the chain was done.
+   * Another member of the chain failed or exists already, so this request applied none of the chain. A retry
+   * may differ.
    *
    * @generated from enum value: ACCOUNT_STATUS_LINKED_EVENT_FAILED = 1;
    */
   LINKED_EVENT_FAILED: 1,
 
   /**
-   * The last event of the request still has the flag linked.
+   * The last event of the request has the flag `linked`, so its chain has no end.
    *
    * @generated from enum value: ACCOUNT_STATUS_LINKED_EVENT_CHAIN_OPEN = 2;
    */
   LINKED_EVENT_CHAIN_OPEN: 2,
 
   /**
-   * Accounts get their timestamp from the ledger, but for imported ones.
+   * `timestamp` is set, but the flag `imported` is not.
    *
    * @generated from enum value: ACCOUNT_STATUS_TIMESTAMP_MUST_BE_ZERO = 3;
    */
   TIMESTAMP_MUST_BE_ZERO: 3,
 
   /**
+   * A reserved part of the stored record is not 0. No field of this API sets it.
+   *
    * @generated from enum value: ACCOUNT_STATUS_RESERVED_FIELD = 4;
    */
   RESERVED_FIELD: 4,
 
   /**
-   * A flag that this release does not know or serve.
+   * `flags` has a bit that this release does not support.
    *
    * @generated from enum value: ACCOUNT_STATUS_RESERVED_FLAG = 5;
    */
   RESERVED_FLAG: 5,
 
   /**
+   * `id` is 0 or missing.
+   *
    * @generated from enum value: ACCOUNT_STATUS_ID_MUST_NOT_BE_ZERO = 6;
    */
   ID_MUST_NOT_BE_ZERO: 6,
 
   /**
-   * The id's high 64 bits may not be all ones: such ids are the ledger's own.
+   * The high 64 bits of `id` are all ones, which is reserved for the ledger's own accounts.
    *
    * @generated from enum value: ACCOUNT_STATUS_ID_MUST_NOT_BE_INT_MAX = 7;
    */
   ID_MUST_NOT_BE_INT_MAX: 7,
 
   /**
-   * The flags ask for both limits, or for one that `spread` excludes.
+   * `flags` has both balance limits, or `spread` with a flag other than `linked`.
    *
    * @generated from enum value: ACCOUNT_STATUS_FLAGS_ARE_MUTUALLY_EXCLUSIVE = 8;
    */
   FLAGS_ARE_MUTUALLY_EXCLUSIVE: 8,
 
   /**
+   * `debits_pending` is not 0. Only transfers change balances.
+   *
    * @generated from enum value: ACCOUNT_STATUS_DEBITS_PENDING_MUST_BE_ZERO = 9;
    */
   DEBITS_PENDING_MUST_BE_ZERO: 9,
 
   /**
+   * `debits_posted` is not 0. Only transfers change balances.
+   *
    * @generated from enum value: ACCOUNT_STATUS_DEBITS_POSTED_MUST_BE_ZERO = 10;
    */
   DEBITS_POSTED_MUST_BE_ZERO: 10,
 
   /**
+   * `credits_pending` is not 0. Only transfers change balances.
+   *
    * @generated from enum value: ACCOUNT_STATUS_CREDITS_PENDING_MUST_BE_ZERO = 11;
    */
   CREDITS_PENDING_MUST_BE_ZERO: 11,
 
   /**
+   * `credits_posted` is not 0. Only transfers change balances.
+   *
    * @generated from enum value: ACCOUNT_STATUS_CREDITS_POSTED_MUST_BE_ZERO = 12;
    */
   CREDITS_POSTED_MUST_BE_ZERO: 12,
 
   /**
+   * `ledger` is 0 or missing.
+   *
    * @generated from enum value: ACCOUNT_STATUS_LEDGER_MUST_NOT_BE_ZERO = 13;
    */
   LEDGER_MUST_NOT_BE_ZERO: 13,
 
   /**
+   * `code` is 0 or missing.
+   *
    * @generated from enum value: ACCOUNT_STATUS_CODE_MUST_NOT_BE_ZERO = 14;
    */
   CODE_MUST_NOT_BE_ZERO: 14,
 
   /**
-   * The id is taken by an account that differs in this field.
+   * An account with this id was created with another value of `flags`.
    *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_FLAGS = 15;
    */
   EXISTS_WITH_DIFFERENT_FLAGS: 15,
 
   /**
+   * An account with this id was created with another value of `user_data_128`.
+   *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_128 = 16;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_128: 16,
 
   /**
+   * An account with this id was created with another value of `user_data_64`.
+   *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_64 = 17;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_64: 17,
 
   /**
+   * An account with this id was created with another value of `user_data_32`.
+   *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_32 = 18;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_32: 18,
 
   /**
+   * An account with this id was created with another value of `ledger`.
+   *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_LEDGER = 19;
    */
   EXISTS_WITH_DIFFERENT_LEDGER: 19,
 
   /**
+   * An account with this id was created with another value of `code`.
+   *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS_WITH_DIFFERENT_CODE = 20;
    */
   EXISTS_WITH_DIFFERENT_CODE: 20,
 
   /**
-   * The account is there already, as it was asked for: success of an earlier try. Carries its timestamp.
+   * Success: an earlier request created this account with the same fields. The result has its timestamp.
    *
    * @generated from enum value: ACCOUNT_STATUS_EXISTS = 21;
    */
   EXISTS: 21,
 
   /**
-   * The first event of the request is imported, this one is not.
+   * The first event of the request is imported, but this one is not.
    *
    * @generated from enum value: ACCOUNT_STATUS_IMPORTED_EVENT_EXPECTED = 22;
    */
   IMPORTED_EVENT_EXPECTED: 22,
 
   /**
-   * The first event of the request is not imported, this one is.
+   * This event is imported, but the first of the request is not.
    *
    * @generated from enum value: ACCOUNT_STATUS_IMPORTED_EVENT_NOT_EXPECTED = 23;
    */
   IMPORTED_EVENT_NOT_EXPECTED: 23,
 
   /**
-   * The given timestamp is 0, or above 2^63-1.
+   * The imported `timestamp` is 0 or above 2^63-1.
    *
    * @generated from enum value: ACCOUNT_STATUS_IMPORTED_EVENT_TIMESTAMP_OUT_OF_RANGE = 24;
    */
   IMPORTED_EVENT_TIMESTAMP_OUT_OF_RANGE: 24,
 
   /**
-   * The given timestamp is not older than the request.
+   * The imported `timestamp` is not in the past by the unit's clock. A retry may differ.
    *
    * @generated from enum value: ACCOUNT_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_NOT_ADVANCE = 25;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_NOT_ADVANCE: 25,
 
   /**
-   * The given timestamp is not newer than the unit's last account, or a transfer of the unit has it.
+   * The imported `timestamp` is not later than the unit's latest account, or a transfer of the unit has the
+   * same one.
    *
    * @generated from enum value: ACCOUNT_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_NOT_REGRESS = 26;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_NOT_REGRESS: 26,
 
   /**
-   * The high 64 bits of the ids of spread accounts, and of no others, are 2^64-2.
+   * The account has the flag `spread` without 2^64-2 as the high 64 bits of its id, or the reverse.
    *
    * @generated from enum value: ACCOUNT_STATUS_SPREAD_FLAG_MUST_MATCH_ID = 128;
    */
   SPREAD_FLAG_MUST_MATCH_ID: 128,
 
   /**
-   * Imported, in a chain whose accounts live in several units.
+   * The account is imported in a chain that spans several units.
    *
    * @generated from enum value: ACCOUNT_STATUS_CROSSING_CHAIN_UNSUPPORTED = 129;
    */
@@ -1816,8 +1946,9 @@ export const AccountStatus = {
 } as const;
 
 /**
- * Outcome of one event of CreateAccounts. Names and numbers never change. New ones may be added:
- * take an unknown status as a refusal.
+ * The result of one account in CreateAccounts. Names and numbers never change, but new ones may be added:
+ * treat an unknown status as a refusal. A refusal leaves the id free for a corrected request. The unchanged
+ * request is refused again, unless the status says that a retry may differ.
  *
  * @generated from enum evenkeel.v1.AccountStatus
  */
@@ -1830,442 +1961,517 @@ export const AccountStatusSchema: GenEnum<AccountStatus> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_ledger, 6);
 
 /**
- * Outcome of one event of CreateTransfers or SubmitTransfers. Names and numbers never change. New
- * ones may be added: take an unknown status as a refusal.
+ * The result of one transfer in CreateTransfers or SubmitTransfers. Names and numbers never change, but new
+ * ones may be added: treat an unknown status as a refusal.
  *
- * "Burns the id": the refusal depended on something that may pass, so it is remembered. The same id
- * later answers `id_already_failed`, so that a retry of an old request can't succeed by surprise;
- * use a new id.
+ * Some refusals depend on a state that can change, such as a balance. These burn the id: the ledger remembers
+ * it and answers `id_already_failed` from then on, so that a delayed retry cannot book what the caller took
+ * as refused. A new attempt then needs a new id. Other refusals leave the id free for a corrected request.
+ * The unchanged request is refused again, unless the status says that a retry may differ.
  *
  * @generated from enum evenkeel.v1.TransferStatus
  */
 export const TransferStatus = {
   /**
+   * Never sent.
+   *
    * @generated from enum value: TRANSFER_STATUS_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * Booked now. On the wire -1: the same 32 bits as the 4,294,967,295 that the ledger stores.
+   * Success: this request booked the transfer. The number -1 has the same 32 bits as the 4,294,967,295 that
+   * the ledger stores.
    *
    * @generated from enum value: TRANSFER_STATUS_CREATED = -1;
    */
   CREATED: -1,
 
   /**
-   * Another event of its chain failed: nothing of the chain was done.
+   * Another member of the chain failed or exists already, so this request applied none of the chain. A retry
+   * may differ.
    *
    * @generated from enum value: TRANSFER_STATUS_LINKED_EVENT_FAILED = 1;
    */
   LINKED_EVENT_FAILED: 1,
 
   /**
-   * The last event of the request still has the flag linked.
+   * The last event of the request has the flag `linked`, so its chain has no end.
    *
    * @generated from enum value: TRANSFER_STATUS_LINKED_EVENT_CHAIN_OPEN = 2;
    */
   LINKED_EVENT_CHAIN_OPEN: 2,
 
   /**
-   * Transfers get their timestamp from the ledger, but for imported ones.
+   * `timestamp` is set, but the flag `imported` is not.
    *
    * @generated from enum value: TRANSFER_STATUS_TIMESTAMP_MUST_BE_ZERO = 3;
    */
   TIMESTAMP_MUST_BE_ZERO: 3,
 
   /**
-   * A flag that this release does not know.
+   * `flags` has a bit that this release does not support.
    *
    * @generated from enum value: TRANSFER_STATUS_RESERVED_FLAG = 4;
    */
   RESERVED_FLAG: 4,
 
   /**
+   * `id` is 0 or missing.
+   *
    * @generated from enum value: TRANSFER_STATUS_ID_MUST_NOT_BE_ZERO = 5;
    */
   ID_MUST_NOT_BE_ZERO: 5,
 
   /**
+   * `id` is 2^128-1, which is reserved.
+   *
    * @generated from enum value: TRANSFER_STATUS_ID_MUST_NOT_BE_INT_MAX = 6;
    */
   ID_MUST_NOT_BE_INT_MAX: 6,
 
   /**
-   * A post or void with a flag that it excludes.
+   * A post or void has a further flag other than `linked` and `imported`.
    *
    * @generated from enum value: TRANSFER_STATUS_FLAGS_ARE_MUTUALLY_EXCLUSIVE = 7;
    */
   FLAGS_ARE_MUTUALLY_EXCLUSIVE: 7,
 
   /**
+   * `debit_account_id` is 0 or missing.
+   *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_ZERO = 8;
    */
   DEBIT_ACCOUNT_ID_MUST_NOT_BE_ZERO: 8,
 
   /**
-   * The account id's high 64 bits may not be all ones: such accounts are the ledger's own.
+   * The high 64 bits of `debit_account_id` are all ones, which is reserved for the ledger's own accounts.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX = 9;
    */
   DEBIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX: 9,
 
   /**
+   * `credit_account_id` is 0 or missing.
+   *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_ID_MUST_NOT_BE_ZERO = 10;
    */
   CREDIT_ACCOUNT_ID_MUST_NOT_BE_ZERO: 10,
 
   /**
+   * The high 64 bits of `credit_account_id` are all ones, which is reserved for the ledger's own accounts.
+   *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX = 11;
    */
   CREDIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX: 11,
 
   /**
+   * The debit and the credit account are the same.
+   *
    * @generated from enum value: TRANSFER_STATUS_ACCOUNTS_MUST_BE_DIFFERENT = 12;
    */
   ACCOUNTS_MUST_BE_DIFFERENT: 12,
 
   /**
-   * Only a post or void has one.
+   * `pending_id` is set, but the transfer is neither a post nor a void.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_ID_MUST_BE_ZERO = 13;
    */
   PENDING_ID_MUST_BE_ZERO: 13,
 
   /**
-   * A post or void must have one.
+   * A post or void has no `pending_id`.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_ID_MUST_NOT_BE_ZERO = 14;
    */
   PENDING_ID_MUST_NOT_BE_ZERO: 14,
 
   /**
+   * `pending_id` is 2^128-1, which no transfer has.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_ID_MUST_NOT_BE_INT_MAX = 15;
    */
   PENDING_ID_MUST_NOT_BE_INT_MAX: 15,
 
   /**
-   * From the transfer's own id.
+   * `pending_id` equals `id`. A post or void needs an id of its own.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_ID_MUST_BE_DIFFERENT = 16;
    */
   PENDING_ID_MUST_BE_DIFFERENT: 16,
 
   /**
-   * Only a transfer with the flag pending has a timeout.
+   * `timeout` is set, but the flag `pending` is not.
    *
    * @generated from enum value: TRANSFER_STATUS_TIMEOUT_RESERVED_FOR_PENDING_TRANSFER = 17;
    */
   TIMEOUT_RESERVED_FOR_PENDING_TRANSFER: 17,
 
   /**
+   * `ledger` is 0 or missing.
+   *
    * @generated from enum value: TRANSFER_STATUS_LEDGER_MUST_NOT_BE_ZERO = 19;
    */
   LEDGER_MUST_NOT_BE_ZERO: 19,
 
   /**
+   * `code` is 0 or missing.
+   *
    * @generated from enum value: TRANSFER_STATUS_CODE_MUST_NOT_BE_ZERO = 20;
    */
   CODE_MUST_NOT_BE_ZERO: 20,
 
   /**
-   * Burns the id.
+   * The debit account does not exist. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_NOT_FOUND = 21;
    */
   DEBIT_ACCOUNT_NOT_FOUND: 21,
 
   /**
-   * Burns the id.
+   * The credit account does not exist. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_NOT_FOUND = 22;
    */
   CREDIT_ACCOUNT_NOT_FOUND: 22,
 
   /**
+   * The two accounts are in different ledgers.
+   *
    * @generated from enum value: TRANSFER_STATUS_ACCOUNTS_MUST_HAVE_THE_SAME_LEDGER = 23;
    */
   ACCOUNTS_MUST_HAVE_THE_SAME_LEDGER: 23,
 
   /**
+   * `ledger` is not the ledger of the accounts.
+   *
    * @generated from enum value: TRANSFER_STATUS_TRANSFER_MUST_HAVE_THE_SAME_LEDGER_AS_ACCOUNTS = 24;
    */
   TRANSFER_MUST_HAVE_THE_SAME_LEDGER_AS_ACCOUNTS: 24,
 
   /**
-   * There is none of that id, be it that it was refused; or it isn't in the unit of the debit account that is named. Burns the id.
+   * No transfer with the id `pending_id` was booked, or none in the unit of the account that the post or void
+   * names. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_NOT_FOUND = 25;
    */
   PENDING_TRANSFER_NOT_FOUND: 25,
 
   /**
-   * That transfer has not the flag pending.
+   * The transfer `pending_id` does not have the flag `pending`.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_NOT_PENDING = 26;
    */
   PENDING_TRANSFER_NOT_PENDING: 26,
 
   /**
-   * A field that a post or void gives must be as in the pending transfer.
+   * The `debit_account_id` of a post or void is neither 0 nor that of the pending transfer.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_DEBIT_ACCOUNT_ID = 27;
    */
   PENDING_TRANSFER_HAS_DIFFERENT_DEBIT_ACCOUNT_ID: 27,
 
   /**
+   * The `credit_account_id` of a post or void is neither 0 nor that of the pending transfer.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_CREDIT_ACCOUNT_ID = 28;
    */
   PENDING_TRANSFER_HAS_DIFFERENT_CREDIT_ACCOUNT_ID: 28,
 
   /**
+   * The `ledger` of a post or void is neither 0 nor that of the pending transfer.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_LEDGER = 29;
    */
   PENDING_TRANSFER_HAS_DIFFERENT_LEDGER: 29,
 
   /**
+   * The `code` of a post or void is neither 0 nor that of the pending transfer.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_CODE = 30;
    */
   PENDING_TRANSFER_HAS_DIFFERENT_CODE: 30,
 
   /**
-   * A post or void of more than was reserved.
+   * The amount of a post or void is more than was reserved.
    *
    * @generated from enum value: TRANSFER_STATUS_EXCEEDS_PENDING_TRANSFER_AMOUNT = 31;
    */
   EXCEEDS_PENDING_TRANSFER_AMOUNT: 31,
 
   /**
-   * A void of less than was reserved.
+   * The amount of a void is neither 0 nor all that was reserved.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_AMOUNT = 32;
    */
   PENDING_TRANSFER_HAS_DIFFERENT_AMOUNT: 32,
 
   /**
+   * Another transfer has posted the pending transfer.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_ALREADY_POSTED = 33;
    */
   PENDING_TRANSFER_ALREADY_POSTED: 33,
 
   /**
+   * Another transfer has voided the pending transfer.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_ALREADY_VOIDED = 34;
    */
   PENDING_TRANSFER_ALREADY_VOIDED: 34,
 
   /**
+   * The pending transfer's timeout has passed.
+   *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_EXPIRED = 35;
    */
   PENDING_TRANSFER_EXPIRED: 35,
 
   /**
-   * The id is taken by a transfer that differs in this field.
+   * A transfer with this id was booked with another value of `flags`.
    *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_FLAGS = 36;
    */
   EXISTS_WITH_DIFFERENT_FLAGS: 36,
 
   /**
+   * A transfer with this id was booked with another value of `debit_account_id`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_DEBIT_ACCOUNT_ID = 37;
    */
   EXISTS_WITH_DIFFERENT_DEBIT_ACCOUNT_ID: 37,
 
   /**
+   * A transfer with this id was booked with another value of `credit_account_id`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_CREDIT_ACCOUNT_ID = 38;
    */
   EXISTS_WITH_DIFFERENT_CREDIT_ACCOUNT_ID: 38,
 
   /**
+   * A transfer with this id was booked with another value of `amount`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_AMOUNT = 39;
    */
   EXISTS_WITH_DIFFERENT_AMOUNT: 39,
 
   /**
+   * A transfer with this id was booked with another value of `pending_id`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_PENDING_ID = 40;
    */
   EXISTS_WITH_DIFFERENT_PENDING_ID: 40,
 
   /**
+   * A transfer with this id was booked with another value of `user_data_128`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_128 = 41;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_128: 41,
 
   /**
+   * A transfer with this id was booked with another value of `user_data_64`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_64 = 42;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_64: 42,
 
   /**
+   * A transfer with this id was booked with another value of `user_data_32`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_USER_DATA_32 = 43;
    */
   EXISTS_WITH_DIFFERENT_USER_DATA_32: 43,
 
   /**
+   * A transfer with this id was booked with another value of `timeout`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_TIMEOUT = 44;
    */
   EXISTS_WITH_DIFFERENT_TIMEOUT: 44,
 
   /**
+   * A transfer with this id was booked with another value of `code`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_CODE = 45;
    */
   EXISTS_WITH_DIFFERENT_CODE: 45,
 
   /**
-   * The transfer is booked already, as it was asked for: success of an earlier try. Carries its timestamp.
+   * Success: an earlier request booked this transfer with the same fields. The result has its timestamp.
    *
    * @generated from enum value: TRANSFER_STATUS_EXISTS = 46;
    */
   EXISTS: 46,
 
   /**
-   * The sum would not fit in 128 bits.
+   * The debit account's `debits_pending` would exceed 2^128-1. A retry may differ.
    *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_DEBITS_PENDING = 47;
    */
   OVERFLOWS_DEBITS_PENDING: 47,
 
   /**
+   * The credit account's `credits_pending` would exceed 2^128-1. A retry may differ.
+   *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_CREDITS_PENDING = 48;
    */
   OVERFLOWS_CREDITS_PENDING: 48,
 
   /**
+   * The debit account's `debits_posted` would exceed 2^128-1. A retry may differ.
+   *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_DEBITS_POSTED = 49;
    */
   OVERFLOWS_DEBITS_POSTED: 49,
 
   /**
+   * The credit account's `credits_posted` would exceed 2^128-1. A retry may differ.
+   *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_CREDITS_POSTED = 50;
    */
   OVERFLOWS_CREDITS_POSTED: 50,
 
   /**
+   * The debit account's pending and posted debits together would exceed 2^128-1. A retry may differ.
+   *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_DEBITS = 51;
    */
   OVERFLOWS_DEBITS: 51,
 
   /**
+   * The credit account's pending and posted credits together would exceed 2^128-1. A retry may differ.
+   *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_CREDITS = 52;
    */
   OVERFLOWS_CREDITS: 52,
 
   /**
-   * The time of expiry would be past the end of time.
+   * The time of expiry would exceed 2^63-1 nanoseconds.
    *
    * @generated from enum value: TRANSFER_STATUS_OVERFLOWS_TIMEOUT = 53;
    */
   OVERFLOWS_TIMEOUT: 53,
 
   /**
-   * Over the debit account's limit. Burns the id.
+   * The debit account has `debits_must_not_exceed_credits`, and its pending and posted debits would exceed
+   * its posted credits. For a customer's deposit this means insufficient funds. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_EXCEEDS_CREDITS = 54;
    */
   EXCEEDS_CREDITS: 54,
 
   /**
-   * Over the credit account's limit. Burns the id.
+   * The credit account has `credits_must_not_exceed_debits`, and its pending and posted credits would exceed
+   * its posted debits. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_EXCEEDS_DEBITS = 55;
    */
   EXCEEDS_DEBITS: 55,
 
   /**
-   * The first event of the request is imported, this one is not.
+   * The first event of the request is imported, but this one is not.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_EXPECTED = 56;
    */
   IMPORTED_EVENT_EXPECTED: 56,
 
   /**
-   * The first event of the request is not imported, this one is.
+   * This event is imported, but the first of the request is not.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_NOT_EXPECTED = 57;
    */
   IMPORTED_EVENT_NOT_EXPECTED: 57,
 
   /**
-   * The given timestamp is 0, or above 2^63-1.
+   * The imported `timestamp` is 0 or above 2^63-1.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMESTAMP_OUT_OF_RANGE = 58;
    */
   IMPORTED_EVENT_TIMESTAMP_OUT_OF_RANGE: 58,
 
   /**
-   * The given timestamp is not older than the request.
+   * The imported `timestamp` is not in the past by the unit's clock. A retry may differ.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_NOT_ADVANCE = 59;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_NOT_ADVANCE: 59,
 
   /**
-   * The given timestamp is not newer than all that a unit of its accounts has booked, or an account there has it. The id may be
-   * used again.
+   * The imported `timestamp` is not later than the latest transfer in the unit of either account, or an
+   * account there has the same one. The id can be used with a later timestamp.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_NOT_REGRESS = 60;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_NOT_REGRESS: 60,
 
   /**
-   * The given timestamp is not newer than the account.
+   * The imported `timestamp` is not later than the creation of the debit account.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_POSTDATE_DEBIT_ACCOUNT = 61;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_POSTDATE_DEBIT_ACCOUNT: 61,
 
   /**
+   * The imported `timestamp` is not later than the creation of the credit account.
+   *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMESTAMP_MUST_POSTDATE_CREDIT_ACCOUNT = 62;
    */
   IMPORTED_EVENT_TIMESTAMP_MUST_POSTDATE_CREDIT_ACCOUNT: 62,
 
   /**
-   * Nothing that is imported expires.
+   * An imported pending transfer has a `timeout`. Imported transfers cannot expire.
    *
    * @generated from enum value: TRANSFER_STATUS_IMPORTED_EVENT_TIMEOUT_MUST_BE_ZERO = 63;
    */
   IMPORTED_EVENT_TIMEOUT_MUST_BE_ZERO: 63,
 
   /**
-   * The closing flags need the flag pending.
+   * The transfer has a closing flag, but not the flag `pending`.
    *
    * @generated from enum value: TRANSFER_STATUS_CLOSING_TRANSFER_MUST_BE_PENDING = 64;
    */
   CLOSING_TRANSFER_MUST_BE_PENDING: 64,
 
   /**
-   * Burns the id.
+   * The debit account is closed. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_ALREADY_CLOSED = 65;
    */
   DEBIT_ACCOUNT_ALREADY_CLOSED: 65,
 
   /**
-   * Burns the id.
+   * The credit account is closed. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_ALREADY_CLOSED = 66;
    */
   CREDIT_ACCOUNT_ALREADY_CLOSED: 66,
 
   /**
+   * A transfer with this id was booked with another value of `ledger`.
+   *
    * @generated from enum value: TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_LEDGER = 67;
    */
   EXISTS_WITH_DIFFERENT_LEDGER: 67,
 
   /**
-   * An earlier try of this id failed with a status marked "burns the id". Use a new id.
+   * An earlier attempt with this id was refused with a status that burns the id. Nothing was booked. Use a
+   * new id.
    *
    * @generated from enum value: TRANSFER_STATUS_ID_ALREADY_FAILED = 68;
    */
   ID_ALREADY_FAILED: 68,
 
   /**
-   * In a chain whose accounts live in several units: transfers that are imported. While servers of a release
-   * are in use that knows less of transfers between units, also what that one can't do. The id may be used again.
+   * The transfer is imported in a chain that spans several units. During an upgrade, it is also the answer to
+   * a transfer or chain across units that the older release cannot book. A retry may differ.
    *
    * @generated from enum value: TRANSFER_STATUS_CROSSING_CHAIN_UNSUPPORTED = 128;
    */
   CROSSING_CHAIN_UNSUPPORTED: 128,
 
   /**
-   * A balancing or closing flag for the side of a spread account: no unit knows its whole balance.
+   * A balancing or closing flag applies to a spread account, whose whole balance no single unit knows.
    *
    * @generated from enum value: TRANSFER_STATUS_SPREAD_ACCOUNT_MUST_NOT_BALANCE_OR_CLOSE = 129;
    */
@@ -2273,12 +2479,13 @@ export const TransferStatus = {
 } as const;
 
 /**
- * Outcome of one event of CreateTransfers or SubmitTransfers. Names and numbers never change. New
- * ones may be added: take an unknown status as a refusal.
+ * The result of one transfer in CreateTransfers or SubmitTransfers. Names and numbers never change, but new
+ * ones may be added: treat an unknown status as a refusal.
  *
- * "Burns the id": the refusal depended on something that may pass, so it is remembered. The same id
- * later answers `id_already_failed`, so that a retry of an old request can't succeed by surprise;
- * use a new id.
+ * Some refusals depend on a state that can change, such as a balance. These burn the id: the ledger remembers
+ * it and answers `id_already_failed` from then on, so that a delayed retry cannot book what the caller took
+ * as refused. A new attempt then needs a new id. Other refusals leave the id free for a corrected request.
+ * The unchanged request is refused again, unless the status says that a retry may differ.
  *
  * @generated from enum evenkeel.v1.TransferStatus
  */
@@ -2291,119 +2498,138 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_ledger, 7);
 
 /**
- * The books: accounts, and transfers between them.
+ * Creates and reads accounts and transfers. Any server accepts any request and forwards it to the units that
+ * it concerns. In the text below, an event is one account or transfer of a request.
  *
- * Any server takes any request and brings it to where it belongs.
+ * ## Numbers
  *
- * Numbers. Ids, amounts and balances are unsigned 128-bit integers, sent as `bytes`, big-endian, at
- * most 16 long; leading zero bytes may be left out, and empty means 0. Amounts count the smallest
- * unit of the ledger's currency (GetTopology tells currency and scale): 12.34 EUR at scale 2 is
- * 1234. Timestamps are nanoseconds since 1970-01-01T00:00:00Z, assigned by the ledger, 1 .. 2^63-1.
- * They and user_data_64 are `fixed64`: a nanosecond timestamp takes 9 bytes as a varint, and 8
- * fixed bytes need no loop to read.
+ * Ids, amounts and balances are unsigned 128-bit integers, sent as at most 16 big-endian `bytes`. Leading
+ * zero bytes may be left out, and an empty field means 0. Amounts count the smallest unit of the ledger's
+ * currency, so 12.34 EUR at scale 2 is 1234. Timestamps are nanoseconds since 1970-01-01T00:00:00Z, from 1 to
+ * 2^63-1. They and `user_data_64` are `fixed64`, which for such large values is shorter and faster to read
+ * than a varint.
  *
- * Retries. Identity is the id alone. The same event sent again, by anyone and at any time, never
- * takes effect twice: it answers `exists` with the timestamp of the first. So after a lost answer,
- * a broken connection, or the errors UNAVAILABLE and DEADLINE_EXCEEDED, send the same request with
- * the same ids again: to this server or to another one.
+ * ## Retries
  *
- * Pages. Reads that page answer with at most `limit` rows and a `next_page_token`. While it isn't empty
- * there may be more: send the same request with that token as `page_token`. A page may hold fewer rows
- * than asked for, or none, and still lead on: one call looks at a bounded number of rows. No row comes
- * twice and none is left out, whatever is booked meanwhile; what was booked since may show. A token is
- * bound to its request, of which only the limit may change, and means nothing otherwise. A damaged one
- * is INVALID_ARGUMENT: begin again with the first page. So is a damaged `cursor` of an event.
+ * An event is identified by its id alone. Sent again, by any client and at any time, it does not take effect
+ * twice, but answers `exists` with the original timestamp. After a broken connection, UNAVAILABLE or
+ * DEADLINE_EXCEEDED, send the same request with the same ids to any server.
  *
- * Conditions. A field in an `if_` oneof that is not set asks for nothing; set, also to 0, it must be met.
- * (A oneof of one: what `optional` means, for generators too that are older than it.) A request that
- * nothing can meet (a range that ends before it begins, ledger 0, a ledger that nobody has added) is
+ * ## Errors of a call
+ *
+ * Each event is answered with a `status`, and a refusal is such a status. A gRPC error concerns the whole
+ * request:
+ *
+ * - INVALID_ARGUMENT: the request is malformed, names a ledger that does not exist (`unknown_ledger`), or
+ *   uses something that this server is too old for. The text names the field and the event. Nothing was done.
+ *   Do not retry.
+ * - FAILED_PRECONDITION: the state of the cluster does not allow the call, for example because a server is
+ *   too old for it (`release_too_old`). The text gives the reason.
+ * - NOT_FOUND: the account of GetAccountTransfers or GetAccountBalance does not exist, or did not at that
+ *   time.
+ * - UNAUTHENTICATED, PERMISSION_DENIED: see the service Access.
+ * - RESOURCE_EXHAUSTED: the server is overloaded (`overloaded`), the disks that would take the write are full
+ *   (`disk_full`), the message is too large, or too many event streams are open. If the trailer
+ *   `evenkeel-nothing-done` is present, this attempt booked nothing; otherwise it may have booked a part.
+ *   Retry no sooner than the trailer `grpc-retry-pushback-ms` says, and split a message that is too large.
+ * - UNAVAILABLE: the server got no result in time. If the text says `outcome_unknown`, events may have been
+ *   booked. Retry with the same ids.
+ * - DEADLINE_EXCEEDED, CANCELLED: the client's deadline passed, or it cancelled the call. Events may have
+ *   been booked. Retry with the same ids.
+ * - INTERNAL: a defect in the server. Events may have been booked.
+ *
+ * ## Pages
+ *
+ * A paged read returns at most `limit` rows and a `next_page_token`. While the token is not empty, send the
+ * same request again with it as `page_token`; only the limit may change. A call examines a bounded number of
+ * rows, so a short or empty page need not be the last. No row is repeated or skipped, whatever is booked
+ * meanwhile, and rows booked since the first page may appear. A damaged token or event cursor is
  * INVALID_ARGUMENT.
  *
- * Consistent reads. A plain read shows all that was acknowledged before it began, but reads each unit at a
- * moment of its own, and so may show one side of a transfer or a part of a chain. With `consistent` the answer
- * has only whole transfers and chains, and with each of them all that it depends on. Of two unrelated
- * transfers that are both booked during the call it may have the later one alone. No writer waits for it. It
- * needs all units if it reads transfers, or accounts that are being booked on. It ends within 5 seconds, as
- * UNAVAILABLE if a unit that it needs has not answered. While a server of an older release is in the cluster
- * it is FAILED_PRECONDITION (`release_too_old`), or INVALID_ARGUMENT at that server.
+ * ## Conditions
  *
- * Outcomes. The answer to an event is its `status`. A gRPC error concerns a whole request:
- *   INVALID_ARGUMENT    the request is malformed; the text names field and event. Nothing was done:
- *                       don't retry. So is a request that this server is too old for, see Newer
- *                       clients, and a ledger that nobody has added (`unknown_ledger`).
- *   FAILED_PRECONDITION CreateLedger where there are as many ledgers as the cluster takes.
- *   NOT_FOUND           GetAccountTransfers or GetAccountBalance of an account that does not exist, or
- *                       did not at that time.
- *   RESOURCE_EXHAUSTED  the server is overloaded, or the message too large, or as many event streams
- *                       are open as it takes. Slow down, or ask another server, then retry. If the
- *                       text says `overloaded`, nothing of the request was begun: retry no sooner than
- *                       the trailer `grpc-retry-pushback-ms` says. If the
- *                       text says `disk_full`, no server that could book it has room on its disk; it
- *                       says `nothing is booked` where that is known, else a part may be. In both cases
- *                       the trailer `evenkeel-nothing-done` is `overloaded` or `disk_full` where nothing
- *                       was done.
- *   UNAVAILABLE         no answer could be had in time. Retry with the same ids. If the text says
- *                       `outcome_unknown`, events may have been booked; the retry tells.
- *   DEADLINE_EXCEEDED,  the client's own deadline passed, or it hung up. Events may have been
- *   CANCELLED           booked: ask again with the same ids.
- *   INTERNAL            a defect of the server. Events may have been booked.
+ * Query conditions are wrapped in a `oneof if_...` with one field, which works like `optional` but also with
+ * older code generators. A condition that is not set matches everything. One that is set must be met, even if
+ * its value is 0. A request that nothing could match, such as a range that ends before it begins or an
+ * unknown ledger, is INVALID_ARGUMENT.
  *
- * Newer clients. Fields of requests, and of messages in them, are of two kinds, told by their number, in all
- * services. One below 1000 may ask for something: a server that doesn't know it refuses the request, for it
- * must neither guess nor give or do more than was asked for. One from 1000 on is a hint, and ignored by a
- * server that doesn't know it. Unknown flags and enum values are refused, too. A field at its default isn't
- * sent. So a client that is newer than the servers works as long as it uses nothing new that asks for
- * something: upgrade all servers first, then use it. Answers may hold fields that a client doesn't know: skip
- * them.
+ * ## Consistent reads
  *
- * Chains. A run of events with the flag `linked`, ended by the first without it, is done whole or
- * not at all; its members are applied in order, and each sees those before it. When a member fails
- * it gets its own status and all others `linked_event_failed`; nothing of the chain is left, but
- * that an id is burnt if its own failure burns it. `exists` is a failure too: so a chain that was
- * done answers, when it is sent again, `exists` for its first member and `linked_event_failed` for
- * the others. Servers repeat what was lost between them, so the first try may get that answer too. A
- * chain must end within its request.
+ * A plain read includes everything that was acknowledged before it began. It reads each unit at a different
+ * moment, however, and so may show one side of a transfer or a part of a chain. With `consistent`, the answer
+ * contains only whole transfers and chains, together with all that they depend on. Of two unrelated transfers
+ * that are both booked during the call, it may contain only the later one.
  *
- * Two-phase transfers. A transfer with the flag `pending` only reserves its amount: it is added to
- * debits_pending and credits_pending and counts against limits. Later it is resolved, once: by a
- * transfer with `post_pending_transfer` or `void_pending_transfer` that names it in pending_id, or
- * by itself when its timeout is over. Posting may take less than was reserved: the rest is released.
+ * A consistent read never delays a write. It needs all units if it reads transfers, or accounts that are
+ * changing, and fails with UNAVAILABLE if one of them has not answered within 5 seconds. While the cluster
+ * has a server that is too old for it, it fails with FAILED_PRECONDITION (`release_too_old`), or with
+ * INVALID_ARGUMENT at that server.
  *
- * Import. A request whose first event has the flag `imported` brings in events of the past under
- * their own timestamps; then all of its events must have the flag, in any other request none may.
- * An imported timestamp must be older than the request, newer than the last event of its kind in its
- * unit, and taken by no other. So import in order of time, the accounts before their transfers,
- * before anything else is booked. What the ledger books by itself counts: the first transfer between
- * two units opens a clearing account in both and so ends the import of accounts there, and each of
- * its steps, if it is not imported, and each expiry, is a row that ends the import of transfers in its
- * unit. A transfer between units must be newer than what each of them has when it is asked: the
- * second one may refuse what has been overtaken on its way. Everything else holds as for other events.
+ * ## Newer clients
  *
- * Spread accounts. An account with the flag `spread`, such as the bank's own for fees, cash or
- * settlement, has a part in every unit, and a transfer takes the part that is where its other account
- * lives: so it never crosses for that side. The high 64 bits of its id are 2^64-2, and no other
- * account's are. A transfer's home, the unit in which its id counts once, is that of its debit account;
- * if that is spread, that of its credit account; if both are, the same one for all such transfers.
- * Reads of the account sum and merge its parts. It has no limits and no history flag, is never closed
- * and not imported, takes no transfers of before its creation, and balancing and closing flags for its
- * side get `spread_account_must_not_balance_or_close`.
+ * In all services, a server refuses a request with an unknown field whose number is below 1000, because
+ * ignoring it could change what the request means. Fields from 1000 on are hints, and unknown ones are
+ * ignored. Unknown flags and enum values are refused. A field at its default value is not sent, so a newer
+ * client works with older servers as long as it uses no new feature: upgrade all servers first. Clients must
+ * ignore unknown fields in responses.
  *
- * Units. The books are split into units (GetTopology shows which slots each has). Accounts of one
- * party share a unit. A transfer of any kind may go from any account to any other of its ledger. The
- * accounts of a chain may live in any units, unless it is imported: that gets `crossing_chain_unsupported`.
- * Transfers and chains get the results that one sequential ledger gives in some order, in which all that was
- * acknowledged before a request began comes before it (docs/concepts/guarantees.md). An event whose result depends on
- * a transfer between units that is not decided waits for it. After 10 s the call ends as UNAVAILABLE, and the
- * same ids may be sent again.
- * Where there is more than one unit, a post or void should name the debit account, and the credit
- * account if the other is spread, and both in a chain over units: else all units are asked for its
- * pending transfer, and all must answer.
+ * ## Chains
+ *
+ * A chain is a sequence of events with the flag `linked`, ended by the first event without it, all in one
+ * request. It succeeds or fails as a whole. Its members are applied in order, and each sees the effects of
+ * those before it. If a member fails, it gets its own status and all others get `linked_event_failed`.
+ * Nothing of the chain remains, except that the failed member's status may burn its id.
+ *
+ * `exists` also stops a chain. A chain that has been booked therefore answers a retry with `exists` for its
+ * first member and `linked_event_failed` for the others. Servers retry among themselves, so a client's first
+ * attempt can get this answer too.
+ *
+ * ## Two-phase transfers
+ *
+ * A transfer with the flag `pending` reserves its amount: it adds to `debits_pending` and `credits_pending`,
+ * and counts against limits. It is resolved once, either by a transfer with `post_pending_transfer` or
+ * `void_pending_transfer` that names it in `pending_id`, or by its timeout. A post may take less than was
+ * reserved, and releases the rest.
+ *
+ * ## Imports
+ *
+ * Events with the flag `imported` carry their own, past timestamps. If the first event of a request has the
+ * flag, all must have it; otherwise none may. The timestamp must be earlier than the request, later than the
+ * unit's latest event of the same kind, and unused. So import accounts and then transfers, each in order of
+ * time, before anything else is booked.
+ *
+ * The ledger's own bookings count too. The first transfer between two units creates a clearing account in
+ * both, which ends the import of accounts there. An expiry, or a transfer between units that is not imported,
+ * ends the import of transfers in its units. Each unit checks the timestamp of a transfer between units
+ * separately, so the second may refuse one that a later transfer has overtaken.
+ *
+ * ## Spread accounts
+ *
+ * An account with the flag `spread`, such as the bank's account for fees or settlement, has a part in every
+ * unit. A transfer uses the part in the unit of its other account, and so stays within one unit. Reads add up
+ * the parts. The high 64 bits of a spread account's id are 2^64-2. It has no limits and no `history`, cannot
+ * be balanced, closed or imported, and takes no transfers dated before its creation.
+ *
+ * ## Units
+ *
+ * The books are divided into units, and all accounts of one party are in the same unit. A transfer may
+ * connect any two accounts of a ledger, and a chain may span any units unless it is imported. The results are
+ * those of a single sequential ledger, as docs/concepts/guarantees.md defines. An event whose result depends
+ * on an undecided transfer between units waits for it. After 10 seconds the call fails with UNAVAILABLE, and
+ * can be retried with the same ids.
+ *
+ * A transfer's id is checked for duplicates in its home unit. That is the unit of the debit account, or of
+ * the credit account if the debit account is spread. All transfers between two spread accounts share one home
+ * unit.
+ *
+ * A post or void should name both accounts. If it leaves out the one that determines the home unit, or either
+ * one in a chain across units, all units are asked for the pending transfer, and all must answer.
  *
  * @generated from service evenkeel.v1.Ledger
  */
 export const Ledger: GenService<{
   /**
-   * Opens accounts. 1 to 8,190 a request. Results are in the order of the events.
+   * Creates 1 to 8,190 accounts. The results are in the order of the request.
    *
    * @generated from rpc evenkeel.v1.Ledger.CreateAccounts
    */
@@ -2413,10 +2639,10 @@ export const Ledger: GenService<{
     output: typeof CreateAccountsResponseSchema;
   },
   /**
-   * Books transfers. 1 to 8,190 a request. Results are in the order of the events. The answer comes
-   * when every event's outcome is durable in two zones. A request is not a transaction: each event
-   * stands by itself, or with its chain. Events that share an account get the results of the
-   * request's order, but other requests may come between them.
+   * Books 1 to 8,190 transfers. The results are in the order of the request, and are sent once they are
+   * durable in two zones. A request is not a transaction: each transfer or chain succeeds or fails by itself.
+   * Transfers that share an account get the results of the request's order, but other requests may come
+   * between them.
    *
    * @generated from rpc evenkeel.v1.Ledger.CreateTransfers
    */
@@ -2426,19 +2652,23 @@ export const Ledger: GenService<{
     output: typeof CreateTransfersResponseSchema;
   },
   /**
-   * CreateTransfers many times over one stream, for callers that book one transfer at a time and
-   * don't want to wait for each. The server reads on while up to 4,096 messages or 65,536 transfers of
-   * the stream are unanswered. Messages in flight are not ordered among each other: wait for the answer
-   * before sending what depends on it.
+   * Carries many CreateTransfers requests over one stream, for programs that book one transfer at a time and
+   * do not want to wait for each. The server keeps reading while at most 4,096 messages or 65,536 transfers
+   * are unanswered. Messages in flight may be booked in any order, so wait for an answer before you send what
+   * depends on it.
    *
-   * Answers come in the order of the messages, so that a slow one holds up all behind it: a transfer
-   * between units takes longer, and one to a unit that is just electing a leader longer still. Messages
-   * with `any_order` are answered as soon as can be.
+   * By default the answers come in the order of the messages, and a slow one delays all later ones. Messages
+   * with `any_order` are answered as soon as they are done.
    *
-   * When a message is refused, the stream ends with the error, after the answers of all earlier ones, or
-   * at once if it has `any_order`. The trailer `evenkeel-message` says which message it was, counted from
-   * 0, and so does the text, which starts with "message N: ". What is unanswered may be sent again on a
-   * new stream, but for the one that was refused.
+   * The server books messages that arrive together as one batch. It does not batch a compressed message, one
+   * with several transfers, a linked or imported transfer, a post or void that leaves out an account, or the
+   * messages of a caller with a rate limit. Such a message also ends the batch before it, so use a second
+   * stream if they are frequent.
+   *
+   * If a message causes a gRPC error, the stream ends with it: after the answers to all earlier messages, or
+   * at once if the message has `any_order`. The trailer `evenkeel-message` has the number of that message,
+   * counted from 0, and the text starts with "message N: ". The other unanswered messages can be sent again
+   * on a new stream.
    *
    * @generated from rpc evenkeel.v1.Ledger.SubmitTransfers
    */
@@ -2448,7 +2678,7 @@ export const Ledger: GenService<{
     output: typeof CreateTransfersResponseSchema;
   },
   /**
-   * Accounts by id, as of now (linearizable). Ids that don't exist are left out.
+   * Returns accounts by id, leaving out those that do not exist. Linearizable.
    *
    * @generated from rpc evenkeel.v1.Ledger.LookupAccounts
    */
@@ -2458,9 +2688,11 @@ export const Ledger: GenService<{
     output: typeof LookupAccountsResponseSchema;
   },
   /**
-   * Transfers by id, as of now (linearizable). Ids that don't exist are left out. A transfer is found, and
-   * has its new pending state, as soon as either of its accounts shows that. If two units have each booked
-   * a transfer under one id, the one that was booked first is given.
+   * Returns transfers by id, leaving out those that do not exist. Linearizable. A transfer is found, with its
+   * current pending state, as soon as either of its accounts shows it. If only the credit account's unit has
+   * booked it, the call waits up to 5 seconds for the other unit. It then returns the transfer as the credit
+   * account has it, or fails with UNAVAILABLE for a post or void. If two units have each booked a transfer
+   * with the same id, the earlier one is returned.
    *
    * @generated from rpc evenkeel.v1.Ledger.LookupTransfers
    */
@@ -2470,8 +2702,8 @@ export const Ledger: GenService<{
     output: typeof LookupTransfersResponseSchema;
   },
   /**
-   * The transfers of one account in order of booking, with the balances after each if asked for, and
-   * the account as of the same moment. Linearizable; pages.
+   * Returns the transfers of one account in order of booking, optionally with the balances after each, and
+   * the account as of the same moment. Linearizable and paged.
    *
    * @generated from rpc evenkeel.v1.Ledger.GetAccountTransfers
    */
@@ -2481,9 +2713,9 @@ export const Ledger: GenService<{
     output: typeof GetAccountTransfersResponseSchema;
   },
   /**
-   * The first page of GetAccountTransfers for each of many accounts, at a fraction of the cost of
-   * single calls. Each account is read at a moment of its own, unless the request is `consistent`. Ids
-   * that don't exist are left out.
+   * Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the cost of
+   * separate calls. Accounts that do not exist are left out. Each account is read at a different moment
+   * unless the request is `consistent`.
    *
    * @generated from rpc evenkeel.v1.Ledger.GetStatements
    */
@@ -2493,8 +2725,7 @@ export const Ledger: GenService<{
     output: typeof GetStatementsResponseSchema;
   },
   /**
-   * An account's balances as they were at a time, or are now (linearizable). Any account, any time
-   * since its creation, in one call.
+   * Returns an account's balances now, or at any time since its creation. Linearizable.
    *
    * @generated from rpc evenkeel.v1.Ledger.GetAccountBalance
    */
@@ -2504,7 +2735,7 @@ export const Ledger: GenService<{
     output: typeof GetAccountBalanceResponseSchema;
   },
   /**
-   * Accounts of all units, or of one, that meet every condition, in order of creation. Linearizable; pages.
+   * Returns the accounts that meet all conditions, in order of creation. Linearizable and paged.
    *
    * @generated from rpc evenkeel.v1.Ledger.QueryAccounts
    */
@@ -2514,7 +2745,7 @@ export const Ledger: GenService<{
     output: typeof QueryAccountsResponseSchema;
   },
   /**
-   * Transfers of all units that meet every condition, in order of booking. Linearizable; pages.
+   * Returns the transfers that meet all conditions, in order of booking. Linearizable and paged.
    *
    * @generated from rpc evenkeel.v1.Ledger.QueryTransfers
    */
@@ -2524,12 +2755,14 @@ export const Ledger: GenService<{
     output: typeof QueryTransfersResponseSchema;
   },
   /**
-   * What happens in one unit, from any time on and then live, for as long as the stream is open. Served
-   * from what the answering server has applied: only what is committed, in the unit's own order, which
-   * is the same on every server, so that a stream may go on at another one. A reader that lags slows
-   * its stream down and loses nothing. For the whole ledger open a stream for each unit.
-   * UNAVAILABLE (`no_copy`): this server lacks the unit, or the unit has moved away. The trailer
-   * `evenkeel-servers` has the addresses of the servers that have it.
+   * Streams the events of one unit, starting at any past point and continuing live. The server sends
+   * committed events from its own replica. Their order is the same on every server, so a broken stream can be
+   * resumed at another. A slow reader slows only its own stream and loses nothing. To follow all of the
+   * books, open one stream for each unit.
+   *
+   * Fails with UNAVAILABLE (`no_copy`) if this server has no replica of the unit, or when the replica moves
+   * away. The trailer `evenkeel-servers` then lists the addresses of the servers that have one, separated by
+   * commas.
    *
    * @generated from rpc evenkeel.v1.Ledger.WatchEvents
    */
