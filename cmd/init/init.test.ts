@@ -29,14 +29,17 @@ const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const config = (folder: string) => JSON.parse(read(`${folder}/config.json`));
 
 it('writes the three configurations that the manual shows', async () => {
-  const manual = readFileSync(new URL('../../docs/operate/troubleshoot.md', import.meta.url), 'utf8');
-  const [, flags, first] = /evenkeel init retail (.*?[^\\])\n.*?```json(.*?)```/s.exec(manual)!;
+  const page = (path: string) =>
+    readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8');
+  const manual = page('operate/deploy.md');
+  const [, flags] = /evenkeel init retail (.*?[^\\])\n/s.exec(manual)!;
+  const [, first] = /```json(.*?)```/s.exec(page('reference/configuration.md'))!;
   await init('retail', flags!);
   const { clusterId } = config('retail/hz1-1');
-  const rows = [...manual.matchAll(/^\| `(retail\/\S+)\/config.json` \| (\d) \| `(\S+)` \|$/gm)];
-  expect(rows).toHaveLength(3);
-  for (const [, folder, server, metricsListen] of rows) {
-    const own = { clusterId, server: Number(server), metricsListen };
+  const copied = [...manual.matchAll(/scp -r (retail\/\S+-(\d)) root@(\S+):/g)];
+  expect(copied).toHaveLength(3);
+  for (const [, folder, server, host] of copied) {
+    const own = { clusterId, server: Number(server), metricsListen: `${host}:7431` };
     expect(config(folder!)).toEqual({ ...JSON.parse(first!), ...own });
   }
 });
