@@ -125,7 +125,7 @@ async function watchUntilRefused(reader: EvenkeelClient): Promise<void> {
     if (error instanceof ClientError && error.code === 'permission_denied') return;
     throw error;
   }
-  throw new Error('a stream had an event, though nobody books');
+  throw new Error('a stream had an event, although nothing is being booked');
 }
 
 function lossOf(before: readonly number[], after: readonly number[]): Loss {

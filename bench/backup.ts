@@ -85,8 +85,8 @@ export async function benchBackup(options: BackupBenchOptions): Promise<BackupBe
   );
   progress('checking the books');
   const books = checkBooks(cluster, acknowledged);
-  if (!books.copiesEqual) wrong.push('the copies of the books differ');
-  if (!books.debitsEqualCredits) wrong.push('debits are not credits');
+  if (!books.copiesEqual) wrong.push("the replicas' books differ");
+  if (!books.debitsEqualCredits) wrong.push('debits do not equal credits');
   if (books.duplicates > 0) wrong.push(`${books.duplicates} transfers are there twice`);
   wrong.push(...verifyFiles(cluster));
   return {

@@ -69,7 +69,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   await views.untilLevel(SETTLE_MS_MAX);
   await cluster.seal(SETTLE_MS_MAX);
 
-  progress(`as many as it takes, for ${seconds} s`);
+  progress(`maximum load, for ${seconds} s`);
   const before = usage(cluster);
   const { answered, perSecond } = await loadFully(load, seconds);
   const { cpuSeconds, auditMs } = await settleAndSeal(cluster, views, seconds);

@@ -80,7 +80,7 @@ function numberOf({ values }: DescEnum, name: unknown, field: string): number {
   const known = values.slice(1).map(({ localName }) => localName.toLowerCase());
   const at = known.indexOf(name as string);
   if (at >= 0) return values[at + 1]!.number;
-  const text = `${field}: ${JSON.stringify(name)} is none of ${known.join(', ')}`;
+  const text = `${field}: ${JSON.stringify(name)} is not one of ${known.join(', ')}`;
   throw new ClientError('invalid_argument', text);
 }
 

@@ -141,7 +141,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
   if (checked.token !== undefined && checked.tls === undefined) {
     throw new ClientError(
       'invalid_argument',
-      'token: needs tls, for anybody could read it otherwise',
+      'token: needs tls, because anybody could read it otherwise',
     );
   }
   warnOfMisspelt(options, Object.keys(checked));

@@ -39,7 +39,7 @@ function hasSlot(slots: UnitSlots['slots'], slot: number): boolean {
 }
 
 function noUnitsYet(): ClientError {
-  return new ClientError('unavailable', 'the server has yet to learn of the units; ask again');
+  return new ClientError('unavailable', 'the server does not know the units yet; ask again');
 }
 
 /** The ledger finds the slot in the same way, and that never changes. */

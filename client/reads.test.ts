@@ -114,7 +114,7 @@ describe('requests that read', () => {
     }
     const query = { pendingState: 'none' } as unknown as TransferQuery;
     expect(() => encodeRequest(QueryTransfersRequestSchema, query)).toThrow(
-      '[invalid_argument] pendingState: "none" is none of pending, posted, voided, expired',
+      '[invalid_argument] pendingState: "none" is not one of pending, posted, voided, expired',
     );
   });
 

@@ -359,7 +359,7 @@ export class Submitter {
     if (results.length < messages.length) throw new Error('answer without a result');
     const { unanswered } = stream;
     if (!messages.every((number) => unanswered.has(number)))
-      throw new Error('answer to no message');
+      throw new Error('an answer that matches no request');
     if (!stream.answered) {
       stream.answered = true;
       this.#failures = 0;
@@ -387,7 +387,7 @@ export class Submitter {
     this.#isRenewed = (stream.answered || !this.#isRenewed) && end.isRenewable === true;
     if (end.code === GrpcStatus.ok && stream.leaving) {
       this.#failures += 1;
-      servers.failed(address, `${address}: the server leaves`);
+      servers.failed(address, `${address}: the server is shutting down`);
       this.#reconnect(reason, 0);
     } else if (!this.#isRenewed && servers.mayKnowKey(end, this.#failures)) {
       this.#failed(address, reason, end.unprocessed);

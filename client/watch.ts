@@ -18,7 +18,7 @@ const WAITING_MAX = 4;
 const SERVED_MS = 1_000;
 /** At most this many of the servers that a refusal names are asked. A unit has no more copies. */
 const NAMED_MAX = 8;
-const TOO_OLD = "its release can't tell when a watch has caught up: upgrade it";
+const TOO_OLD = "its release can't report when a watch has caught up: upgrade it";
 
 /**
  * Gives the events of one unit, whichever server sends them. When a server is lost, the next one
@@ -128,7 +128,7 @@ export class EventStream {
     return new Promise((resolve) => {
       const leave = () => {
         call.cancel();
-        finish(unavailable('the server leaves'));
+        finish(unavailable('the server is shutting down'));
       };
       const finish = (end: CallEnd) => {
         connection.forgetLeaving(leave);

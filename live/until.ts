@@ -14,7 +14,7 @@ export async function until(
   const startMs = performance.now();
   while (!(await condition())) {
     if (performance.now() - startMs > withinMs) {
-      throw new Error(`waited ${withinMs} ms in vain for ${what}`);
+      throw new Error(`timed out after ${withinMs} ms waiting for ${what}`);
     }
     await sleep(POLL_MS);
   }

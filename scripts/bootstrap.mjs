@@ -196,7 +196,7 @@ async function npm(args) {
   };
   const { code, output } = await capture('npm', [...args, ...flags], env);
   if (code === 0) return;
-  const text = output.trim() === '' ? 'it said nothing' : output.trimEnd();
+  const text = output.trim() === '' ? 'it printed nothing' : output.trimEnd();
   throw new Error(`npm ${args.join(' ')} failed (${code}):\n${text}`);
 }
 

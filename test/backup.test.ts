@@ -443,7 +443,7 @@ describe('a backup', () => {
     for (const folder of cutFolders().slice(1)) rmSync(join(copy, folder), { recursive: true });
     const forked = madeUpLogs(units, 2, { secret: '6'.repeat(64) });
     await expect(backUp(copy, (request) => piecesOf(request, 2, forked))).rejects.toThrow(
-      /does not go on/,
+      /does not continue/,
     );
     expect(cutFolders()).toHaveLength(1);
   });
@@ -504,7 +504,7 @@ describe('a backup', () => {
     for (const folder of cutFolders().slice(1)) rmSync(join(copy, folder), { recursive: true });
     const brokeOff = backUp(copy, (request) => [...piecesOf(request, 2)].slice(0, -2));
     expect(await codeOf(brokeOff)).toBe('backup_cut_short');
-    await expect(open(copy)).rejects.toThrow(/backup_cut_short.*--to 1 takes/);
+    await expect(open(copy)).rejects.toThrow(/backup_cut_short.*--to 1 selects/);
     expect((await backUp(copy, (request) => piecesOf(request, 3))).about.fromEpoch).toBe(1);
     expect(await codeOf(verify())).toBe('taken');
   });

@@ -343,7 +343,7 @@ describe('a runner of several institutions', () => {
       ids.map((id) => ({ id, ledger: EUR, code: 1, flags: AccountFlag.spread })),
     );
     await cards.transfer(transferOf(EUR, diary, workedEntry(0)));
-    expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has a diary');
+    expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has control records');
     expect(await isDone(institution)).toBe(true);
   });
 

@@ -82,7 +82,7 @@ describe('tls', () => {
 
   it.each([
     [{ caFile: pki.writeCas('other', issueCa('other')) }, 'of a CA that this client was given'],
-    [{ caFile, serverName: 'server-2' }, 'dial a name that it bears'],
+    [{ caFile, serverName: 'server-2' }, 'connect by a name that the certificate contains'],
   ])('gives up on servers that it does not trust: %#', async (tls, advice) => {
     const client = connect({ tls, retryWindowMs: Infinity });
     expect(await outcomesOf(client)).toEqual(['untrusted_server']);
@@ -91,7 +91,7 @@ describe('tls', () => {
 
   it('says that a server speaks no TLS, and goes on if another does', async () => {
     const plain = await listen(createServer());
-    await expect(connect({ addresses: [plain] }).whoami()).rejects.toThrow('speaks no TLS');
+    await expect(connect({ addresses: [plain] }).whoami()).rejects.toThrow('does not use TLS');
     const client = connect({ addresses: [plain, ...addresses], tls: filesOf('root') });
     expect(await codeOf(client.transfer(payment()))).toBe('ok');
   });
@@ -114,7 +114,7 @@ describe('tls', () => {
   });
 
   it.each<[object, string]>([
-    [{ tls: { cafile: caFile } }, 'cafile is none of'],
+    [{ tls: { cafile: caFile } }, 'cafile is not one of'],
     [{ tls: { ca: caFile } }, 'tls.ca holds no certificate'],
     [{ tls: { ca: '' } }, 'it is empty'],
     [{ tls: { caFile: cluster.path('none') } }, "none can't be read (ENOENT)"],

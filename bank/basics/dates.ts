@@ -24,7 +24,7 @@ export function parseDay(field: string, text: string): Day {
   if (day > 0 && formatDay(day) === extended) return day;
   throw new BankError(
     'bad_input',
-    `${field}: ${JSON.stringify(text)} is no date after 1970-01-01; write it as 2026-01-31`,
+    `${field}: ${JSON.stringify(text)} is not a date after 1970-01-01; write it as 2026-01-31`,
   );
 }
 

@@ -40,7 +40,7 @@ export function refused(what: string, results: readonly { readonly status: strin
 export function unseen(code: number): BankError {
   return new BankError(
     'refused',
-    `the accounts with code ${code} can't be read; take a reader whose grant is not limited by codes`,
+    `the accounts with code ${code} can't be read; use a reader whose grant is not limited by codes`,
   );
 }
 

@@ -35,7 +35,7 @@ export function ratesOf(
   if (booked === 0)
     throw new BankError(
       'nothing_measured',
-      'the servers have booked no transfer since they started, so none has a price yet; ask again after some',
+      'the servers have booked no transfer since they started, so the cost of one is unknown; try again after some load',
     );
   // Servers with one host share its cores and its disk.
   const machines = [...new Map(views.map((view) => [hostOf(view), view])).values()];
@@ -71,7 +71,7 @@ function sum(views: readonly Topology[], field: keyof NonNullable<Topology['usag
     if (usage !== undefined) return all + usage[field];
     throw new BankError(
       'release_too_old',
-      `server ${serverId} is too old to tell what it uses; upgrade it first`,
+      `server ${serverId} is too old to report its resource usage; upgrade it first`,
     );
   }, 0);
 }

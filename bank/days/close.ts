@@ -196,7 +196,7 @@ async function enter(
     if (open <= day)
       throw new BankError(
         'refused',
-        `another entry in the diary of ${institution.ledger.currency} has the id of the close of ${formatDay(day)}; find the program that booked it`,
+        `another entry in the control records of ${institution.ledger.currency} has the id of the close of ${formatDay(day)}; find the program that booked it`,
       );
     left = left.slice(open - day);
     if (left.length === 0) return isNew;

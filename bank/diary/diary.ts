@@ -110,7 +110,7 @@ export class Diary {
     if (cutDay > day)
       throw new BankError(
         'refused',
-        `the diary closes ${formatDay(day)} by the cut of a later day; find the program that booked that`,
+        `the control records close ${formatDay(day)} with the cut of a later day; find the program that booked that`,
       );
     const { cuts, balances } =
       cutDay === day

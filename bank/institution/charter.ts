@@ -82,7 +82,7 @@ export function parseRate(field: string, text: string): number {
   if (size <= RATE_MAX) return sign === '-' && size > 0 ? -size : size;
   throw new BankError(
     'bad_input',
-    `${field}: ${JSON.stringify(text)} is no yearly rate; write it as 8.25%, with up to four decimals, from -1000% to 1000%`,
+    `${field}: ${JSON.stringify(text)} is not a yearly rate; write it as 8.25%, with up to four decimals, from -1000% to 1000%`,
   );
 }
 

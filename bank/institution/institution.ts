@@ -49,7 +49,7 @@ export class Institution {
       return new Institution(client, ledger, units, page);
     throw new BankError(
       'refused',
-      `${ledger.currency} has a diary that lacks its opening; find the program that booked on its account ${page[0]!.debitAccountId}`,
+      `${ledger.currency} has control records that lack the opening record; find the program that booked on its account ${page[0]!.debitAccountId}`,
     );
   }
 
@@ -58,7 +58,7 @@ export class Institution {
     if (found !== null) return found;
     throw new BankError(
       'institution_unknown',
-      `institution: ledger ${ledger.currency} is none; 'evenkeel bank open' makes one`,
+      `institution: ledger ${ledger.currency} is not an institution; 'evenkeel bank open' makes one`,
     );
   }
 

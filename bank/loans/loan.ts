@@ -228,7 +228,7 @@ export function isWithinLimits(
   if (reason === 'id_already_failed' || reason.startsWith('exists'))
     throw new BankError(
       'id_used',
-      `id: ${formatId(orderId)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; take a new one`,
+      `id: ${formatId(orderId)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; use a new one`,
     );
   throw refused(what, results);
 }

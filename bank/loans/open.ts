@@ -107,7 +107,7 @@ async function createAccounts(
   }
   throw new BankError(
     'ids_taken',
-    `borrower: the ids of the accounts of ${formatId(party)} are taken; take another party`,
+    `borrower: the ids of the accounts of ${formatId(party)} are taken; use another party`,
   );
 }
 
@@ -137,6 +137,6 @@ async function limitOf(loan: Loan): Promise<bigint | undefined> {
 function differs(party: bigint, field: string): BankError {
   return new BankError(
     'loan_differs',
-    `${field}: borrower ${formatId(party)} has a loan with another one; 'evenkeel loan show' tells ${field === 'limit' ? 'what is drawn of it and what is left' : 'it'}`,
+    `${field}: borrower ${formatId(party)} has a loan with a different value; 'evenkeel loan show' shows ${field === 'limit' ? 'what is drawn of it and what is left' : 'it'}`,
   );
 }

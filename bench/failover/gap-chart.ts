@@ -21,7 +21,7 @@ const LEGEND_STEP = 270;
 const CLIENTS = [
   {
     lost: false,
-    name: 'worst client whose zone stood',
+    name: 'worst client in an unaffected zone',
     offsetY: 11,
     mark: (x: number, y: number) => element('circle', { class: 'stood', cx: x, cy: y, r: 4 }),
   },

@@ -43,7 +43,7 @@ function headOf(report: FailoverReport): string {
 <h1>What clients see when servers fail</h1>
 ${verdict(report)}
 <blockquote>No acknowledged transfer may be lost or doubled, and no refused one booked. Debits must
-equal credits, and the books of all zones must be equal and true to their rows.</blockquote>
+equal credits, and the books of all zones must be equal and consistent with their rows.</blockquote>
 <dl class="facts">
 <div><dt>rounds</dt><dd>${count(rounds.length)} in ${timeText(seconds * 1_000)}</dd></div>
 <div><dt>units</dt><dd>${units}</dd></div>
@@ -70,7 +70,7 @@ function figures(report: FailoverReport, bitten: readonly RoundReport[]): string
     return [name, gapText(gaps?.p50), `median of the rounds; longest ${gapText(gaps?.max)}`];
   };
   const tiles = [
-    gapTile('gap, zone stood', false),
+    gapTile('gap, other zones', false),
     gapTile('gap, zone hit', true),
     ['hit a leader', `${bitten.length} of ${rounds.length}`, 'rounds; only their gaps count'],
     ['acknowledged', count(acknowledged), 'transfers'],
@@ -95,7 +95,7 @@ hit. Each mark is a round. The axis is logarithmic.</figcaption></figure>`,
 
 function faultsSection(rounds: readonly RoundReport[]): string {
   const cells = (gaps: Spread | null) => [gaps?.p50, gaps?.p99, gaps?.max].map(gapText);
-  const heads = ['zone stood', 'zone hit'].flatMap((whose) => [`${whose}, p50`, 'p99', 'max']);
+  const heads = ['other zones', 'zone hit'].flatMap((whose) => [`${whose}, p50`, 'p99', 'max']);
   const rows = summarize(rounds).map(({ kind, rounds: all, bitten, others, own, failed }) => [
     { html: `<b>${kind}</b><br><span class="quiet">${escaped(FAULTS[kind])}</span>` },
     `${bitten} of ${all}`,

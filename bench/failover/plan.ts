@@ -9,10 +9,10 @@ export const FAULTS = {
   drain: 'planned drain: evenkeel zone drain, stop, start, zone restore',
   stop: 'orderly stop (SIGTERM) of a server that was not drained',
   pause: 'a zone falls silent (SIGSTOP, later SIGCONT)',
-  swallow: "a zone's machine swallows connections, and its clients start anew",
+  swallow: "a zone's machine accepts connections without answering, and its clients restart",
   isolate: 'all links of a zone cut',
-  'cut out': 'a zone hears and is not heard',
-  'cut in': 'a zone is heard and hears nothing',
+  'cut out': 'a zone receives but cannot send',
+  'cut in': 'a zone sends but cannot receive',
   'cut pair': 'the link between two zones cut',
   'cut pair one way': 'one direction of the link between two zones cut',
 } as const;

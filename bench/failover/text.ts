@@ -18,7 +18,7 @@ export function roundLine(round: RoundReport): string {
   const gaps = round.zones.map(({ zone, gapMs, lost }) => `${zone}${lost ? '*' : ''} ${gapMs}`);
   const bite = round.bitten
     ? `${round.elections} of ${round.affected} units elected`
-    : 'did not bite';
+    : 'hit no leader';
   const wrong = round.wrong.map((what) => `\n      WRONG ${what}`).join('');
   return `${String(round.number).padStart(3)} ${round.text}: ${bite}; gaps ${gaps.join(', ')} ms${wrong}`;
 }
@@ -30,11 +30,11 @@ export function reportText(report: FailoverReport, again: string): string {
   return [
     ...summarize(rounds).flatMap((summary) => kindLines(summary, rounds)),
     '',
-    `${rounds.length} rounds in ${seconds} s; ${bitten} bit, in ${rounds.length - bitten} the victim led nothing or the fault did not happen${enoughBitten(rounds) ? '' : ': TOO FEW'}`,
+    `${rounds.length} rounds in ${seconds} s; ${bitten} hit a leader, in ${rounds.length - bitten} the target led nothing or the fault did not happen${enoughBitten(rounds) ? '' : ': TOO FEW'}`,
     `${count(acknowledged)} acknowledged, ${count(refused)} refused, ${count(unknownResolved)} unknown to their client and settled by asking again`,
     ...wrong.map((what) => `WRONG ${what}`),
     isOk(report)
-      ? 'none lost, none doubled, no refused one booked, debits = credits, books of all zones equal and true to their rows'
+      ? 'none lost, none doubled, no refused one booked, debits = credits, books of all zones equal and consistent with their rows'
       : 'this does not hold',
     `again: ${again}`,
   ].join('\n');
@@ -48,8 +48,8 @@ function kindLines(summary: KindSummary, rounds: readonly RoundReport[]): string
   const shown = classes.filter((c) => c.count > 0);
   return [
     '',
-    `${FAULTS[kind]}: ${bitten} of ${summary.rounds} rounds bit, ${failed} transfers given up by a client`,
-    `  gap of the worst client whose zone stood:  ${spreadText(others)}`,
+    `${FAULTS[kind]}: ${bitten} of ${summary.rounds} rounds hit a leader, ${failed} transfers given up by a client`,
+    `  gap of the worst client in another zone:   ${spreadText(others)}`,
     ...(own === null ? [] : [`  gap of a client of the zone that was hit:   ${spreadText(own)}`]),
     ...shown.map(
       ({ label, count: n }) =>

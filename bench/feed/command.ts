@@ -61,7 +61,7 @@ export class FeedCommand {
     child.stderr!.on('data', (said: string) => {
       const failure = TARGET_FAILED.exec(said)?.[0];
       if (failure === undefined) return;
-      reject(new RangeError(`the bench ends, because the feed says: ${failure}`));
+      reject(new RangeError(`the benchmark stopped because the feed reported: ${failure}`));
       child.kill('SIGTERM');
     });
     return { child, ended };

@@ -112,18 +112,18 @@ async function overload(
   const large = new LargeClients(load);
   progress(`warming up for ${WARM_UP_SECONDS} s`);
   await large.measurePeak(WARM_UP_SECONDS);
-  progress(`as many as it takes, for ${PEAK_SECONDS} s`);
+  progress(`maximum load, for ${PEAK_SECONDS} s`);
   const peak = await large.measurePeak(PEAK_SECONDS);
-  progress(`nearly nothing, for ${CALM_SECONDS} s`);
+  progress(`light load, for ${CALM_SECONDS} s`);
   await sleep(CALM_SECONDS * 500);
   const calm = await timed(() => sleep(CALM_SECONDS * 500));
 
-  progress(`${times} times as many as it takes, for ${seconds} s`);
+  progress(`${times} times the maximum load, for ${seconds} s`);
   const termsBefore = await terms(watcher);
   const surge = await timed(() => large.offer(peak * times, seconds));
   const count = structuredClone(large.count);
   for (const client of load.clients) client.close();
-  progress(`nearly nothing again, for ${AFTER_SECONDS} s`);
+  progress(`light load again, for ${AFTER_SECONDS} s`);
   await sleep(AFTER_SECONDS * 1_000);
   return { peak, calm, surge, count, leadersMoved: (await terms(watcher)) - termsBefore };
 }

@@ -18,7 +18,7 @@ import type { Workload } from './workload.ts';
 /** Shows a report as one page that loads nothing. `again` is the command that repeats it. */
 export function pageOf(report: PeersReport, again: string): string {
   const body = [
-    `<header><p class="brand">Evenkeel · peers, in turns on one machine</p>
+    `<header><p class="brand">Evenkeel · peers, alternating on one machine</p>
 <h1>Durable transfers, side by side</h1>
 <blockquote>${escaped(conditionsOf(report).join(' '))}</blockquote>${notes(legendOf(report))}</header>`,
     ...report.contests.flatMap((contest) => [
@@ -50,7 +50,7 @@ function speedSection(contest: Contest, workload: Workload): string {
   }));
   return sectionOf(
     speedTable(contest, workload),
-    barChart('Transfers a second: settled / answered, with the range of the turns', rates),
+    barChart('Transfers a second: settled / answered, with the range of the rounds', rates),
     barChart('CPU a transfer in us: servers / with the client (less is better)', costs),
   );
 }

@@ -17,15 +17,15 @@ const NONE = '-';
 
 export function legendOf({ plan }: PeersReport): string[] {
   return [
-    'Rates, ratios and closed-loop latencies are medians of the turns (lowest-highest).',
-    "A ratio is Evenkeel's rate divided by the peer's in the same turn: above 1 Evenkeel is ahead.",
-    'Transfers/s end with the last answer. Settled/s end when the work that was put off is done too.',
+    'Rates, ratios and closed-loop latencies are medians of the rounds (lowest-highest).',
+    "A ratio is Evenkeel's rate divided by the peer's in the same round: above 1 Evenkeel is ahead.",
+    'Transfers/s end with the last answer. Settled/s end when deferred work is done too.',
     'The CPU time of all servers and of the client, in us a transfer, includes that work.',
     `Evenkeel seals every ${SEAL_EVERY_SECONDS} s. A seal is timed after each run, and counts by the run's share of that time.`,
     ...(plan.rates.length === 0
       ? []
       : [
-          'Open-loop latency counts from when a transfer was due, in the turns that reached its rate.',
+          'Open-loop latency counts from when a transfer was due, in the rounds that reached its rate.',
         ]),
     'The counts of transfers and a sample of accounts were found right after each run, and all accounts at the end.',
   ];
@@ -39,8 +39,8 @@ export function conditionsOf({ machine, plan }: PeersReport): string[] {
       ({ units, crossings }) =>
         `Evenkeel with ${unitsText(units)}: ${percent(crossings)} of the transfers are between units.`,
     ),
-    `Turns: ${plan.turns}, with ${plan.seconds} s a run.`,
-    ...(plan.turns < TURNS_MIN ? [`This is a trial: a result takes ${TURNS_MIN} turns.`] : []),
+    `Rounds: ${plan.turns}, with ${plan.seconds} s a run.`,
+    ...(plan.turns < TURNS_MIN ? [`This is a trial: a result takes ${TURNS_MIN} rounds.`] : []),
   ];
 }
 
@@ -76,7 +76,7 @@ export function speedTable({ replicas, units, results }: Contest, workload: Work
 export function openLoopTable({ replicas, systems }: Contest, perSecond: number): Table {
   return {
     title: `${replicasText(replicas)}: open loop, ${count(perSecond)} single transfers a second`,
-    head: ['system', 'turns', 'p50 ms', 'p99 ms', 'p99.9 ms'],
+    head: ['system', 'rounds', 'p50 ms', 'p99 ms', 'p99.9 ms'],
     rows: systems.map(({ name, openLoops }) => {
       const { turns, latencyMs } = openLoops.find((loop) => loop.perSecond === perSecond)!;
       if (latencyMs === null) return [name, 'too slow', NONE, NONE, NONE];

@@ -2,6 +2,7 @@ import { timeText } from '../../sim/report/html/figure-text.ts';
 import { logScale, type TimeScale, timeScale } from '../../sim/report/html/scales.ts';
 import { element, line, rect, svg, text, titled, yAxis } from '../../sim/report/html/svg.ts';
 import type { Figures, RoomsReport, Span } from './report.ts';
+import { phaseText } from './text.ts';
 
 export const CHART_STYLE = `
 .leads { fill: var(--line-a); background: var(--line-a) }
@@ -45,9 +46,10 @@ class Frame {
 
   svg(name: string, height: number, parts: readonly string[]): string {
     const phases = this.#phases.map((phase, i) => {
-      const shade = i % 2 === 1 ? this.box('moving', phase, 0, TOP + height, phase.name) : '';
+      const shade = i % 2 === 1 ? this.box('moving', phase, 0, TOP + height, phaseText(phase)) : '';
       return (
-        shade + text('panel', this.x((phase.fromMs + phase.toMs) / 2), 14, phase.name, 'middle')
+        shade +
+        text('panel', this.x((phase.fromMs + phase.toMs) / 2), 14, phaseText(phase), 'middle')
       );
     });
     const { ticks, at, label } = this.#time;

@@ -4,29 +4,29 @@ import { count, timeText } from '../../sim/report/html/figure-text.ts';
 import { section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';
-import { ALL_HOLDS, PHASE_COLUMNS, phaseRows } from './text.ts';
+import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, phaseText } from './text.ts';
 
 export function pageOf(report: RoomsReport, again: string): string {
   const latencyKey = key({ p50Ms: 'median', p99Ms: '99 %', slowestMs: 'slowest' });
-  const staysKey = key({ leads: 'leads', votes: 'votes', follows: 'has a copy without a vote' });
+  const staysKey = key({ leads: 'leads', votes: 'votes', follows: 'has a non-voting replica' });
   const body = [
     headOf(report),
     figures(report),
     section(
       'Time to an answer',
-      '<p>Each point stands for half a second. A time counts from when the transfer was due. Clients stand in the first three rooms, and one transfer in ten goes between two units.</p>',
+      '<p>Each point stands for half a second. A time counts from when the transfer was due. Clients run in the first three zones, and one transfer in ten goes between two units.</p>',
       `<figure><figcaption>${latencyKey}</figcaption>${latencyChart(report)}</figure>`,
       table('', PHASE_COLUMNS, phaseRows(report)),
     ),
     section(
       'Where each unit lives',
-      '<p>A new copy follows until it is level, and then takes the vote of the old one. Two rooms keep every unit for auditors, where need be without a vote.</p>',
+      '<p>A new replica follows until it has caught up, and then takes over the vote of the old one. Two full replicas hold every unit for auditors, without a vote if necessary.</p>',
       `<figure><figcaption>${staysKey}</figcaption>${staysChart(report)}</figure>`,
     ),
     section('Again', `<pre><code>${escaped(again)}</code></pre>`),
   ];
   return documentOf({
-    title: `Evenkeel from three rooms to five and back: ${report.ok ? 'pass' : 'fail'}`,
+    title: `Evenkeel from three zones to five and back: ${report.ok ? 'pass' : 'fail'}`,
     style: CHART_STYLE,
     body: body.join('\n'),
   });
@@ -42,7 +42,7 @@ function headOf({ ok, wrong, units, perSecond, servers }: RoomsReport): string {
       `<div><dt>${escaped(city)}</dt><dd>${escaped(there.map(({ zone }) => zone).join(', '))}</dd></div>`,
   );
   return `<header><p class="brand">Evenkeel · real processes on one machine, emulated links</p>
-<h1>From three rooms to five and back, while the bank works</h1>
+<h1>From three zones to five and back, while the bank works</h1>
 ${verdict}
 <dl class="facts">${cities.join('')}
 <div><dt>offered</dt><dd>${count(perSecond)} /s to ${units} units</dd></div></dl></header>`;
@@ -53,8 +53,12 @@ function figures({ failed, acknowledged, pauseMs, phases }: RoomsReport): string
   const paused = phases.find((phase) => phase.pauseMs === pauseMs)!;
   const tiles = [
     ['failed requests', count(failed), `of ${count(acknowledged + failed)} transfers`],
-    ['longest pause', timeText(pauseMs), `without an answer from one unit; phase: ${paused.name}`],
-    ['slowest answer', timeText(slowest.slowestMs), `phase: ${slowest.name}`],
+    [
+      'longest pause',
+      timeText(pauseMs),
+      `without an answer from one unit; phase: ${phaseText(paused)}`,
+    ],
+    ['slowest answer', timeText(slowest.slowestMs), `phase: ${phaseText(slowest)}`],
     ...phases
       .filter((_, i) => i % 2 === 1)
       .map(({ name, fromMs, toMs }) => [name, timeText(toMs - fromMs), 'until all was in place']),

@@ -13,6 +13,7 @@ import { RoomsAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';
 import { phaseOf, type RoomsReport, type Span, timelineOf } from './report.ts';
 import { Stays } from './stays.ts';
+import { phaseText } from './text.ts';
 
 export interface RoomsOptions extends OnClusterOptions {
   readonly perSecond: number;
@@ -40,7 +41,7 @@ export function benchRooms(options: RoomsOptions): Promise<RoomsReport> {
     cluster.once('stopping', () => void load.stop());
     const journey = new Journey(options, cluster, clients[0]!, views, load);
     const seen = await journey.run(joiners);
-    options.progress('comparing everything that was acknowledged, and the books of all copies');
+    options.progress('comparing everything that was acknowledged, and the books of all replicas');
     const wrong = named([...load.failures, ...(await checked(cluster, accounts, load))]);
     return { ok: wrong.length === 0, ...seen, wrong };
   });
@@ -107,7 +108,7 @@ class Journey {
   }
 
   async #phase(name: string, work: () => Promise<void>): Promise<void> {
-    this.#options.progress(name);
+    this.#options.progress(phaseText({ name }));
     const fromMs = this.#phases.at(-1)?.toMs ?? this.#load.nowMs;
     await work();
     this.#phases.push({ name, fromMs, toMs: this.#load.nowMs });

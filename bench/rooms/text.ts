@@ -12,9 +12,14 @@ export const PHASE_COLUMNS = [
   'longest pause',
 ];
 
+/** The name of a phase for people. The JSON report keeps its released names, which say "rooms". */
+export function phaseText({ name }: { readonly name: string }): string {
+  return name.replace('rooms', 'zones');
+}
+
 export function phaseRows({ phases }: RoomsReport): string[][] {
   return phases.map((phase) => [
-    phase.name,
+    phaseText(phase),
     timeText(phase.toMs - phase.fromMs),
     count(phase.transfers),
     count(phase.failed),

@@ -97,7 +97,9 @@ describe('a connection', () => {
     server.kill();
     await expect(open(server.address)).rejects.toThrow('ECONNREFUSED');
     const closing = await rawServer(onTestFinished, (socket) => socket.end());
-    await expect(open(closing)).rejects.toThrow('closed before a word of HTTP/2 came');
+    await expect(open(closing)).rejects.toThrow(
+      'the connection closed before any HTTP/2 data arrived',
+    );
     const mute = await rawServer(onTestFinished);
     await expect(open(mute)).rejects.toThrow('silent for');
   });

@@ -104,7 +104,11 @@ export class Connection {
       });
       this.#session.on('close', () => {
         clearTimeout(timer);
-        this.destroy(this.#opened ? 'connection closed' : 'closed before a word of HTTP/2 came');
+        this.destroy(
+          this.#opened
+            ? 'connection closed'
+            : 'the connection closed before any HTTP/2 data arrived',
+        );
         reject(new Error(this.#lostReason!));
       });
     });
@@ -159,7 +163,7 @@ export class Connection {
     if (token !== '') headers.authorization = `Bearer ${token}`;
     const onEnd = (end: CallEnd) => events.onEnd(this.#renewAfter(end, token));
     const open = () => {
-      if (!this.#usable) throw new Error('the server takes no further call');
+      if (!this.#usable) throw new Error('the server accepts no more calls');
       return this.#session.request(headers);
     };
     return new Call(

@@ -97,7 +97,7 @@ function checked(options: TlsOptions): TlsOptions {
   if (typeof options !== 'object' || options === null)
     throw wrong('must be an object, such as { caFile }');
   const unknown = Object.keys(options).find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) throw wrong(`${unknown} is none of ${NAMES.join(', ')}`);
+  if (unknown !== undefined) throw wrong(`${unknown} is not one of ${NAMES.join(', ')}`);
   const count = (part: Part) =>
     [options[part], options[`${part}File`]].filter((one) => one !== undefined).length;
   const twice = PARTS.find((part) => count(part) > 1);
@@ -117,11 +117,11 @@ export function distrustOf(
   { code = '', message }: NodeJS.ErrnoException,
 ): string | null {
   if (NOT_TLS.includes(code))
-    return 'it speaks no TLS: give it a certificate, or connect without TLS';
+    return 'it does not use TLS: give it a certificate, or connect without TLS';
   if (!(socket instanceof TLSSocket) || !socket.authorizationError) return null;
   const advice =
     code === 'ERR_TLS_CERT_ALTNAME_INVALID'
-      ? 'dial a name that it bears'
+      ? 'connect by a name that the certificate contains'
       : 'it must be valid now, and of a CA that this client was given';
   // After a semicolon Node advises to trust the CAs of the system.
   return `its certificate is not trusted (${message.split(';')[0]}): ${advice}`;

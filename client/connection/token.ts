@@ -45,14 +45,14 @@ export class ClientToken {
   async #fetch(give: Exclude<Given, string>): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
-      const fail = () => reject(new Error(`none came within ${this.#timeoutMs} ms`));
+      const fail = () => reject(new Error(`none was provided within ${this.#timeoutMs} ms`));
       timer = setTimeout(fail, this.#timeoutMs).unref();
     });
     try {
       this.#take(await Promise.race([give(), late]));
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`this client has got no token: ${why}`, { cause });
+      throw new Error(`this client could not get a token: ${why}`, { cause });
     } finally {
       clearTimeout(timer);
     }

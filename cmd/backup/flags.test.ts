@@ -51,16 +51,16 @@ test('post-quantum keys work, but not beside classic ones', async () => {
 });
 
 test.each<[string, () => Promise<unknown>]>([
-  ['is no public key', () => recipientsIn({ recipient: [''] })],
-  ['is no public key', () => recipientsIn({ recipient: [key.slice(0, -1)] })],
-  ['is no public key', () => recipientsIn({ recipient: ['ssh-ed25519 AAAA'] })],
+  ['is not an age public key', () => recipientsIn({ recipient: [''] })],
+  ['is not an age public key', () => recipientsIn({ recipient: [key.slice(0, -1)] })],
+  ['is not an age public key', () => recipientsIn({ recipient: ['ssh-ed25519 AAAA'] })],
   ['holds no key', () => recipientsIn({ recipientsFile: fileOf('# nobody\n') })],
   ['is a secret key', () => recipientsIn({ recipient: [secret] })],
   ['line 2 is a secret key', () => recipientsIn({ recipientsFile: fileOf(`#\n${secret}`) })],
   ['ENOENT', () => recipientsIn({ recipientsFile: [join(folder, 'none')] })],
   ['takes a file', () => identitiesIn({ identity: [secret] })],
-  ['is no secret key', () => identitiesIn({ identity: fileOf(key) })],
-  ['is no secret key', () => identitiesIn({ identity: fileOf(secret.slice(0, -1)) })],
+  ['is not an age secret key', () => identitiesIn({ identity: fileOf(key) })],
+  ['is not an age secret key', () => identitiesIn({ identity: fileOf(secret.slice(0, -1)) })],
 ])('a wrong key is refused with "%s", and no secret is shown', async (text, read) => {
   const error = await read().catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ name: 'MisuseError', message: expect.stringContaining(text) });

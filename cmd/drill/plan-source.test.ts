@@ -61,7 +61,7 @@ describe('where a plan comes from', () => {
       { ...PLAN, drill: 'Server_Crash' },
       /there is no 'Server_Crash'; write 'server-crash'/,
     ],
-    ['no JSON', '{', /it is no JSON/],
+    ['no JSON', '{', /it is not JSON/],
   ])('is refused with the reason: %s', (_, plan, reason) => {
     const file = fileOf(plan);
     expect(() => planFrom(file)).toThrow(MisuseError);

@@ -80,7 +80,7 @@ it.each([
   ['a=localhost:65500', 'the port'],
   ['a=0.0.0.0', 'at which others reach'],
   ['..=localhost', 'must be a-z'],
-  ['a=localhost b=localhost:7402', 'take three zones'],
+  ['a=localhost b=localhost:7402', 'use three zones'],
   ['a=localhost a=localhost:7431', 'two servers would listen at localhost:7431'],
   ['x/a=localhost y/a=localhost:7402', 'zone a is in two cities'],
   ['x/a=localhost b=localhost:7402', 'of every server, or of none'],

@@ -81,7 +81,7 @@ test('what could not be read gets no verdict', () => {
   process.exitCode = undefined;
   writeFileSync(file, 'these are no books, and long enough to be some'.repeat(20));
   run(file);
-  expect(error).toHaveBeenLastCalledWith(expect.stringContaining('it is no SQLite database'));
+  expect(error).toHaveBeenLastCalledWith(expect.stringContaining('it is not an SQLite database'));
   expect(process.exitCode).toBe(EXIT_UNREAD);
   expect(out).toBe('');
 });

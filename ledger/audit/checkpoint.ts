@@ -29,12 +29,12 @@ export function parseCheckpoint(text: string): Checkpoint {
   const root = fromBase64(base64);
   if (origin === '') throw bad('it names no log');
   if (!/^(0|[1-9][0-9]*)$/.test(digits) || !Number.isSafeInteger(size))
-    throw bad('its size is none');
-  if (root?.length !== HASH_BYTES) throw bad('its root is none');
+    throw bad('its size is invalid');
+  if (root?.length !== HASH_BYTES) throw bad('its root is invalid');
   if (rest.pop() !== '' || rest.includes('')) throw bad('it has an empty line, or no end');
   return { origin, size, root: new Uint8Array(root) };
 }
 
 function bad(why: string): AuditError {
-  return new AuditError('bad_checkpoint', `this is no checkpoint: ${why}`);
+  return new AuditError('bad_checkpoint', `this is not a checkpoint: ${why}`);
 }

@@ -42,7 +42,7 @@ export function signerKey(name: string, type: KeyType, seed: Uint8Array): Signer
 }
 
 export function verifierKey(name: string, type: KeyType, publicKey: Uint8Array): VerifierKey {
-  if (!isKeyName(name)) throw new AuditError('bad_key', `'${name}' is no name of a key`);
+  if (!isKeyName(name)) throw new AuditError('bad_key', `'${name}' is not a valid key name`);
   if (publicKey.length !== PUBLIC_KEY_BYTES) {
     throw new AuditError('bad_key', 'an Ed25519 key must have 32 bytes');
   }
@@ -63,7 +63,7 @@ export function parseVerifierKey(text: string): VerifierKey {
   const bytes = fromBase64(rest.join('+'));
   const type = bytes?.[0];
   if (bytes === null || (type !== KEY_TYPE.ed25519 && type !== KEY_TYPE.cosignature)) {
-    throw new AuditError('bad_key', `'${text}' is no verifier key of a type that is known here`);
+    throw new AuditError('bad_key', `'${text}' is not a verifier key of a known type`);
   }
   const key = verifierKey(name, type, new Uint8Array(bytes.subarray(1)));
   if (hexId(key.id) !== id) throw new AuditError('bad_key', `'${text}': the id does not fit`);

@@ -39,7 +39,7 @@ describe('keys', () => {
 
   it('refuses every part of a key, and every changed one', () => {
     const bad = (text: string) =>
-      expect(() => parseVerifierKey(text), text).toThrow(/no name|id does|32 bytes|is no/);
+      expect(() => parseVerifierKey(text), text).toThrow(/id does|32 bytes|is not a/);
     for (let i = 0; i < PETER.length; i += 1) {
       bad(PETER.slice(i + 1));
       bad(PETER.slice(0, i));
@@ -89,7 +89,7 @@ describe('notes', () => {
     `${TEXT}\n${PETER_LINE.replace('nAM=', 'nAN=')}`,
     `${TEXT}\n${PETER_LINE.replace('nAM=', 'nAM')}`,
   ])('is no note: %j', (note) => {
-    expect(() => parseNote(note)).toThrow(/no signed note/);
+    expect(() => parseNote(note)).toThrow(/not a signed note/);
   });
 });
 
@@ -122,7 +122,7 @@ describe('checkpoints', () => {
       golden.replace('Bb0=', 'Bb1='),
     ].filter((text) => text !== golden),
   )('refuses %j', (text) => {
-    expect(() => parseCheckpoint(text)).toThrow(/no checkpoint/);
+    expect(() => parseCheckpoint(text)).toThrow(/not a checkpoint/);
   });
 });
 

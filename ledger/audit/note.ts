@@ -54,7 +54,7 @@ export function signatureLine({ name, keyId, signature }: NoteSignature): string
  */
 export function parseNote(note: string): Note {
   if (note.length > NOTE_CHARS_MAX) throw badNote('it is too long');
-  if (!isText(note)) throw badNote('it holds control characters, or is no Unicode');
+  if (!isText(note)) throw badNote('it holds control characters, or is not valid Unicode');
   const split = note.lastIndexOf('\n\n');
   if (split < 0) throw badNote('it has no empty line before its signatures');
   const lines = note.slice(split + 2).split('\n');
@@ -69,7 +69,7 @@ export function parseSignature(line: string): NoteSignature {
   const [, name = '', base64 = ''] = SIGNATURE_LINE.exec(line) ?? [];
   const bytes = fromBase64(base64);
   if (!isKeyName(name) || bytes === null || bytes.length <= KEY_ID_BYTES) {
-    throw badNote(`this is no signature: ${line.slice(0, 200)}`);
+    throw badNote(`this is not a signature: ${line.slice(0, 200)}`);
   }
   return { name, keyId: bytes.readUInt32BE(0), signature: bytes.subarray(KEY_ID_BYTES) };
 }
@@ -100,5 +100,5 @@ function isText(note: string): boolean {
 }
 
 function badNote(why: string): AuditError {
-  return new AuditError('bad_note', `this is no signed note: ${why}`);
+  return new AuditError('bad_note', `this is not a signed note: ${why}`);
 }

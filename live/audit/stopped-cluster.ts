@@ -49,7 +49,7 @@ function openWritable(place: LogsPlace): OpenLogs {
   } catch (cause) {
     const { code } = cause as { code?: unknown };
     if (!/^SQLITE_(READONLY|CANTOPEN)/.test(String(code))) throw cause;
-    const text = `nothing can be written to ${place.dataDir}, which reading it needs: take a copy of the whole folder, or another user`;
+    const text = `${place.dataDir} is not writable, which SQLite needs in order to read it: use a copy of the whole folder, or run as another user`;
     throw new EvenkeelError('data_folder_read_only', `data_folder_read_only: ${text}`, { cause });
   }
 }

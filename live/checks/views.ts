@@ -126,7 +126,7 @@ export class Views {
       if (views.length === this.#servers.length && areLevel(views)) return tookMs;
       if (tookMs > withinMs) {
         const shown = JSON.stringify(views.map(({ zone, units }) => ({ zone, units })));
-        const text = `the zones are not level after ${withinMs / 1_000} s: ${shown}`;
+        const text = `the zones have not caught up after ${withinMs / 1_000} s: ${shown}`;
         throw new EvenkeelError('not_level', text);
       }
       await sleep(POLL_MS);

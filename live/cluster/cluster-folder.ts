@@ -122,6 +122,6 @@ function readCluster(root: string): ClusterFile | null {
 }
 
 function foreign(what: string): EvenkeelError {
-  const message = `data_folder_foreign: ${what}; nothing was changed: take another folder`;
+  const message = `data_folder_foreign: ${what}; nothing was changed: use another folder`;
   return new EvenkeelError('data_folder_foreign', message);
 }

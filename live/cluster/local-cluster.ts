@@ -223,7 +223,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
       one.catch((error: Error) => {
         failed += 1;
         if (failed * 2 >= ready.length) throw error;
-        this.#log('error', `${error.message}\nThe others go on without it`);
+        this.#log('error', `${error.message}\nThe others continue without it`);
       }),
     );
     await Promise.all(allowed);

@@ -9,7 +9,7 @@ const said = (epochMs: number, server: number, text: string, term = 0, level = '
 
 describe('what servers have logged', () => {
   const lines: Said[] = [
-    said(1_700, 3, 'sick: disk stalled', 0, 'warn'),
+    said(1_700, 3, 'unhealthy: disk stalled', 0, 'warn'),
     said(1_500, 2, 'unit 1: leading', 5),
     { server: 1, epochMs: 1_400, line: null },
     said(900, 1, 'unit 1: leading', 4),
@@ -28,7 +28,7 @@ describe('what servers have logged', () => {
 
   it('is kept where it warns, with its time in the run', () => {
     expect(recorder.log).toEqual([
-      { atMs: 700, server: 3, level: 'warn', text: 'sick: disk stalled' },
+      { atMs: 700, server: 3, level: 'warn', text: 'unhealthy: disk stalled' },
     ]);
     expect(recorder.coverage['disk stalled']).toBe(1);
   });

@@ -5,8 +5,8 @@ import { isSpread } from '../../sim/world/topologies.ts';
 /** A live run takes as long as its plan says, so that an hour must do. */
 const DURATION_MS_MAX = 3_600_000;
 
-const DISK = 'disks of real processes cannot be made to do that from here';
-const STREAM = 'what the servers say goes over streams, which keep the order and double nothing';
+const DISK = 'disks of real processes cannot be made to do that by a drill';
+const STREAM = 'servers communicate over streams, which neither reorder nor duplicate messages';
 const CLOCK = 'all processes on this machine have one clock';
 const RELEASE = 'all servers are started from this one release';
 
@@ -24,7 +24,7 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   loss: null,
   clog: null,
   bandwidth: null,
-  'half-open': 'the ends of a connection on this machine always hear of its end',
+  'half-open': 'the ends of a connection on this machine always learn that it has closed',
   duplicate: STREAM,
   reorder: STREAM,
   'slow disk': DISK,
@@ -56,7 +56,8 @@ export function notLive(plan: Plan): string[] {
   if (load.surge !== undefined) problems.push('load with a surge is simulated only');
   const simulated = SIMULATED.filter((part) => (load[part] ?? 0) > 0);
   if (simulated.length > 0) problems.push(`load with ${simulated.join(', ')} is simulated only`);
-  if (load.patienceMs !== undefined) problems.push('clients with less patience are simulated only');
+  if (load.patienceMs !== undefined)
+    problems.push('clients with shorter timeouts are simulated only');
   if (cores !== undefined) problems.push('real processes have the cores of this machine');
   faults.forEach(({ what }, i) => {
     const why = whyNot(what);
@@ -67,7 +68,7 @@ export function notLive(plan: Plan): string[] {
 
 function whyNot(what: Fault): string | null {
   if (what.kind === 'crash' && what.books !== undefined)
-    return 'when a commit of real books ends cannot be chosen';
+    return 'a drill cannot control when a commit of real books ends';
   if (isOrder(what)) return "'evenkeel bench rooms' changes the layout of real servers";
   return NOT_LIVE[what.kind];
 }

@@ -71,13 +71,15 @@ class LiveRun {
   async record(): Promise<RunRecord> {
     await this.#start();
     await this.#underLoad();
-    this.#progress.step('settling: all servers run, all is answered, leaders go home, books agree');
+    this.#progress.step(
+      'settling: waiting until all servers run, all requests are answered, leaders are back in their zones and books agree',
+    );
     this.#engine.made(LIVENESS, await settle(this.#engine));
     this.#progress.step('comparing all that was acknowledged with the books of every server');
     const proofs = await this.#checkBooks();
     this.#checkSeen();
     const endedMs = this.#engine.nowMs();
-    this.#progress.step('stopping, and working the books out from their rows');
+    this.#progress.step('stopping, and recomputing the books from their rows');
     await this.#engine.cluster.stop();
     this.#engine.made(VERIFIED, verified(this.#engine.cluster));
     this.#progress.done();
@@ -116,7 +118,7 @@ class LiveRun {
       if (away.length === 0) return;
       this.#healing.signal.throwIfAborted();
       const led = this.#plan.units - away.length;
-      const text = `waiting for the leader of unit ${away[0]} to go home, ${led} of ${this.#plan.units} are`;
+      const text = `waiting for the leader of unit ${away[0]} to return to its zone, ${led} of ${this.#plan.units} have`;
       this.#progress.update(text);
       await sleep(POLL_MS);
     }

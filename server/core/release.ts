@@ -50,7 +50,7 @@ const TOO_OLD = 'release_too_old';
 export function releaseTooOld(unit: number, ruleVersion: number, known: number): EvenkeelError {
   return new EvenkeelError(
     TOO_OLD,
-    `${TOO_OLD}: unit ${unit} has gone over to rule version ${ruleVersion}, and this release knows ${known} at most: ` +
+    `${TOO_OLD}: unit ${unit} was upgraded to cluster version ${ruleVersion}, and this release supports ${known} at most: ` +
       'run the newer one; nothing of this data was changed',
   );
 }

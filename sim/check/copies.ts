@@ -20,7 +20,9 @@ export const copies: Checker<Pick<CheckedBooks, 'world'>> = {
       wrong.push(...differsFromMachine(first));
       for (const other of others) {
         if (other.unit.machine.index !== first.unit.machine.index) {
-          wrong.push(`unit ${unit}: servers ${first.server} and ${other.server} stand apart`);
+          wrong.push(
+            `unit ${unit}: servers ${first.server} and ${other.server} are at different log positions`,
+          );
           continue;
         }
         made += 1;

@@ -68,11 +68,14 @@ export class Footing {
         this.#acks.of(id, unit).some((ack) => ack.term === term && ack.index >= leastIndex);
       const coming = isJoint(membership) ? voters.filter((id) => !outgoing.includes(id)) : [];
       for (const id of coming.filter((one) => !isLevel(one)))
-        note(this.wrongChanges, `${where}: server ${id} gets a vote before it is level`);
+        note(this.wrongChanges, `${where}: server ${id} gets a vote before it has caught up`);
       const cities = new Set(voters.filter(isLevel).map((id) => cityOf(world.host(id).zone)));
       const before = groupOf(world.host(from), unit)?.membershipAt(index - 1);
       if (inTwoCities && before !== undefined && !before.inTwoCities && cities.size < 2)
-        note(this.wrongChanges, `${where}: commits need two cities before a second one is level`);
+        note(
+          this.wrongChanges,
+          `${where}: commits need two cities before a second one has caught up`,
+        );
     }
   }
 }

@@ -29,9 +29,10 @@ export class Moves {
       if (into.length > 0) going.push(...before.filter((id) => !servers.includes(id)));
     }
     const isMember = (server: ServerId) => members.some(({ id }) => id === server);
-    for (const id of repeated(coming)) note(this.wrong, `two copies go into server ${id} at once`);
+    for (const id of repeated(coming))
+      note(this.wrong, `two replicas move to server ${id} at once`);
     for (const id of repeated(going).filter(isMember))
-      note(this.leavingTogether, `two copies go out of server ${id} at once`);
+      note(this.leavingTogether, `two replicas move from server ${id} at once`);
   }
 }
 

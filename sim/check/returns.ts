@@ -66,7 +66,7 @@ export class Returns {
     this.made += 1;
     const isEnough = end.index > 0 && isUpToDate(end.term, end.index, held.term, held.index);
     if (isEnough) return;
-    const before = `its deleted copy had acknowledged ${held.index} in term ${held.term}`;
+    const before = `its deleted replica had acknowledged ${held.index} in term ${held.term}`;
     note(this.wrong, `unit ${unit}, server ${host.id}: ${text} ${end.index}, and ${before}`);
   }
 }

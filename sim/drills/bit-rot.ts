@@ -11,7 +11,7 @@ import {
 export const bitRot: Drill = {
   name: 'bit-rot',
   hypothesis:
-    'A server whose log has rotted finds it when it starts, fetches what is lost from the others, and votes for nobody before that.',
+    'A server whose log is corrupt detects that when it starts, fetches the lost entries from the others, and does not vote until it has them.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -26,5 +26,5 @@ export const bitRot: Drill = {
     answeredWithin2s: ANSWERED_WITHIN_2S,
     rtoMs: PROCESS_KILLED_MS,
   },
-  notLive: 'files of real processes are not damaged from here',
+  notLive: 'a drill does not corrupt the files of real processes',
 };

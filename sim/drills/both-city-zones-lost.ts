@@ -4,7 +4,7 @@ import { DARK_MS, FAIL_BACK_MS, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 export const bothCityZonesLost: Drill = {
   name: 'both-city-zones-lost',
   hypothesis:
-    'With both zones of the city gone nothing is booked, rather than booked on one zone alone; when they are back all units go on with all that was acknowledged.',
+    'While both zones of the main city are down, nothing is booked, because one zone alone must not commit. When they return, all units resume with every acknowledged transfer.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

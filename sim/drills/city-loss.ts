@@ -30,7 +30,7 @@ function drillOf(
 ): Drill {
   return {
     name,
-    hypothesis: `With five rooms in three cities and commits in two of them, the city that leads all units is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
+    hypothesis: `With five zones in three cities and commits in two of them, the city that leads all units is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
     topology: FIVE_ROOMS,
     weights: '1:1:0',
     survives: 'city',
@@ -39,6 +39,6 @@ function drillOf(
     load: USUAL_LOAD,
     faults: (durationMs) => lose(Math.round(durationMs / 3)),
     bounds: { rtoMs: withinMs, longestGapMs: withinMs, failed: 0 },
-    notLive: 'five rooms are simulated only',
+    notLive: 'five zones are simulated only',
   };
 }

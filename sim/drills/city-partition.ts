@@ -4,7 +4,7 @@ import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './
 export const cityPartition: Drill = {
   name: 'city-partition',
   hypothesis:
-    'While no line joins the two cities the zones of the first serve all units, what the second was told before stands, and it catches up afterwards.',
+    'While the two cities are partitioned, the zones of the first serve all units. What the second had acknowledged stays valid, and it catches up afterwards.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

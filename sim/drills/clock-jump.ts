@@ -13,7 +13,7 @@ const JUMP_MS = 10_000;
 export const clockJump: Drill = {
   name: 'clock-jump',
   hypothesis:
-    'A leader whose clock jumps 10 s ahead stops proposing and hands over; timestamps never go back, and no request fails.',
+    'A leader whose clock jumps 10 s ahead stops proposing entries and hands over leadership; timestamps never go back, and no request fails.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -14,7 +14,7 @@ const CITIES = { from: { city: 'hz' }, to: { city: 'sh' } };
 export const doubleFault: Drill = {
   name: 'double-fault',
   hypothesis:
-    'While a zone of the city is gone, and every commit needs the remote zone, the lines to that zone become slow: all units go on, only slower.',
+    'While one zone of the main city is down, so that every commit needs the remote zone, the links to that zone become slow. All units keep serving, with higher latency.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -11,7 +11,7 @@ import {
 export const failedSync: Drill = {
   name: 'failed-sync',
   hypothesis:
-    'A leader whose disk fails a sync ends itself at once, saying nothing that hangs from it; the others take over within 0.3 s.',
+    'A leader whose disk fails a sync exits at once, without acknowledging anything that depends on that sync; the others take over within 0.3 s.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -25,5 +25,5 @@ export const failedSync: Drill = {
     answeredWithin2s: ANSWERED_WITHIN_2S,
     rtoMs: PROCESS_KILLED_MS,
   },
-  notLive: 'disks of real processes cannot be made to fail from here',
+  notLive: 'disks of real processes cannot be made to fail by a drill',
 };

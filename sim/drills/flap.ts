@@ -10,7 +10,7 @@ const CUT_MS = 200;
 export const flap: Drill = {
   name: 'flap',
   hypothesis:
-    'Lines of a zone that go for 0.2 s in every second cost its units those moments and no more: nobody is elected over and over.',
+    "When a zone's links drop for 0.2 s in every second, its units pause only for those moments, and there are no repeated elections.",
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -11,7 +11,7 @@ import {
 export const fullDisk: Drill = {
   name: 'full-disk',
   hypothesis:
-    'A leader whose disk has no room left gives its units to one that has, votes on, and leads again once there is room: no request fails.',
+    'A leader whose disk is full hands its units to a server with free space, keeps voting, and leads again once space is freed. No request fails.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -27,5 +27,5 @@ export const fullDisk: Drill = {
     failed: 0,
   },
   notLive:
-    'disks of real processes cannot be filled from here: they share one with all else on this machine',
+    'disks of real processes cannot be filled by a drill: they share one with everything else on this machine',
 };

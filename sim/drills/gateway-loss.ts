@@ -4,7 +4,7 @@ import { ANSWERED_WITHIN_2S, AVAILABILITY, between, MINUTE_MS, USUAL_LOAD } from
 export const gatewayLoss: Drill = {
   name: 'gateway-loss',
   hypothesis:
-    'When the gateway of a zone that leads nothing ends, its clients go on through another zone with the same ids: no request fails, and no unit stands still.',
+    'When the gateway of a zone that leads no unit crashes, its clients retry through another zone with the same ids. No request fails, and no unit pauses.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

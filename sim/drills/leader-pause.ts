@@ -12,13 +12,13 @@ const PAUSE_MS = 5_000;
 
 export const leaderPause = drillOf(
   'leader-pause',
-  'A leader that stands still for 5 s is replaced within 0.8 s, and what it still says when it goes on does no harm.',
+  'A leader that pauses for 5 s is replaced within 0.8 s, and the stale messages that it sends when it resumes do no harm.',
   { kind: 'pause', at: { rank: 0 } },
 );
 
 export const startInSilence = drillOf(
   'start-in-silence',
-  'Clients that start while the server nearest to them swallows connections are served by the next one within 2 s.',
+  'Clients that start while the server nearest to them accepts connections without answering are served by the next one within 2 s.',
   { kind: 'pause', at: { rank: 0 }, swallows: true },
 );
 

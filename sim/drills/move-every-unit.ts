@@ -7,7 +7,7 @@ const GAP_MS = 1_500;
 export const moveEveryUnit: Drill = {
   name: 'move-every-unit',
   hypothesis:
-    'While the leading copy of every unit moves to another server, hz1 and then sh1 fall silent for a while; every unit arrives, is deleted where it was, and no request fails.',
+    'While the leading replica of every unit moves to another server, hz1 and then sh1 fall silent for a while; every unit arrives, is deleted where it was, and no request fails.',
   topology: '3-3-3',
   weights: '1:1:0',
   units: 4,
@@ -31,7 +31,7 @@ export const moveEveryUnit: Drill = {
 export const moveUnit: Drill = {
   name: 'move-unit',
   hypothesis:
-    'The leading copy of a unit moves to another server of its zone and back, and every request is answered within 0.3 s.',
+    'The leading replica of a unit moves to another server of its zone and back, and every request is answered within 0.3 s.',
   topology: '2-2-1',
   weights: '1:1:0',
   units: 4,

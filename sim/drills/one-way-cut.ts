@@ -11,7 +11,7 @@ import {
 export const oneWayCut: Drill = {
   name: 'one-way-cut',
   hypothesis:
-    'When hz1 is still heard by the others but hears neither of them, it stops leading by itself, and they take over.',
+    'When hz1 can send to the other zones but receives nothing from them, it steps down by itself, and they take over.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -12,7 +12,7 @@ const PATIENCE_MS = 4_000;
 export const overload: Drill = {
   name: 'overload',
   hypothesis:
-    'Servers that are asked for three times what they can do go on doing about that, let small clients through, and are as before soon after.',
+    'Servers that are offered three times their capacity keep working at about that capacity, still serve small clients, and recover soon afterwards.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -34,5 +34,5 @@ export const overload: Drill = {
     surgeSmallP99Ms: 1_000,
     calmAfterSurgeMs: 5_000,
   },
-  notLive: 'what three times too much is depends on the machine',
+  notLive: 'the capacity of real servers depends on the machine',
 };

@@ -11,7 +11,7 @@ import {
 export const partialCut: Drill = {
   name: 'partial-cut',
   hypothesis:
-    'When hz1 is not heard in hz2 alone, each unit keeps one leader, and money between the two sides goes by way of sh1.',
+    'When messages from hz1 to hz2 are lost and all other links work, each unit keeps one leader, and transfers between the two sides go by way of sh1.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -13,7 +13,7 @@ const CITIES = { from: { city: 'hz' }, to: { city: 'sh' } };
 export const remoteBrownout: Drill = {
   name: 'remote-brownout',
   hypothesis:
-    'When the lines to the remote zone are slow and lose packets, the city goes on by itself: no leader changes, and no unit stands still.',
+    'When the links to the remote zone are slow and lose packets, the main city commits without it: no leader changes, and no unit pauses.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

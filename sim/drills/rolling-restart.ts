@@ -13,7 +13,7 @@ const RESTORED = 0.7;
 export const rollingRestart: Drill = {
   name: 'rolling-restart',
   hypothesis:
-    'Zones that are drained, stopped and started one after the other under full load cost no request and no leader twice.',
+    'When zones are drained, stopped and started one after the other under full load, no request fails and leadership moves no more than necessary.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

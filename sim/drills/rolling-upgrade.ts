@@ -21,7 +21,7 @@ const DOWN = 0.25;
 export const rollingUpgrade: Drill = {
   name: 'rolling-upgrade',
   hypothesis:
-    'Servers that go over to the next release one after the other under full load, one of them back and forth, cost no request; once all are there the units go over to its rules, and the older release is refused.',
+    'When servers are upgraded one after the other under full load, and one of them is rolled back and upgraded again, no request fails. Once all are upgraded the cluster version rises, and the older release is refused.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -11,7 +11,7 @@ import {
 export const serverCrash: Drill = {
   name: 'server-crash',
   hypothesis:
-    'When the process that leads most units ends, the others take over within 0.3 s, and it comes back into its place.',
+    'When the process that leads most units crashes, the others take over within 0.3 s, and it rejoins after its restart.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -14,7 +14,7 @@ const TIMES = 1_000;
 export const slowDisk: Drill = {
   name: 'slow-disk',
   hypothesis:
-    "A leader whose disk becomes a thousand times slower gives its units away, and they don't wait for it.",
+    "A leader whose disk becomes a thousand times slower hands over its units, so that they don't wait for it.",
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -28,5 +28,5 @@ export const slowDisk: Drill = {
     answeredWithin2s: ANSWERED_WITHIN_2S,
     longestGapMs: ZONE_SILENT_MS,
   },
-  notLive: 'disks of real processes cannot be slowed down from here',
+  notLive: 'disks of real processes cannot be slowed down by a drill',
 };

@@ -4,7 +4,7 @@ import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
 export const starved: Drill = {
   name: 'starved',
   hypothesis:
-    'Three servers that share 0.4 of a core are slow, and no more than that: accounts and transfers go on, and each unit keeps its leader.',
+    'Three servers that share 0.4 of a core are slow but keep working: accounts and transfers are still created, and each unit keeps its leader.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
@@ -13,5 +13,5 @@ export const starved: Drill = {
   load: { ...USUAL_LOAD, perSecond: 20, accounts: 200, newAccounts: 0.1 },
   faults: () => [],
   bounds: { leadersMoved: 0, unknown: 0, failed: 0 },
-  notLive: 'its servers have what this machine has left',
+  notLive: 'real servers use whatever processor time this machine has left',
 };

@@ -12,7 +12,7 @@ import {
 export const zoneLossAndReturn: Drill = {
   name: 'zone-loss-and-return',
   hypothesis:
-    'A zone that was silent for a third of the run catches up under full load and gets its leaders back, and clients notice nothing of that.',
+    'A zone that was silent for a third of the run catches up under full load and gets its leaders back, without clients noticing.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -16,7 +16,7 @@ export const zoneLossSh1 = drillOf('zone-loss-sh1', 'sh1');
 function drillOf(name: string, zone: string): Drill {
   return {
     name,
-    hypothesis: `When ${zone} falls silent for good, the other two zones serve all units within 0.8 s, and no acknowledged transfer is lost.`,
+    hypothesis: `When ${zone} stops responding permanently, the other two zones serve all units within 0.8 s, and no acknowledged transfer is lost.`,
     topology: '1-1-1',
     weights: '1:1:0',
     units: 4,

@@ -55,7 +55,7 @@ describe('a plan', () => {
   });
 
   it('that is no JSON is refused', () => {
-    expect(() => parsePlanText('{ "drill": ')).toThrow('it is no JSON');
+    expect(() => parsePlanText('{ "drill": ')).toThrow('it is not JSON');
   });
 
   it.each([

@@ -105,7 +105,7 @@ export function parsePlanText(text: string): Plan {
     input = parseJson(text);
   } catch (error) {
     const { message } = error as Error;
-    throw new PlanError([error instanceof SyntaxError ? `it is no JSON: ${message}` : message]);
+    throw new PlanError([error instanceof SyntaxError ? `it is not JSON: ${message}` : message]);
   }
   return parsePlan(input);
 }

@@ -48,13 +48,14 @@ export function unsurvivable(
     if (!('server' in what.at)) return `${what.kind}: of one server that is named`;
     victims.add(what.at.server);
   }
-  if (victims.size > 1) return `servers ${[...victims].join(' and ')} lose what they had promised`;
+  if (victims.size > 1)
+    return `servers ${[...victims].join(' and ')} lose their votes and acknowledged entries`;
   const needsTwoCities =
     plan.survives === 'city' ||
     faults.some(({ what }) => what.kind === 'survive' && what.survives === 'city');
   const staysInThree = plan.topology === FIVE_ROOMS && !faults.some(({ what }) => isOrder(what));
   if (victims.size > 0 && needsTwoCities && !staysInThree)
-    return `server ${[...victims][0]} loses what it had promised, and may be all of a second city`;
+    return `server ${[...victims][0]} loses its votes and acknowledged entries, and may be all of a second city`;
   const lying = faults.find(({ what }) => what.kind === 'lying disk');
   return lying === undefined ? null : besideLying(faults, lying, [...victims][0]!);
 }

@@ -23,10 +23,10 @@ function orderText(order: Order): string {
       return `leader weight ${order.leaderWeight} for zone ${order.zone}`;
     case 'move': {
       const units = order.unit === undefined ? 'every unit' : `unit ${order.unit}`;
-      return `move of copy ${order.place + 1} of ${units}${order.andBack ? ', and back' : ''}`;
+      return `move of replica ${order.place + 1} of ${units}${order.andBack ? ', and back' : ''}`;
     }
     case 'balance':
-      return order.copies === undefined ? 'balance' : `balance with ${order.copies} copies`;
+      return order.copies === undefined ? 'balance' : `balance with ${order.copies} replicas`;
     case 'limit':
       return `limit of unit ${order.unit} to ${order.zones.join(', ') || 'any zones'}`;
     case 'keeper':

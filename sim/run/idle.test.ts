@@ -20,7 +20,7 @@ it('time in which nothing happens is skipped, and no server takes that for a sta
   const record = runPlan(PLAN);
   expect(record.endedMs).toBeGreaterThanOrEqual(DURATION_MS);
   expect(record.requests.count).toBeGreaterThan(20);
-  expect(record.log.filter(({ text }) => text.startsWith('sick'))).toEqual([]);
+  expect(record.log.filter(({ text }) => text.startsWith('unhealthy'))).toEqual([]);
   expect(record.coverage['leader changed']).toBeLessThan(5);
   const { checks } = reportOf(record, {
     hypothesis: '',

@@ -24,16 +24,16 @@ export type RarePath = (typeof RARE_PATHS)[number];
 
 /** Servers say these words when they take a path. */
 const SAID: readonly [RarePath, RegExp][] = [
-  ['disk stalled', /^sick: disk stalled/],
-  ['event loop stalled', /^sick: event loop stalled/],
-  ['clock off', /^sick: clock/],
+  ['disk stalled', /^unhealthy: disk stalled/],
+  ['event loop stalled', /^unhealthy: event loop stalled/],
+  ['clock off', /^unhealthy: clock/],
   ['disk full', /^the disk is full/],
   ['books copied', /^unit \d+: books installed$/],
-  ['part of books copied', /^unit \d+: a part of the books is copied$/],
-  ['copy of books broken off', /^unit \d+: the copy (breaks off|is given up)/],
-  ['log rotten, fetched from peers', /votes for nobody before it has fetched what is lost$/],
-  ['newer rules in force', /^unit \d+: all replicas know newer rules$/],
-  ['copy deleted', /^unit \d+: its copy is deleted here$/],
+  ['part of books copied', /^unit \d+: received a part of the snapshot$/],
+  ['copy of books broken off', /^unit \d+: the snapshot transfer (was interrupted|is given up)/],
+  ['log rotten, fetched from peers', /; the lost entries are fetched from the other servers/],
+  ['newer rules in force', /^unit \d+: all replicas support a newer cluster version$/],
+  ['copy deleted', /^unit \d+: this server's replica was deleted$/],
   [OLDER_REFUSED, /^release_too_old/],
 ];
 

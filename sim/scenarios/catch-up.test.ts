@@ -196,8 +196,8 @@ test('its books are not replaced before its log says, durably, that they may be'
 });
 
 test.each([
-  ['when it has begun', 'copying the books', 'lost'],
-  ['when a part is there', 'a part of the books is copied', 'kept'],
+  ['when it has begun', 'receiving a snapshot of the books', 'lost'],
+  ['when a part is there', 'received a part of the snapshot', 'kept'],
   ['when its core has taken the state, before the switch', 'installing books', 'kept'],
   ['when the books are new and the log is old', 'books installed', 'lost'],
 ] as const)('it dies %s', (_when, line, short) => {

@@ -75,12 +75,12 @@ describe('a copy of books', () => {
     });
     pair.book(...someFolds(3));
     pair.run(60, () => {
-      if (isOlder || !pair.lines.some((line) => line.includes('a part of the books'))) return;
+      if (isOlder || !pair.lines.some((line) => line.includes('a part of the snapshot'))) return;
       isOlder = true;
       pair.changeLeader();
     });
     pair.expectSame();
-    expect(pair.lines.filter((line) => line.includes('a part of the books'))).toHaveLength(1);
+    expect(pair.lines.filter((line) => line.includes('a part of the snapshot'))).toHaveLength(1);
     expect(pair.sentTransfers).toBeLessThan(TRANSFERS + 5_000);
   });
 
@@ -92,7 +92,9 @@ describe('a copy of books', () => {
     other.transfers[12]! ^= 1;
     pair.fold(pair.target, [other]);
     pair.run(30);
-    expect(pair.lines.join('\n')).toContain('the copy is given up: copy_differs: sum of rows');
+    expect(pair.lines.join('\n')).toContain(
+      'the snapshot transfer is given up: copy_differs: sum of rows',
+    );
     pair.expectSame();
   });
 
@@ -102,7 +104,9 @@ describe('a copy of books', () => {
     pair.copyToRival();
     pair.run(60, () => pair.copyToRival());
     expect(pair.installs).toBe(0);
-    const asked = pair.lines.filter((line) => line.includes('another copy is under way'));
+    const asked = pair.lines.filter((line) =>
+      line.includes('another snapshot transfer is under way'),
+    );
     expect(asked.length).toBeGreaterThan(1);
     expect(asked.length).toBeLessThanOrEqual(60_000 / COPY_REFUSED_MS);
     pair.run(COPY_SILENCE_MS_MAX / 1_000 + 30);
@@ -116,7 +120,7 @@ describe('a copy of books', () => {
     });
     pair.book(...someFolds(6));
     pair.run(COPY_SILENCE_MS_MAX / 1_000 + 5);
-    expect(pair.lines.join('\n')).toContain('nothing comes any more');
+    expect(pair.lines.join('\n')).toContain('the leader has stopped sending');
     expect(pair.installs).toBe(0);
     pair.leads = false;
     pair.run(5);
@@ -160,7 +164,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     const { pair, maker } = begun(12);
     let parts = 0;
     pair.run(7_200, () => {
-      const seen = pair.lines.filter((line) => line.includes('a part of the books')).length;
+      const seen = pair.lines.filter((line) => line.includes('a part of the snapshot')).length;
       if (seen === parts || pair.installs > 0) return;
       parts = seen;
       pair.book(maker.next({ transfers: SLOW.partRows + 10 }));

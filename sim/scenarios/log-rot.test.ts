@@ -310,7 +310,7 @@ describe('the log over a rotting disk', () => {
     run.drain();
     run.disk.flipBit('log-00000001.seg', offset + 8, 0);
     expect(() => dump(run.log)).toThrow(
-      `log_rotten: log-00000001.seg at byte ${offset}: entry 1 of unit 2 reads back wrong`,
+      `log_rotten: log-00000001.seg at byte ${offset}: entry 1 of unit 2 is corrupt on disk`,
     );
   });
 

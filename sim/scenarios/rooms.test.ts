@@ -97,7 +97,7 @@ it.each([
         .filter((line) => line.text === `unit ${unit}: ${text}`)
         .map((line) => line.server);
     expect(saying('leading')).toEqual([move.to]);
-    expect(saying('its copy is deleted here')).toEqual([move.from]);
+    expect(saying("this server's replica was deleted")).toEqual([move.from]);
     expect(saying('books installed')).toEqual('logKeepBytes' in server ? [move.to] : []);
   }
   expect(rooms.finish()).toEqual([]);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { settled } from '../check/settle.ts';
+import { saidPaths } from '../run/rare-paths.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import type { Host } from '../world/host.ts';
 import { Random } from '../world/random.ts';
@@ -47,7 +48,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     damage(rotten, random);
     rotten.booksSlowness = 1;
     world.restart(ROTTEN);
-    expect(lines.join('\n')).toContain('what is lost is fetched from the other servers');
+    expect(lines.join('\n')).toContain('the lost entries are fetched from the other servers');
     const groups = () => groupsOf(rotten);
     expect(groups().some(({ recovery }) => recovery !== null)).toBe(true);
     if (random.chance(0.5)) {
@@ -61,8 +62,9 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     }
     run('all that it had', () => groups().every(({ recovery }) => recovery === null));
     scheduler.run(scheduler.nowUs + 100_000);
-    expect(lines.join('\n')).toContain('lacks entries that rot took');
-    expect(lines.join('\n')).toContain('holds again all that rot took');
+    expect(lines.join('\n')).toContain('log is corrupt; ');
+    expect(lines.flatMap(saidPaths)).toContain('log rotten, fetched from peers');
+    expect(lines.join('\n')).toContain('log is repaired; all lost entries were fetched');
     expect(rotten.server!.recovering).toEqual([]);
     book(50);
     // The rotten server's vote, and what it holds, count again.
@@ -140,5 +142,5 @@ test('a server without peers does not wait for what nobody else has', () => {
   world.scheduler.run(world.scheduler.nowUs + SECOND_US);
   world.kill(1);
   world.host(1).disk.flipBit('log-00000001.seg', RECORDS_OFFSET + 8, 3);
-  expect(() => world.restart(1)).toThrow('no other server to fetch what is lost from');
+  expect(() => world.restart(1)).toThrow('no other server to fetch the lost entries from');
 });

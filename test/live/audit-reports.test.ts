@@ -94,6 +94,6 @@ it('tells what is wrong with a folder, and leaves with 2', async () => {
   for (const name of ['hledger', 'csv', 'camt053']) {
     const { code, stdout, stderr } = await run(defer, ['audit', name, folder]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
-    expect(stderr).toContain('this is no bundle');
+    expect(stderr).toContain('this is not a bundle');
   }
 });

@@ -72,7 +72,7 @@ const evenkeel = (...words: string[]) => run(defer, [...words, '--servers', addr
 
 /** Changes files, and waits until every server has taken them. */
 async function change(write: () => void): Promise<void> {
-  const count = ({ stderr }: Command) => stderr.split('certificate files taken').length;
+  const count = ({ stderr }: Command) => stderr.split('certificate files loaded').length;
   const before = [...running.values()].map((server) => ({ server, times: count(server) }));
   write();
   await until('the files are taken', WAIT_MS, () =>

@@ -83,7 +83,7 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
 
     // The old state lacks the second event, and names the first feed as the writer.
     relay.isStale = true;
-    const refusal = /in vain for the leader of deposed.cursors/;
+    const refusal = /waiting for the leader of deposed.cursors/;
     await Promise.all([running, anew()].map((one) => expect(one(SOURCE)).rejects.toThrow(refusal)));
     relay.isStale = false;
     expect(timesOf(await open(running))).toEqual({ 1: 2n });

@@ -190,7 +190,7 @@ describe.skipIf(BIN === undefined)(`the address of PostgreSQL${NEEDS}`, () => {
   it('passes over a silent host, and keeps trying while none takes writes', async () => {
     const silent = await rawServer(onTestFinished);
     expect(await byFeed(filled(`feed@${silent},P/postgres?connect_timeout=4`), ENV)).toBe('TLS');
-    await expect(byFeed(filled('feed@S/postgres'), ENV)).rejects.toThrow('takes no writes');
+    await expect(byFeed(filled('feed@S/postgres'), ENV)).rejects.toThrow('is read-only');
   });
 
   it('reads a renewed password at the next opening', async () => {

@@ -263,7 +263,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       renameSync(older, dataDir);
       await start(layout);
       expect((await feed.ended).code).toBe(1);
-      expect(feed.stderr).toMatch(/"code":"other_cluster".*put back/);
+      expect(feed.stderr).toMatch(/"code":"other_cluster".*restored to an earlier state/);
       expect(await countIn('wide')).toBe(stored);
     });
   });

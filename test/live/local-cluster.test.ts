@@ -265,7 +265,7 @@ describe('a start fails clearly', () => {
     await cluster.start({ majoritySuffices: true });
     expect(cluster.servers.map(({ state }) => state)).toEqual(['ready', 'restarting', 'ready']);
     expect(said.join('\n')).toMatch(
-      /server 2 \(hz2\) exited[\s\S]*the disk is on fire[\s\S]*The others go on without it/,
+      /server 2 \(hz2\) exited[\s\S]*the disk is on fire[\s\S]*The others continue without it/,
     );
     rmSync(join(dataDir, 'hz2-2', 'misbehave'));
     await until(() => cluster.server(2).state === 'ready');

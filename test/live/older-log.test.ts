@@ -79,7 +79,7 @@ test.each(['while others run', 'after all were down'])(
     }
     const putBack = await start(configOf(1, 'older'));
     await until(() => fatal.length > 0);
-    expect(fatal[0]).toMatch(/^1: disk_replaced: server 2 refuses this one: .* older copy/);
+    expect(fatal[0]).toMatch(/^1: disk_replaced: server 2 refuses this one: .* older backup/);
     await stop(putBack);
     fatal.length = 0;
     const last = await start(configOf(1, '1'));

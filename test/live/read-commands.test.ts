@@ -142,7 +142,9 @@ describe('replay', { timeout: 120_000 }, () => {
       fee!.replace('9001', '9002'),
     );
     expect(refused).toMatchObject({ code: 1, ok: false, booked: 0, existed: 0 });
-    expect(refused.stderr).toContain('line 3: transaction 910002 is booked already, and otherwise');
+    expect(refused.stderr).toContain(
+      'line 3: transaction 910002 is booked already, with different values',
+    );
     expect(refused.stderr).toContain('amount_haler was 20000, is 30000');
     expect(refused.stderr).toMatch(/line 4: .* account_id was 9001, is 9002/);
     expect(await balance()).toContain('balance  750.00 CZK');

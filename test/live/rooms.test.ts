@@ -57,7 +57,7 @@ async function start() {
 }
 
 test(
-  'a bank goes from three rooms to five and back while it books, and its moves outlive kill -9',
+  'a bank goes from three zones to five and back while it books, and its moves outlive kill -9',
   async () => {
     const { cluster, client, accounts, load, evenkeel, done, refused } = await start();
     const joiners = await cluster.startJoiners(FURTHER_ZONES);

@@ -60,6 +60,6 @@ export function parseIndex(folder: string, bytes: Buffer): CutIndex {
     throw foreign(what, 'use a release as new as the one that made it');
   }
   const { data, error } = indexSchema.safeParse(value);
-  if (data === undefined) throw changed(`${folder}/${INDEX_FILE} makes no sense`, error);
+  if (data === undefined) throw changed(`${folder}/${INDEX_FILE} is malformed`, error);
   return data;
 }

@@ -11,6 +11,6 @@ export function parseSettings(folder: string, bytes: Uint8Array): CutSettings {
   try {
     return cutSettingsSchema.parse(parseJson(Buffer.from(bytes).toString()));
   } catch (error) {
-    throw changed(`${folder}/${CutFile.settings} makes no sense`, error);
+    throw changed(`${folder}/${CutFile.settings} is malformed`, error);
   }
 }

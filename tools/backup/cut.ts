@@ -46,7 +46,7 @@ export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
     throw foreign(what, 'use a release as new as the one that made it');
   }
   const { data, error } = cutAboutSchema.safeParse(value);
-  if (data === undefined) throw changed(`${folder}/${CutFile.about} makes no sense`, error);
+  if (data === undefined) throw changed(`${folder}/${CutFile.about} is malformed`, error);
   return data;
 }
 

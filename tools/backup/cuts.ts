@@ -94,10 +94,10 @@ export function chooseCut(store: Store, cuts: readonly ListedCut[], point: CutPo
   if (cut.isFinished) return cut;
   const before = cuts.findLast(({ isFinished, epoch }) => isFinished && epoch < cut.epoch);
   throw cutShort(
-    `the cut of ${cut.time} has no ${lastFileOf(cut)}: its run broke off or is under way, or files were lost since`,
+    `the cut of ${cut.time} has no ${lastFileOf(cut)}: the backup run was interrupted or is under way, or files were lost since`,
     before === undefined
-      ? 'there is no whole one before it'
-      : `--to ${before.epoch} takes the whole one before it, of ${before.time}`,
+      ? 'there is no complete one before it'
+      : `--to ${before.epoch} selects the complete one before it, of ${before.time}`,
   );
 }
 
@@ -112,7 +112,7 @@ export function chainTo(finished: readonly NamedCut[], last: NamedCut): NamedCut
   for (let cut = last; cut.fromEpoch > 0; chain.push(cut)) {
     const before = cut.fromEpoch < cut.epoch ? whole.get(cut.fromEpoch) : undefined;
     if (before === undefined) {
-      const what = `${cut.folder} goes on from epoch ${cut.fromEpoch}, and that cut is not there, or not whole`;
+      const what = `${cut.folder} continues from epoch ${cut.fromEpoch}, and that cut is missing or incomplete`;
       throw cutShort(what, PUT_BACK);
     }
     cut = before;

@@ -25,12 +25,12 @@ export function otherRecipients(what: string, todo: string): EvenkeelError {
 }
 
 export function restoreFailed(what: string, cause: unknown): EvenkeelError {
-  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into names a folder with room that this user may write, and check the backup with 'evenkeel backup --verify'`;
+  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into names a folder with enough free space that this user may write, and check the backup with 'evenkeel backup --verify'`;
   return new EvenkeelError('restore_failed', text, { cause });
 }
 
 /** The backup may well be sound, so this is no `backup_changed`. */
 export function notByPolicy(what: string, cause: unknown): EvenkeelError {
-  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; take what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
+  const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
   return new EvenkeelError('backup_unsigned', text, { cause });
 }

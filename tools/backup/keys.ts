@@ -38,7 +38,7 @@ export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipien
     if (keys.has(key)) continue;
     if (!RECIPIENT.test(key) || !isTaken(() => encrypter.addRecipient(key))) {
       const todo = "give one that 'age-keygen' has printed. Keys of SSH and plugins don't work";
-      throw new Error(`${source} is no public key of age; ${todo}`);
+      throw new Error(`${source} is not an age public key; ${todo}`);
     }
     keys.add(key);
   }
@@ -54,7 +54,7 @@ export async function identitiesOf(given: readonly GivenKey[]): Promise<Identiti
   for (const { key, source } of given) {
     if (isTaken(() => decrypter.addIdentity(key))) continue;
     const todo = "give the file that 'age-keygen' has written, decrypted if it has a passphrase";
-    throw new Error(`${source} is no secret key of age; ${todo}`);
+    throw new Error(`${source} is not an age secret key; ${todo}`);
   }
   return {
     decrypt: (bytes) =>

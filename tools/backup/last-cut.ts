@@ -53,7 +53,7 @@ function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boole
     const what = `${store.name} holds cuts that are not encrypted`;
     throw otherRecipients(what, 'begin the encrypted backup in a new place');
   }
-  const what = `${store.name} is encrypted, and takes no cut in the clear`;
+  const what = `${store.name} is encrypted, and does not accept an unencrypted cut`;
   throw encrypted(what, 'give --recipient or --recipients-file');
 }
 

@@ -25,12 +25,12 @@ export class RecordsCheck {
     this.#frontier = new Frontier(hasher, bytesOf64(saltKey), fromSize, frontier.map(bytesOf64));
     const start = before?.units[unit - 1];
     const goesOn = before === null ? fromSize === 0 : start !== undefined && this.#isAt(start);
-    if (!goesOn) throw changed(`${this.#name} does not go on from the cut before it`);
+    if (!goesOn) throw changed(`${this.#name} does not continue from the cut before it`);
   }
 
   add(bytes: Uint8Array): Block {
     const block = decodeBlock(unpack(`a block of ${this.#name}`, bytes));
-    if (block === null) throw changed(`a block of ${this.#name} makes no sense`);
+    if (block === null) throw changed(`a block of ${this.#name} is malformed`);
     this.#frontier.add(block.records);
     return block;
   }

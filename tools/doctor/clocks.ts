@@ -4,7 +4,7 @@ import type { Visit } from '../../server/node/process/visit.ts';
 import { answersOf } from './answers.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 
-const SYNCHRONISE = 'see that NTP keeps the time on all machines';
+const SYNCHRONISE = 'check that NTP synchronizes the clocks on all machines';
 
 /**
  * Running servers measure their clocks against each other to the millisecond. A machine whose

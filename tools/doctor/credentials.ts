@@ -11,7 +11,8 @@ import { endingSoon } from '../../server/node/tls/expiry.ts';
 import type { ServerTls } from '../../server/node/tls/server-tls.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
-const RENEW = "put in a new pair, as from 'evenkeel cert server' (docs/operate/security.md)";
+const RENEW =
+  "install a new certificate and key, for example from 'evenkeel cert server' (docs/operate/security.md)";
 
 interface Credentials {
   /** This is null without TLS, and if no other server would take the certificate. */
@@ -29,7 +30,13 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
   try {
     tls = await openTls(config, () => {});
   } catch (error) {
-    findings.push(fail('certificates', reasonOf(error), 'mend the files of tls (docs/operate/security.md)'));
+    findings.push(
+      fail(
+        'certificates',
+        reasonOf(error),
+        'fix the files that tls names (docs/operate/security.md)',
+      ),
+    );
   }
   if (tls !== null) findings.push(certificateFinding(tls), nameFinding(config, tls));
   try {
@@ -41,7 +48,7 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
     const issuers = await Issuers.open(access, () => {});
     findings.push(...(await Promise.all(issuers?.all.map(keysFinding) ?? [])));
   } catch (error) {
-    findings.push(fail('files', reasonOf(error), "put in the identity provider's JWK set or CA"));
+    findings.push(fail('files', reasonOf(error), "install the identity provider's JWK set or CA"));
   }
   return { tls: tls?.state.filesProblem === '' ? tls : null, keys, findings };
 }
@@ -51,7 +58,11 @@ async function keysFinding({ issuer, keys }: Tokens): Promise<Finding> {
   await keys.look();
   return keys.problem === ''
     ? ok('tokens', `the keys of ${issuer} can be read`)
-    : warn('tokens', keys.problem, 'check the URL, tokenKeysCaFile and the way to the provider');
+    : warn(
+        'tokens',
+        keys.problem,
+        'check the URL, tokenKeysCaFile and the network path to the provider',
+      );
 }
 
 function certificateFinding({ state }: ServerTls): Finding {
@@ -71,9 +82,9 @@ function nameFinding(config: ServerConfig, { credentials }: ServerTls): Finding 
   if (checkServerIdentity(host, credentials.path[0].toLegacyObject()) === undefined) {
     return ok(
       'names',
-      `the certificate bears ${certNameOf(row)} for servers, and ${host} for clients`,
+      `the certificate names ${certNameOf(row)} for servers, and ${host} for clients`,
     );
   }
   const hint = `issue one with --host ${host}, or give clients --tls-server-name`;
-  return warn('names', `the certificate does not bear ${host}, which clients dial`, hint);
+  return warn('names', `the certificate does not name ${host}, which clients connect to`, hint);
 }

@@ -18,7 +18,7 @@ export function diskFindings(config: ServerConfig): Finding[] {
   let existing = path;
   while (!existsSync(existing)) existing = dirname(existing);
   if (!statSync(existing).isDirectory()) {
-    return [fail('disk', `${existing} is no folder`, 'correct dataDir')];
+    return [fail('disk', `${existing} is not a folder`, 'correct dataDir')];
   }
   const folder = folderFinding(config, path, existing);
   return [folder, roomFinding(config, existing), ...fileSystemFindings(existing)];
@@ -60,14 +60,18 @@ function roomFinding({ limits }: ServerConfig, folder: string): Finding {
   const free = `${mib(freeBytes)} are free`;
   if (freeBytes < limits.diskReserveBytes) {
     const reserve = `limits.diskReserveBytes (${mib(limits.diskReserveBytes)})`;
-    return fail('disk', `${free}, and below ${reserve} the server books nothing`, 'make room');
+    return fail(
+      'disk',
+      `${free}, and below ${reserve} the server books nothing`,
+      'free some disk space',
+    );
   }
   const neededBytes = limits.diskReserveBytes + 2 * (limits.logKeepBytes + limits.segmentBytes);
   if (freeBytes >= neededBytes) return ok('disk', free);
   return warn(
     'disk',
     `${free}, and log and reserve alone may take ${mib(neededBytes)}`,
-    'make room',
+    'free some disk space',
   );
 }
 

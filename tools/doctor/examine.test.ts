@@ -88,7 +88,7 @@ const write = (name: string, text: string) => writeFileSync(path(name), text);
 
 it.each<[RegExp, () => unknown]>([
   [/^fail configuration: .*1.json: must hold one JSON object$/, () => write('1.json', '[]')],
-  [/^fail certificates: .*expired at.*none was asked/ms, () => pki.writeServer(1, pki.ca, PAST)],
+  [/^fail certificates: .*expired at.*were not checked/ms, () => pki.writeServer(1, pki.ca, PAST)],
   [
     /^warn certificates: .*expires at/m,
     () => pki.writeServer(1, pki.ca, validFor(365, Date.now() - 336 * DAY_MS)),
@@ -96,7 +96,7 @@ it.each<[RegExp, () => unknown]>([
   [/^ok certificates: /m, () => pki.writeServer(1, pki.ca, validFor(0.5))],
   [/^fail certificates: .*ca\.crt/m, () => pki.writeServer(1, issueCa('other'))],
   [
-    /^warn names: .*not bear 127.0.0.1/m,
+    /^warn names: .*not name 127.0.0.1/m,
     () => pki.writePair('server-1', issueServer(pki.ca, ['server-1'])),
   ],
   [
@@ -104,13 +104,13 @@ it.each<[RegExp, () => unknown]>([
     () => chmodSync(path('server-1.key'), 0o644),
   ],
   [/^fail files: every user may change .*ca\.crt/m, () => chmodSync(pki.caFile, 0o666)],
-  [/^warn files: .*ca\.key can be any server/m, () => write('ca.key', '')],
+  [/^warn files: .*ca\.key can impersonate any server/m, () => write('ca.key', '')],
   [
     /^fail disk: .*restored from a backup/m,
     () => write('secret', `salt unit-1 ${'b'.repeat(64)}\n${'a'.repeat(64)}\n`),
   ],
-  [/^fail files: .*line 1 is none/m, () => write('secret', 'short')],
-  [/^fail disk: .*is no folder/m, () => write('data-1', '')],
+  [/^fail files: .*line 1 is not a secret/m, () => write('secret', 'short')],
+  [/^fail disk: .*is not a folder/m, () => write('data-1', '')],
   [/^fail disk: .*holds photos/m, () => mkdirSync(path('data-1/photos'), { recursive: true })],
   [/^fail ports: the port of peerListen is in use/m, () => listenAt(ports[2]!)],
   [/^fail ports: the port of metricsListen is in use/m, () => listenAt(ports[4]!)],

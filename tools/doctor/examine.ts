@@ -19,7 +19,7 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     config = loadConfig(...source);
   } catch (error) {
     const [file, ...problems] = reasonOf(error).split('\n  ');
-    const hint = 'correct it: nothing else is checked before';
+    const hint = 'correct it: nothing else is checked until then';
     return problems.map((problem) => fail('configuration', `${file}: ${problem}`, hint));
   }
   const { tls, keys, findings: credentials } = await checkCredentials(config);
@@ -33,7 +33,11 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     openFilesFinding(config, openFilesMax()),
   ];
   if (config.tls !== undefined && tls === null) {
-    const unasked = warn('servers', 'none was asked, and no port', 'mend the certificates first');
+    const unasked = warn(
+      'servers',
+      'the other servers and the ports were not checked',
+      'fix the certificates first',
+    );
     return [...onMachine, ...exposureFindings(config, []), unasked];
   }
   const members = membersOf(config, null);

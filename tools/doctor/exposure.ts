@@ -8,10 +8,10 @@ import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
 const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
   'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
   'no TLS yet': ['exposure', 'set tls (docs/operate/security.md)'],
-  drill: ['exposure', 'take drill and controlPort out'],
-  links: ['configuration', 'take links out'],
+  drill: ['exposure', 'remove drill and controlPort'],
+  links: ['configuration', 'remove links'],
   audit: ['configuration', 'set audit.secretFile'],
-  zones: ['configuration', 'found a cluster of three zones for real money'],
+  zones: ['configuration', 'use a cluster of three zones in production'],
 };
 
 function warnings(config: ServerConfig, wanted: Check): Finding[] {
@@ -41,7 +41,9 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
   ] as const) {
     if (!isLoopback(own) || isLoopback(published)) continue;
     const text = `others dial ${published}, but ${field} is ${own}, which only this machine reaches`;
-    findings.push(warn('exposure', text, `take ${field} out, unless a proxy passes them on`));
+    findings.push(
+      warn('exposure', text, `remove ${field}, unless a proxy forwards the connections`),
+    );
   }
   // A server that has not heard from the registry yet knows of no rights.
   const knowing = answersOf(config, visits).filter(({ topology }) => topology.zones.length > 0);

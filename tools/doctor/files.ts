@@ -27,7 +27,11 @@ export function fileFindings(config: ServerConfig, configFile: string): Finding[
   const caKey = tls && join(dirname(tls.caFile), 'ca.key');
   if (caKey !== undefined && existsSync(caKey)) {
     findings.push(
-      warn('files', `whoever has ${caKey} can be any server`, 'keep it where no server is'),
+      warn(
+        'files',
+        `whoever has ${caKey} can impersonate any server`,
+        'keep it on a machine that runs no server',
+      ),
     );
   }
   const modes = orOk(findings, 'files', 'secrets and data are closed to other users');

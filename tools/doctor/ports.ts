@@ -48,11 +48,15 @@ async function isConsoleTaken({ consoleListen }: ServerConfig): Promise<boolean>
 }
 
 function taken(text: string): Finding {
-  return fail('ports', text, "see who has it ('ss -ltnp'), and stop that or take another port");
+  return fail(
+    'ports',
+    text,
+    "find the process that uses it ('ss -ltnp'), and stop it or use another port",
+  );
 }
 
 function unready(text: string): Finding {
-  return warn('ports', `this server runs, but is ${text}`, 'see Probes in docs/operate/troubleshoot.md');
+  return warn('ports', `this server runs, but is ${text}`, 'see docs/operate/monitor.md#probes');
 }
 
 /** Listens at any free port of each host: the server's own might be wanted by a start just now. */
@@ -66,7 +70,7 @@ async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
     await once(server, 'listening').catch(({ code }: NodeJS.ErrnoException) => {
       const hint = `use this configuration on its own machine, or set ${field}`;
       findings.push(
-        fail('ports', `${field}: ${host} is no address of this machine (${code})`, hint),
+        fail('ports', `${field}: ${host} is not an address of this machine (${code})`, hint),
       );
     });
     server.close();
@@ -82,7 +86,7 @@ async function askReadiness(address: string): Promise<string | Trouble> {
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     const [chunk] = (await once(response, 'data', { signal })) as [Buffer];
     const line = /^(ok$|not ready: .*)/m.exec(chunk.toString())?.[0];
-    return line ?? { kind: 'wrong', why: `${address} knows no /readyz` };
+    return line ?? { kind: 'wrong', why: `${address} does not serve /readyz` };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     return { kind: code === 'ECONNREFUSED' ? 'closed' : 'wrong', why: `${address}: ${message}` };

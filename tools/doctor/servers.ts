@@ -21,7 +21,7 @@ export function serverFindings(
     answers.every(({ topology }) => topology.servers.every(({ id }) => id !== row.id));
   const reached = others.flatMap((one) =>
     hasLeft(one)
-      ? [ok('servers', `server ${one.row.id} is no member any more`)]
+      ? [ok('servers', `server ${one.row.id} is no longer a member`)]
       : visitFindings(config, one),
   );
   return [...reached, ...answers.flatMap((answer) => answerFindings(config, ownKeys, answer))];
@@ -53,12 +53,16 @@ function troubleFinding(name: string, { kind, why }: Trouble, joins: boolean): F
     case 'refused':
       return joins
         ? warn('servers', text, "check again after 'evenkeel member add'")
-        : fail('servers', text, 'give this server a pair of a CA that the other one trusts');
+        : fail(
+            'servers',
+            text,
+            'give this server a certificate from a CA that the other one trusts',
+          );
     case 'wrong':
       return fail(
         'servers',
         text,
-        'see that the address is right, and both have files of one cluster',
+        'check that the address is right, and that both servers have files of the same cluster',
       );
   }
 }
@@ -75,7 +79,7 @@ function answerFindings(
       fail(
         'servers',
         `${name} and this one refuse each other: ${reason}`,
-        'see docs/operate/troubleshoot.md',
+        'see docs/operate/troubleshoot.md#servers-refuse-each-other',
       ),
     );
   if (topology.units.length !== config.units) {

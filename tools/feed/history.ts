@@ -36,7 +36,7 @@ export async function checkPosition(
     const time = new Date(Number(timestamp / 1_000_000n)).toISOString();
     throw new FeedError(
       'other_cluster',
-      `the feed has read unit ${unit} up to an event of ${time} that this cluster does not show. Its disks were put back to an earlier time, or the feed's grants are narrower than they were: ${ADVICE}`,
+      `the feed has read unit ${unit} up to an event of ${time} that this cluster does not show. Its disks were restored to an earlier state, or the feed's grants are narrower than they were: ${ADVICE}`,
     );
   }
 }

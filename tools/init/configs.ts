@@ -74,7 +74,8 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     ...shared,
   }));
   try {
-    for (const config of configs) checkConfig(config, 'these options make no cluster');
+    for (const config of configs)
+      checkConfig(config, 'these options do not describe a valid cluster');
   } catch (cause) {
     throw new MisuseError((cause as Error).message, { cause });
   }

@@ -56,7 +56,7 @@ function read(flag: string, file: string, check: (text: string) => void): string
 
 function checkKeySet(text: string): void {
   const { keys } = (parseJson(text) ?? {}) as { keys?: unknown };
-  if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is no JWK set with a key');
+  if (!Array.isArray(keys) || keys.length === 0) throw new Error('it is not a JWK set with a key');
   const isSecret = (key: unknown) => ['d', 'k', 'priv'].some((part) => part in Object(key));
   if (keys.some(isSecret)) throw new Error('it holds a secret key: give the public keys alone');
 }

@@ -69,7 +69,7 @@ export async function startEvenkeel(
     version: manifest.version,
     durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
     deferred:
-      'Settled when every server has written its books, and has a signed checkpoint of them. A seal counts at its share.',
+      'Settled when every server has written its books, and has a signed checkpoint of them. The time of a seal is counted pro rata.',
     topology,
     pids,
     seal: () => cluster.seal(WAIT_MS_MAX),

@@ -8,19 +8,19 @@
 // All input may be hostile: numbers are parsed before they are used, and any error at all is a failure.
 
 const REASONS = {
-  account_elsewhere: 'an account belongs into another unit',
+  account_elsewhere: 'an account belongs to another unit',
   account_foreign: 'an account is not in the scope, or was not created in this time',
   account_missing: 'a record moves an account that is not there',
   account_twice: 'an account is there twice',
   accounts_omitted: 'not all accounts of the ledger are there',
   balance_range: 'a balance goes below 0, or above what there may be',
   base64: 'not base64 in its only canonical form',
-  bundle_form: 'bundle.json makes no sense, or is for a newer verifier',
+  bundle_form: 'bundle.json is malformed, or is for a newer verifier',
   checkpoint_differs: 'a proof leads to another checkpoint than that of its folder',
   content_hash: 'a content is not the one that was logged',
   epoch_form: 'the leaf is not the entry of that epoch',
   file_changed: 'a file is not as it was signed',
-  file_huge: 'a text is longer than any of Evenkeel',
+  file_huge: 'a text is longer than any that Evenkeel writes',
   file_length: 'a file does not hold whole rows',
   file_missing: 'a file is missing',
   file_unlisted: 'a file is not in the manifest',
@@ -29,16 +29,16 @@ const REASONS = {
   key_unusable: 'not an Ed25519 key, or no Ed25519 here: use a newer Node or browser',
   log_foreign: 'this is of another log',
   log_forked:
-    'the older log is not the beginning of this one: something was changed after it had been shown',
+    'the older log is not a prefix of this one: something was changed after it had been shown',
   log_root: 'the records are not those of the log: one was changed, left out, added or moved',
   log_shrank: 'the log was longer before',
   log_unknown: 'the policy has no key of this log',
-  malformed: 'something has a form that nothing of Evenkeel has',
-  manifest_form: 'the manifest has a line that makes no sense',
+  malformed: 'the data is not in any format that Evenkeel writes',
+  manifest_form: 'the manifest has a malformed line',
   manifest_signature: 'the manifest must have one signature, by a key of the policy',
   note_form: 'not a signed note',
   number: 'not a count, or one above 2^53',
-  policy_form: 'the policy has a line that makes no sense, or not exactly one quorum',
+  policy_form: 'the policy has a malformed line, or not exactly one quorum',
   proof_form: 'not a proof with an entry',
   proof_index: 'the proof is of another leaf, or its rows are out of order',
   proof_length: 'the proof has too few or too many hashes',
@@ -57,7 +57,7 @@ const REASONS = {
   states_root: 'balances are not those that were sealed',
   text_form: 'a text is not UTF-8',
   totals_root: 'totals are not those that were sealed',
-  unbalanced: 'debits are not credits',
+  unbalanced: 'debits do not equal credits',
   uncleared: 'money was sent that has neither arrived nor is on its way',
   unit_missing: 'not all units are there',
 };
@@ -1640,7 +1640,7 @@ async function readSince(file, { policy, formerPolicy }) {
       await signersOf(note, [...own.logs, ...own.witnesses.values()]);
     }
   } catch (error) {
-    throw new Error(`${file} is no checkpoint to compare with: ${error.message}`);
+    throw new Error(`${file} is not a checkpoint to compare with: ${error.message}`);
   }
   return bytes;
 }
@@ -1666,7 +1666,7 @@ async function parseArguments(args) {
       options.folder = args[i];
     } else
       throw new Error(
-        `${args[i]} is no option; there are --policy FILE, --since FILE, --former-policy FILE, --explain and --json`,
+        `${args[i]} is not an option; the options are --policy FILE, --since FILE, --former-policy FILE, --explain and --json`,
       );
   }
   options.folder ??= '.';

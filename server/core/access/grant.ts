@@ -64,11 +64,11 @@ export function nameProblem(name: string): string | null {
   if (name === LOCAL) return null;
   const own = NAME.exec(name)?.[1];
   if (own === undefined) {
-    return `${JSON.stringify(name)} names nobody: write cert:COMMON-NAME, token:NAME, or another form that 'evenkeel access whoami' shows`;
+    return `${JSON.stringify(name)} is not a valid name: write cert:COMMON-NAME, token:NAME, or another form that 'evenkeel access whoami' shows`;
   }
   if (name.length > NAME_CHARS_MAX) return `a name has at most ${NAME_CHARS_MAX} characters`;
   if (name.startsWith('dns:') && own !== own.toLowerCase()) {
-    return `${JSON.stringify(name)} names nobody: write a DNS name in lower case`;
+    return `${JSON.stringify(name)} is not a valid name: write a DNS name in lower case`;
   }
   // Whoever approves a grant must be able to see whom it is for.
   return own === own.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(own)

@@ -44,7 +44,8 @@ export class CopyReceiver {
 
   /** What is built so far goes with the replica's books. */
   forget(unit: ReceivingUnit): void {
-    if (this.#copy?.unit === unit) this.#interrupt(this.#copy, 'the unit has left this server');
+    if (this.#copy?.unit === unit)
+      this.#interrupt(this.#copy, 'the unit was moved off this server');
     this.#interrupted.delete(unit);
     this.#fromNothing.delete(unit.unit);
   }
@@ -110,9 +111,9 @@ export class CopyReceiver {
     const { opened } = copy.part;
     // Another leader may have sent the entries meanwhile.
     const late = opened !== null && copy.unit.commit >= opened.state.index;
-    if (late) this.#giveUp(copy, 'its log has come so far by itself');
+    if (late) this.#giveUp(copy, 'the replica has caught up from the log meanwhile');
     else if (nowMs - copy.progressMs > COPY_SILENCE_MS_MAX && isWaiting(copy)) {
-      this.#interrupt(copy, 'nothing comes any more');
+      this.#interrupt(copy, 'the leader has stopped sending');
     } else if (nowMs - copy.askedMs > COPY_AGAIN_MS) this.#repeatQuestion(copy);
   }
 
@@ -170,7 +171,10 @@ export class CopyReceiver {
     };
     this.#copy = copy;
     this.#interrupted.delete(unit);
-    this.#options.log('info', `unit ${unit.unit}: copying the books`, { from, index: offer.index });
+    this.#options.log('info', `unit ${unit.unit}: receiving a snapshot of the books`, {
+      from,
+      index: offer.index,
+    });
     copy.build.open((error, has) => this.#askForPart(copy, error, has));
   }
 
@@ -196,12 +200,12 @@ export class CopyReceiver {
     const opened = decodeState(body);
     const state = opened?.state;
     if (state?.unit !== copy.unit.unit || state.index < copy.offer.index) {
-      this.#interrupt(copy, 'the leader gives another state than it offered');
+      this.#interrupt(copy, 'the leader sent a different state than it offered');
       return;
     }
     if (state.index < copy.rowsIndex) {
       // Books lag behind their log, so a new leader's books may have these rows a little later.
-      this.#interrupt(copy, 'the books of the leader are behind the rows that are here');
+      this.#interrupt(copy, "the leader's books are behind this replica's rows");
       return;
     }
     if (!copy.unit.knowsRules(state.ruleVersion)) return;
@@ -293,7 +297,7 @@ export class CopyReceiver {
 
   #logProgress({ unit }: IncomingCopy, has: BooksState, state: BooksState): void {
     const [rows, of] = [has.transferCount, state.transferCount];
-    this.#options.log('info', `unit ${unit.unit}: a part of the books is copied`, { rows, of });
+    this.#options.log('info', `unit ${unit.unit}: received a part of the snapshot`, { rows, of });
   }
 
   /**
@@ -331,14 +335,16 @@ export class CopyReceiver {
 
   /** What has arrived stays for the next offer of a leader. */
   #interrupt(copy: IncomingCopy, reason: string): void {
-    this.#end(copy, 'breaks off', reason);
+    this.#end(copy, 'was interrupted', reason);
     copy.build.pause();
     this.#interrupted.set(copy.unit, copy.unit.lastLogIndex);
   }
 
   #end(copy: IncomingCopy, how: string, reason: string): void {
     const { unit, from, part } = copy;
-    this.#options.log('warn', `unit ${unit.unit}: the copy ${how}: ${reason}`, { from });
+    this.#options.log('warn', `unit ${unit.unit}: the snapshot transfer ${how}: ${reason}`, {
+      from,
+    });
     this.#send(copy, CopyKind.close, part.added, NO_BODY);
     this.#copy = null;
   }

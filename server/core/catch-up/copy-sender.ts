@@ -93,7 +93,8 @@ export class CopySender {
     }
     const copy = this.#copy;
     if (copy === null || copy.to !== from || copy.id !== id || copy.unit !== unit) {
-      if (kind !== CopyKind.close) this.#refuse(from, message, 'there is no such copy any more');
+      if (kind !== CopyKind.close)
+        this.#refuse(from, message, 'the snapshot is no longer available');
       return;
     }
     copy.heardMs = this.#options.nowMs();
@@ -113,7 +114,7 @@ export class CopySender {
     const silent = nowMs - copy.heardMs > COPY_SILENCE_MS_MAX;
     if (silent || nowMs > copy.endMs) this.#close(copy);
     else if (this.#options.unit(copy.unit)?.leads !== true) {
-      this.#options.send(copy.to, refusalOf(copy, 'its leader is another now'));
+      this.#options.send(copy.to, refusalOf(copy, 'the leader has changed'));
       this.#close(copy);
     }
   }
@@ -135,9 +136,9 @@ export class CopySender {
     const have = decodeState(body);
     if (source?.leads !== true) this.#refuse(from, message, 'this server does not lead the unit');
     else if (body.byteLength > 0 && have === null) {
-      this.#refuse(from, message, 'the state to copy from is none');
+      this.#refuse(from, message, 'the state to start the snapshot from is invalid');
     } else if (current !== null && current.to !== from) {
-      this.#refuse(from, message, 'another copy is under way');
+      this.#refuse(from, message, 'another snapshot transfer is under way');
     } else {
       if (current !== null) this.#close(current);
       this.#begin(source, from, message, have);
@@ -175,7 +176,7 @@ export class CopySender {
       }
       this.#options.wake();
     });
-    this.#options.log('info', `unit ${asked.unit}: its books are copied`, {
+    this.#options.log('info', `unit ${asked.unit}: sending a snapshot of the books`, {
       to,
       rowsThere: have?.state.transferCount ?? 0,
     });
@@ -230,7 +231,9 @@ export class CopySender {
   #fail(copy: OutgoingCopy, error: Error | null): void {
     const { unit, to } = copy;
     const reason = error?.message ?? 'no books';
-    this.#options.log('error', `unit ${unit}: its books can't be copied: ${reason}`, { to });
+    this.#options.log('error', `unit ${unit}: can't send a snapshot of the books: ${reason}`, {
+      to,
+    });
     this.#options.send(to, refusalOf(copy, reason));
     this.#close(copy);
   }

@@ -25,7 +25,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   if (log.wasEmpty && index > 0) {
     throw new EvenkeelError(
       LOG_LOST,
-      `${LOG_LOST}: the books of unit ${unit} end at entry ${index}, but there is no log: what this server had promised ` +
+      `${LOG_LOST}: the books of unit ${unit} end at entry ${index}, but there is no log: the record of this server's votes ` +
         `is gone with it; ${REPLACE}`,
     );
   }
@@ -36,7 +36,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     throw new EvenkeelError(
       'books_behind',
       `books_behind: the books of unit ${unit} end at entry ${index}, the log begins after ` +
-        `${stored.firstIndex() - 1}: one of the two was put back from an older copy; ${REPLACE}`,
+        `${stored.firstIndex() - 1}: one of the two was restored from an older backup; ${REPLACE}`,
     );
   }
   if (index <= stored.lastIndex() && stored.term(index) === term) {
@@ -48,8 +48,8 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     throw new EvenkeelError(
       'books_ahead',
       `books_ahead: the books of unit ${unit} end at entry ${index} of term ${term}, which the log, up to entry ` +
-        `${stored.lastIndex()} of term ${stored.term(stored.lastIndex())}, does not have: the log was put back from an ` +
-        `older copy, or the books from elsewhere, and what this server has promised is gone; ${REPLACE}`,
+        `${stored.lastIndex()} of term ${stored.term(stored.lastIndex())}, does not have: the log was restored from an ` +
+        `older backup, or the books from elsewhere, so votes and acknowledged entries are lost; ${REPLACE}`,
     );
   }
   if (membership === null) throw new Error(`unit ${unit}: the books don't say who replicates it`);
@@ -71,7 +71,7 @@ export function logForgot(
   return new EvenkeelError(
     LOG_LOST,
     `${LOG_LOST}: server ${leader} has counted on entries of unit ${unit} up to ${commit} that this one acknowledged, and its ` +
-      `log ends at ${last}: the disk lost what it had called synced; check the disk, ${REPLACE}`,
+      `log ends at ${last}: the disk lost data that it had reported as synced; check the disk, ${REPLACE}`,
   );
 }
 

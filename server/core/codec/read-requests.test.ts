@@ -152,7 +152,7 @@ describe('a filter that nothing can meet, or that says two things, is refused wi
     [{ fromTimestamp: '2', toTimestamp: '1' }, 'from_timestamp: after to_timestamp'],
     [{ fromTimestamp: PAST }, 'from_timestamp: above 2^63-1'],
     [{ toTimestamp: PAST }, 'to_timestamp: above 2^63-1'],
-    [{ code: 0 }, 'code: 0 is met by nothing; leave the field out for any'],
+    [{ code: 0 }, 'code: 0 matches nothing; leave the field out to match any value'],
     [{ code: 65_536 }, 'code: 65536, at most 65535'],
   ])('%o: %s', (query, message) => {
     const names = ['GetAccountTransfersRequest', 'QueryAccountsRequest', 'QueryTransfersRequest'];
@@ -163,7 +163,7 @@ describe('a filter that nothing can meet, or that says two things, is refused wi
   });
 
   it.each([
-    [{ ledger: 0 }, 'ledger: 0 is met by nothing; leave the field out for any'],
+    [{ ledger: 0 }, 'ledger: 0 matches nothing; leave the field out to match any value'],
     [{ amountMin: Uint8Array.of(2), amountMax: Uint8Array.of(1) }, 'amount_min: above amount_max'],
     [{ amountMax: new Uint8Array(17) }, 'amount_max: 17 bytes, at most 16'],
   ])('a query of transfers, %o: %s', (query, message) => {

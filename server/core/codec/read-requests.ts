@@ -171,6 +171,7 @@ function checkTimestamp(name: string, timestamp: bigint): void {
 /** No record has 0 in this field, and a client that means any record leaves the field out. */
 function met(name: string, value: number, max = 0xffff_ffff): number {
   if (value > max) throw invalid(`${name}: ${value}, at most ${max}`);
-  if (value === 0) throw invalid(`${name}: 0 is met by nothing; leave the field out for any`);
+  if (value === 0)
+    throw invalid(`${name}: 0 matches nothing; leave the field out to match any value`);
   return value;
 }

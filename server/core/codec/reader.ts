@@ -205,7 +205,7 @@ export class Reader {
           this.#skipBytes(4);
           break;
         default:
-          this.fail(`wire type ${this.#tag & 7}, which there is not`);
+          this.fail(`wire type ${this.#tag & 7}, which does not exist`);
       }
     } while (groups.length > 0);
   }

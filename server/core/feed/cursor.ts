@@ -38,7 +38,7 @@ export function encodeCursor(
 /** Throws EvenkeelError if the bytes are no cursor of this unit. */
 export function decodeCursor(unit: number, bytes: Uint8Array): FeedPosition {
   const isChecked = bytes[0] === VERSION;
-  if (!isChecked && bytes[0] !== UNCHECKED) throw refused('not one of this release');
+  if (!isChecked && bytes[0] !== UNCHECKED) throw refused('not from this release');
   const length = isChecked ? CURSOR_BYTES : UNCHECKED_BYTES;
   if (bytes.length !== length || (isChecked && !isChecksumRight(bytes))) throw refused(DAMAGED);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -48,7 +48,7 @@ export function decodeCursor(unit: number, bytes: Uint8Array): FeedPosition {
   return { account, row };
 }
 
-const DAMAGED = 'damaged; go on after the timestamp of the last event instead';
+const DAMAGED = 'damaged; resume after the timestamp of the last event instead';
 
 function refused(why: string): EvenkeelError {
   return new EvenkeelError('invalid_request', `cursor: ${why}`);

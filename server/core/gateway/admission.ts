@@ -359,7 +359,9 @@ export class Admission {
   }
 }
 
-export function overloaded(why = 'this server has more to do than it can'): EvenkeelError {
+export function overloaded(
+  why = 'this server has more requests than it can handle',
+): EvenkeelError {
   const text = `overloaded: ${why}; nothing of this request was begun. Try again later, with the same ids`;
   return new EvenkeelError('overloaded', text, { nothingDone: true });
 }

@@ -394,7 +394,7 @@ function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
   const known = mayBeDone ? '' : ': nothing is booked';
   return new EvenkeelError(
     'disk_full',
-    `disk_full: the disk of the server that leads unit ${unit} is full, and no other server can take over${known}; try again with the same ids once it has room`,
+    `disk_full: the disk of the server that leads unit ${unit} is full, and no other server can take over${known}; try again with the same ids once it has free space`,
     { nothingDone: !mayBeDone },
   );
 }

@@ -80,7 +80,7 @@ function differs(asked: LedgerDefinition, there: LedgerDefinition): EvenkeelErro
   const text = ({ currency, scale }: LedgerDefinition) => `${currency} with scale ${scale}`;
   return new EvenkeelError(
     'ledger_differs',
-    `ledger_differs: ledger ${asked.ledger} is ${text(there)}, not ${text(asked)}; a ledger never changes, take another number`,
+    `ledger_differs: ledger ${asked.ledger} is ${text(there)}, not ${text(asked)}; a ledger never changes, use another number`,
   );
 }
 
@@ -88,18 +88,18 @@ function nameTaken(asked: LedgerDefinition, there: LedgerDefinition): EvenkeelEr
   if (isNumberText(asked.currency)) {
     return new EvenkeelError(
       'ledger_name_taken',
-      `ledger_name_taken: '${asked.currency}' would be taken for the number of a ledger; take a name with a letter in it`,
+      `ledger_name_taken: '${asked.currency}' would be taken for the number of a ledger; use a name with a letter in it`,
     );
   }
   return new EvenkeelError(
     'ledger_name_taken',
-    `ledger_name_taken: ledger ${there.ledger} is named ${there.currency}; take another name for ledger ${asked.ledger}, such as ${asked.currency}-${asked.ledger}`,
+    `ledger_name_taken: ledger ${there.ledger} is named ${there.currency}; use another name for ledger ${asked.ledger}, such as ${asked.currency}-${asked.ledger}`,
   );
 }
 
 function full(): EvenkeelError {
   return new EvenkeelError(
     'too_many_ledgers',
-    'too_many_ledgers: the registry holds as many ledgers as it may',
+    'too_many_ledgers: the registry holds the maximum number of ledgers',
   );
 }

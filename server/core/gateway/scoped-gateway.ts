@@ -70,7 +70,7 @@ export class ScopedGateway implements LedgerGateway {
     messages = 1,
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
-      return refused(done, this.#denied('balances', 'is no reader'));
+      return refused(done, this.#denied('balances', 'is not a reader'));
     }
     const create = () =>
       this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);

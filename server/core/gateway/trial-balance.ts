@@ -40,7 +40,7 @@ export class TrialBalanceRequest implements RequestHandle {
     // A unit's rules never go back, so from now on every unit heeds the epochs that messages bring.
     const old = heads.findIndex((head) => head[SealHeadWord.ruleVersion]! < RuleVersion.common);
     if (old >= 0) {
-      const text = `unit ${this.#units[old]} goes by rules without seals until all its servers run this release`;
+      const text = `unit ${this.#units[old]} is at a cluster version without seals until all its servers run this release`;
       this.#done(new EvenkeelError('release_too_old', `release_too_old: ${text}`), null);
       return;
     }
@@ -72,7 +72,7 @@ export class TrialBalanceRequest implements RequestHandle {
       this.#sent = [lookup];
       return;
     }
-    const text = `unit ${this.#units[gone]} keeps its newest ${SEALS_KEPT} seals, and that of epoch ${epoch} no longer`;
+    const text = `unit ${this.#units[gone]} keeps only its newest ${SEALS_KEPT} seals, which do not include that of epoch ${epoch}`;
     this.#done(new EvenkeelError('epoch_gone', `epoch_gone: ${text}`), null);
   }
 

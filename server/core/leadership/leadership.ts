@@ -121,7 +121,7 @@ export class Leadership {
     this.#balance.stop();
     const { units, log, health } = this.#options;
     const leads = units.filter(({ group }) => group.raft.role === 'leader').length;
-    const text = `sick: ${ailment}; gives what it leads to a peer that is better`;
+    const text = `unhealthy: ${ailment}; handing leadership to a healthier server`;
     log('warn', text, { leads, stoodMs: Math.round(health.stallMs) });
   }
 

@@ -91,7 +91,9 @@ export class Contents {
       unit.setHardState(hardState);
     } else if (type === RecordType.copied) {
       if (index < unit.firstIndex() || index > unit.lastIndex() || unit.term(index) !== term)
-        throw error(`unit ${unit.id}: a copy of entry ${index} of term ${term} that it has not`);
+        throw error(
+          `unit ${unit.id}: a rewritten entry ${index} of term ${term} that the log does not have`,
+        );
       unit.move(index, kind, position, payloadBytes, null);
     } else if (type === RecordType.state) this.#replayState(unit, index, payload, error);
     else if (type === RecordType.installing) {
@@ -121,7 +123,7 @@ export class Contents {
     if (!unit.hasRecords) unit.restore(state);
     else if (this.#afterRot) unit.cutTo(state);
     else if (lastIndex !== unit.lastIndex() || !sameBytes(payload, encodeUnitState(unit.state())))
-      throw error(`unit ${unit.id}: stands otherwise than the records before say`);
+      throw error(`unit ${unit.id}: its state contradicts the preceding records`);
   }
 
   /** The result is null if no unit lacks an entry. */

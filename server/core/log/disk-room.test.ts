@@ -22,7 +22,7 @@ it('is low below the reserve and spent below half of it, and well again only wit
   expect(look(1_000)).toEqual([false, false, false]);
   expect(lines).toEqual([
     expect.stringMatching(/^error the disk is full: 999 bytes free, the reserve is 1000/),
-    'info the disk has room again',
+    'info the disk has free space again',
   ]);
 });
 

@@ -35,10 +35,10 @@ export class DiskRoom {
     if (isLow === this.#isLow) return false;
     this.#isLow = isLow;
     if (isLow) {
-      const text = `the disk is full: ${freeBytes} bytes free, the reserve is ${reserveBytes}; free some, or this server leads and books nothing`;
+      const text = `the disk is full: ${freeBytes} bytes free, the reserve is ${reserveBytes}; this server leads no unit and books nothing until you free some space`;
       this.#log('error', text, { freeBytes, reserveBytes });
     } else {
-      this.#log('info', 'the disk has room again', { freeBytes, reserveBytes });
+      this.#log('info', 'the disk has free space again', { freeBytes, reserveBytes });
     }
     return true;
   }

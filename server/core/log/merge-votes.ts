@@ -27,7 +27,7 @@ export function mergeVotes(
   if (found === null && rot !== null) {
     throw new LogError(
       'log_rotten',
-      `${rot.message}; and all copies in the file '${VOTES_FILE}' are damaged, so nothing tells what this server has promised: take it out of the cluster, and add it again with an empty folder`,
+      `${rot.message}; and all copies in the file '${VOTES_FILE}' are damaged, so this server's votes are unknown: remove it from the cluster, and add it again with an empty folder`,
     );
   }
   const lost = rot ?? lossOf(found, newestSegment > 0);

@@ -61,7 +61,7 @@ function decodeEntry(
     throw rotten(
       name,
       offset,
-      `entry ${index} of unit ${unit} reads back wrong; start this server again: it keeps what lies before, and fetches the rest from its peers`,
+      `entry ${index} of unit ${unit} is corrupt on disk; restart this server: it keeps the earlier entries, and fetches the rest from its peers`,
     );
   }
   const from = at + RECORD_HEADER_BYTES;

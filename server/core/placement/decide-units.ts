@@ -29,7 +29,7 @@ export function moveUnit(
   if (placement === undefined)
     return refusal(
       'copy_exists',
-      `unit ${unit} is on all servers, so server ${to} has it; 'evenkeel unit balance --apply' gives each unit servers of its own`,
+      `unit ${unit} is on all servers, so server ${to} has it; 'evenkeel unit balance --apply' assigns each unit to some of the servers`,
     );
   const list = aimOf(placement);
   // A move to a server that can't take the copy would never end, so it may be sent elsewhere.
@@ -142,7 +142,7 @@ export function tooFewZones(
   if (canCommit(list, () => true, siteOf, topology.layout?.survives ?? 'zone')) return null;
   return refusal(
     'too_few_cities',
-    `commits need two cities, and unit ${unit} would have one in ${where}; give it a zone of another city`,
+    `commits need two cities, and unit ${unit} would have only one in ${where}; give it a zone of another city`,
   );
 }
 
@@ -199,7 +199,7 @@ function moreRisk(
   const places = next.map((id) => siteOf(id)![what]).join(', ');
   return refusal(
     'zone_loss_at_risk',
-    `unit ${unit} would lie in ${places}, with more copies in one ${what} than need be; choose a server in another ${what}`,
+    `unit ${unit} would be in ${places}, with more replicas in one ${what} than necessary; choose a server in another ${what}`,
   );
 }
 

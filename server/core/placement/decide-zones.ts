@@ -20,7 +20,7 @@ export function addZone(
   if (topology.zones.length >= ZONES_MAX)
     return refusal(
       'too_many_zones',
-      `there are ${ZONES_MAX} zones, as many as may be; remove one first`,
+      `there are ${ZONES_MAX} zones, which is the maximum; remove one first`,
     );
   const zones = [...topology.zones, { name, city, leaderWeight }];
   return { zones: zones.sort((a, b) => (a.name < b.name ? -1 : 1)) };
@@ -105,7 +105,7 @@ function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | 
   const silent = stopped.servers.filter((id) => !isHeard(id));
   return refusal(
     'quorum_at_risk',
-    `unit ${stopped.unit} can't change its rule without a majority in two cities, and server ${silent.join(', ')} does not answer; bring it back, or remove it, first`,
+    `unit ${stopped.unit} can't change its commit rule without a majority in two cities, and server ${silent.join(', ')} does not answer; bring it back, or remove it, first`,
   );
 }
 
@@ -123,7 +123,7 @@ function secondCityRefusal({ topology, siteOf }: Situation): LayoutRefusal | nul
   if (stuck === undefined) return null;
   return refusal(
     'too_few_cities',
-    `unit ${stuck.unit} can't have copies in two cities; give it other zones with 'evenkeel unit place' first`,
+    `unit ${stuck.unit} can't have replicas in two cities; give it other zones with 'evenkeel unit place' first`,
   );
 }
 
@@ -140,7 +140,7 @@ function inUse({ topology, siteOf }: Situation, zone: string, then: string): Lay
   if (staying === undefined) return null;
   return refusal(
     'change_in_flight',
-    `a copy of unit ${staying.unit} has yet to leave zone ${zone}; ask again when 'evenkeel unit list' shows it done`,
+    `a replica of unit ${staying.unit} has yet to leave zone ${zone}; ask again when 'evenkeel unit list' shows it done`,
   );
 }
 

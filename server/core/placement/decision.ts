@@ -34,7 +34,7 @@ export function unknownServer({ servers }: Topology, server: ServerId): LayoutRe
   if (servers.some(({ id }) => id === server)) return null;
   return refusal(
     'member_unknown',
-    `server ${server} is no member: there are ${servers.map(({ id }) => id).join(', ')}`,
+    `server ${server} is not a member: the members are ${servers.map(({ id }) => id).join(', ')}`,
   );
 }
 

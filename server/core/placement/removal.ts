@@ -37,7 +37,7 @@ export function removalRefusal(
   )
     return refusal(
       'quorum_at_risk',
-      `servers ${keepers.join(' and ')} alone hold all units and the log of epochs; remove one, and the other when that is through`,
+      `servers ${keepers.join(' and ')} alone hold all units and the log of epochs; remove one, and the other when that has finished`,
     );
   const limited = layout.placements.filter(({ zones }) => zones !== undefined);
   const refusals = [

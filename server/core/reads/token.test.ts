@@ -53,7 +53,7 @@ describe('a page token', () => {
   it('is refused by another kind of request, of another version, cut, or of other units', () => {
     expect(() => decodeToken(TOKEN, 17, FILTER, UNITS)).toThrow('another kind');
     expect(() => decodeToken(Uint8Array.of(3, ...TOKEN.slice(1)), KIND, FILTER, UNITS)).toThrow(
-      'not one of this release',
+      'not from this release',
     );
     expect(() => decodeToken(TOKEN.subarray(0, -1), KIND, FILTER, UNITS)).toThrow('damaged');
     expect(() => decodeToken(TOKEN, KIND, FILTER, [1, 2])).toThrow('damaged');

@@ -61,7 +61,7 @@ export function decodeToken(
 ): Cursor[] {
   if (token.length === 0) return units.map((unit) => ({ unit, position: 0n, ended: false }));
   const isChecked = token[0] === VERSION;
-  if (!isChecked && token[0] !== UNCHECKED) throw refused('not one of this release');
+  if (!isChecked && token[0] !== UNCHECKED) throw refused('not from this release');
   if (isChecked && !isChecksumRight(token)) throw refused(DAMAGED);
   const view = new DataView(token.buffer, token.byteOffset, token.byteLength);
   if (token.length < HEADER_BYTES || token[1] !== kind) throw refused('of another kind of request');

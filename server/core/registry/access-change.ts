@@ -106,7 +106,7 @@ export function describe(asked: RightsChange | Operation): string {
         ? `let unit ${asked.unit} live in any zone`
         : `limit unit ${asked.unit} to zones ${asked.zones.join(', ')}`;
     case 'balance':
-      return `spread the units over all servers${asked.copies ? `, with ${asked.copies} copies each` : ''}`;
+      return `spread the units over all servers${asked.copies ? `, with ${asked.copies} replicas each` : ''}`;
     case 'setKeepers':
       return `keep all units on servers ${asked.keepers.join(' and ')}`;
     case 'survive':

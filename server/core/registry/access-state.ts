@@ -140,7 +140,7 @@ function withGrants(before: AccessState, state: AccessState, added: readonly Gra
   const grants = [...others, ...added].sort(compare);
   const ofName = grants.filter(({ name }) => name === added[0]?.name);
   if (grants.length > GRANTS_MAX || ofName.length > GRANTS_PER_NAME_MAX) {
-    const text = `a cluster keeps ${GRANTS_MAX} grants, ${GRANTS_PER_NAME_MAX} of one name: revoke some first`;
+    const text = `a cluster keeps at most ${GRANTS_MAX} grants, and ${GRANTS_PER_NAME_MAX} for one name: revoke some first`;
     return refuse(before, 'too_many_grants', text);
   }
   const isNew = (one: Grant) =>
@@ -180,7 +180,7 @@ function wait(state: AccessState, asked: Approval['asked'], request: AccessReque
   const same = open.find((one) => isSame(one.asked, asked));
   if (same !== undefined) return { state, outcome: { outcome: 'waits', number: same.number } };
   if (open.length >= APPROVALS_MAX) {
-    const text = `${APPROVALS_MAX} requests of ${askedBy} wait already: have some approved or rejected`;
+    const text = `${APPROVALS_MAX} requests of ${askedBy} are already waiting: have some approved or rejected`;
     return refuse(state, 'too_many_requests', text);
   }
   const number = state.lastNumber + 1;
@@ -232,7 +232,7 @@ function settle(
 
 /** Whoever has a name of their own could be `local` too, and so be both persons. */
 function refuseLocal(state: AccessState, what: string): AccessStep {
-  const text = `${LOCAL} may be anybody, so it is no person under four eyes: ${what} with a certificate or a token`;
+  const text = `${LOCAL} can be anybody, so it does not count as a person under four eyes: ${what} with a certificate or a token`;
   return refuse(state, 'permission_denied', text);
 }
 

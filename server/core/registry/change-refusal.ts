@@ -53,13 +53,13 @@ function addRefusal(
   if (removed?.includes(id)) {
     return refusal(
       'server_id_used',
-      `server ${id} was removed, and an id is never used again: what it promised is gone with its disk; take a new id`,
+      `server ${id} was removed, and an id is never used again: its votes were lost with its disk; use a new id`,
     );
   }
   if (!zones.some(({ name }) => name === zone))
     return refusal('zone_unknown', `there is no zone ${zone}, only ${names(zones)}`);
   if (servers.length >= SERVERS_MAX)
-    return refusal('too_many_servers', `there are ${servers.length} servers, as many as may be`);
+    return refusal('too_many_servers', `there are ${servers.length} servers, which is the maximum`);
   const taken = servers.find(
     (place) => place.peerAddress !== undefined && place.peerAddress === server.peerAddress,
   );
@@ -71,7 +71,10 @@ function addRefusal(
 function removeRefusal({ servers }: Topology, ids: readonly ServerId[]): ChangeRefusal | null {
   for (const id of ids) {
     if (!servers.some((place) => place.id === id))
-      return refusal('member_unknown', `server ${id} is no member: there are ${idsOf(servers)}`);
+      return refusal(
+        'member_unknown',
+        `server ${id} is not a member: the members are ${idsOf(servers)}`,
+      );
   }
   const left = servers.length - ids.length;
   if (left < 1)
@@ -107,7 +110,7 @@ export function refusalByHealth(
   if (!health.settled && !waits) {
     return refusal(
       'change_in_flight',
-      'an earlier change of members is not through yet; ask again when status shows it done',
+      'an earlier change of members has not finished yet; ask again when status shows it done',
     );
   }
   if (change.change === 'addServer') return null;

@@ -38,7 +38,7 @@ describe('a change of the cluster', () => {
   it.each([
     ['an id that is there', add(3), 'member_exists', 'server 3 is a member already, in zone hz2'],
     ['a zone that is not there', add(6, 'hz9'), 'zone_unknown', 'only hz1, hz2, sh1'],
-    ['a server that is not there', remove(1, 9), 'member_unknown', 'there are 1, 2, 3, 4, 5'],
+    ['a server that is not there', remove(1, 9), 'member_unknown', 'members are 1, 2, 3, 4, 5'],
     ['a majority at once', remove(1, 2, 3), 'quorum_at_risk', '3 of 5 servers'],
     ['all', remove(1, 2, 3, 4, 5), 'last_voter', 'the last server'],
     ['a zone that is not there', drain('hz9'), 'zone_unknown', 'only hz1, hz2, sh1'],

@@ -31,7 +31,7 @@ export function ledgerProblem({ ledger, currency, scale }: LedgerDefinition): st
   }
   const standard = isoScale(currency);
   if (standard !== undefined && scale !== standard) {
-    return `scale: ${scale}, but ${currency} has ${standard} decimal places by ISO 4217; for another scale take a name of your own, such as ${currency}-${scale}`;
+    return `scale: ${scale}, but ${currency} has ${standard} decimal places by ISO 4217; for another scale use a name of your own, such as ${currency}-${scale}`;
   }
   return null;
 }

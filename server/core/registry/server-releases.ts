@@ -26,7 +26,7 @@ export function releaseRefusal(
   if (older !== undefined)
     return refusal(
       'release_too_old',
-      `server ${older.id} is of an older release, in which zones and copies never change; upgrade it first`,
+      `server ${older.id} is of an older release, in which zones and replicas never change; upgrade it first`,
     );
   const silent = versions.find(({ version }) => version === 0);
   if (silent === undefined || known.hasUnitGoneOver()) return null;

@@ -27,7 +27,7 @@ export class Recoveries {
     this.#groups = this.#groups.filter((group) => held.includes(group));
     const left = this.groups;
     for (const { unit } of this.#groups.filter((group) => !left.includes(group)))
-      this.#log('info', 'holds again all that rot took', { unit });
+      this.#log('info', 'log is repaired; all lost entries were fetched', { unit });
     this.#groups = left;
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + RECOVERIES_LOG_MS;
@@ -35,8 +35,8 @@ export class Recoveries {
       const { recovery, lastIndex, leader } = raft.status();
       const text =
         leader === 0
-          ? 'lacks entries that rot took, and waits for a leader'
-          : 'lacks entries that rot took, and gets them from its leader';
+          ? 'log is corrupt; waiting for a leader to fetch the lost entries from'
+          : 'log is corrupt; fetching the lost entries';
       const heldIndex = recovery?.held?.index ?? 0;
       this.#log('warn', text, { unit, lastIndex, heldIndex, goalIndex: recovery?.goal, leader });
     }

@@ -87,7 +87,7 @@ export class Holdings {
     if (replica?.isAtRest !== true || !this.#isUnwanted(unit)) return;
     const { end } = log.unit(unit);
     if (isMember(membership, options.self) || !isUpToDate(term, index, end.term, end.index)) return;
-    env.log('info', `unit ${unit}: its copy is deleted here`, { lastIndex: end.index });
+    env.log('info', `unit ${unit}: this server's replica was deleted`, { lastIndex: end.index });
     copies.forget(replica);
     replicas.remove(replica);
     replica.close();

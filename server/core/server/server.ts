@@ -468,8 +468,8 @@ export class Server implements PeerHandlers {
     const blind = recovering.filter(({ held }) => held === null).map(({ id }) => id);
     const lost =
       units.length === 0
-        ? 'no unit has lost anything by it'
-        : 'what is lost is fetched from the other servers; until then a unit votes for none that may lack it';
+        ? 'no unit has lost any entries'
+        : 'the lost entries are fetched from the other servers; until then this server votes for no candidate that may lack them';
     this.#env.log('error', `${rot.message}; ${lost}`, { units, votingForNobody: blind });
   }
 
@@ -486,7 +486,7 @@ export class Server implements PeerHandlers {
 }
 
 function lostForGood({ message }: LogError): EvenkeelError {
-  const text = `${message}; there is no other server to fetch what is lost from, so it is lost. The books hold what 'evenkeel verify-books' says; keep a copy of this folder`;
+  const text = `${message}; there is no other server to fetch the lost entries from, so they can't be recovered. The books hold what 'evenkeel verify-books' says; keep a copy of this folder`;
   return new EvenkeelError('log_rotten', text);
 }
 

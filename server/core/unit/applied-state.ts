@@ -234,7 +234,7 @@ export class AppliedState implements StateMachine {
    */
   #checkSlots({ slots }: Machine): void {
     if (slots === null || slots.every((owner, slot) => owner === this.#options.slots[slot])) return;
-    const text = `slots_differ: unit ${this.#unit} does not share out accounts as its cluster does`;
+    const text = `slots_differ: unit ${this.#unit} assigns accounts to units differently from its cluster`;
     throw new EvenkeelError('slots_differ', text);
   }
 }

@@ -231,7 +231,7 @@ export class UnitLeader {
     this.#ruleVersion = this.#nextRules();
     if (this.#ruleVersion === before) return;
     if (this.#proposeEntry([])) {
-      const text = `unit ${this.#unit}: all replicas know newer rules`;
+      const text = `unit ${this.#unit}: all replicas support a newer cluster version`;
       this.#env.log('info', text, { ruleVersion: this.#ruleVersion });
     } else this.#ruleVersion = before;
   }

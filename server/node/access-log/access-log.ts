@@ -93,7 +93,8 @@ export class AccessLog {
       this.#checkOpen();
       this.#nextBatch ??= this.#newBatch();
       const { entries, durable } = this.#nextBatch;
-      if (entries.length >= WRITES_WAITING_MAX) throw new Error('too many lines wait for its disk');
+      if (entries.length >= WRITES_WAITING_MAX)
+        throw new Error('too many lines are waiting to be written');
       entries.push(entry);
       await durable;
     } catch (error) {
@@ -123,7 +124,10 @@ export class AccessLog {
 
   async page(chain: ChainName, pageToken: string, fromMs = 0): Promise<Page> {
     if (this.#reads >= READS_WAITING_MAX)
-      throw new EvenkeelError('overloaded', 'overloaded: too many read the access log; ask again');
+      throw new EvenkeelError(
+        'overloaded',
+        'overloaded: too many callers are reading the access log; ask again',
+      );
     this.#reads += 1;
     try {
       return await this.#read(() => readPage(join(this.#folder, chain), pageToken, fromMs));
@@ -189,7 +193,7 @@ export class AccessLog {
       throw error;
     }
     if (this.#problems.delete(chain))
-      this.#log('info', 'the access log is written again', { chain });
+      this.#log('info', 'the access log is writable again', { chain });
   }
 
   async #read<T>(work: () => Promise<T>): Promise<T> {
@@ -227,6 +231,6 @@ function entryOf({ who, from, call, detail, outcome }: AccessRecord): RecordEntr
 
 function failed(what: 'read' | 'written', cause: unknown): EvenkeelError {
   const why = (cause as Error).message;
-  const text = `access_log_failed: this server's access log can't be ${what} (${why}); mend that, or ask another server`;
+  const text = `access_log_failed: this server's access log can't be ${what} (${why}); fix that, or ask another server`;
   return new EvenkeelError('access_log_failed', text, { cause, nothingDone: true });
 }

@@ -75,7 +75,7 @@ export class Chain {
       const whole = wholeLines(bytes);
       const tornBytes = bytes.length - whole.length;
       if (tornBytes > 0)
-        this.#log('warn', 'the access log drops a line that was half written', { path, tornBytes });
+        this.#log('warn', 'the access log discards a partly written line', { path, tornBytes });
       if (tornBytes > 0 || whole.length === 0) await cut(path, whole.length);
       if (whole.length === 0) continue;
       // A process that was killed may have written lines that are not durable yet.

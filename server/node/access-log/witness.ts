@@ -70,6 +70,9 @@ export class Witness {
     const isOlderRelease = (error as ServiceError).code === status.UNIMPLEMENTED;
     if (isOlderRelease || this.#isClosed || this.#failing.has(peer)) return;
     this.#failing.add(peer);
-    this.#log('warn', "a peer's access log can't be noted", { peer, error: error.message });
+    this.#log('warn', "can't record the position of a peer's access log", {
+      peer,
+      error: error.message,
+    });
   }
 }

@@ -96,7 +96,7 @@ export function openAccess(options: AccessOptions): Access {
 function gapOf({ state, isKnown }: Authority, readiness: Readiness): string {
   if (state.isInForce) {
     return readiness.speaksPlaintextBeyondLoopback
-      ? 'it takes plaintext from whoever says that it is a server: set tls, with plaintext off or loopback'
+      ? 'it accepts plaintext from anybody who claims to be a server: set tls, with plaintext off or loopback'
       : '';
   }
   return isKnown && readiness.administrators.length > 0

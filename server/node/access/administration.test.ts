@@ -68,10 +68,10 @@ describe('a cluster that began without rights', () => {
   });
 
   it.each<[string, Limits, string]>([
-    ['', {}, 'names nobody'],
-    ['cert:', {}, 'names nobody'],
+    ['', {}, 'is not a valid name'],
+    ['cert:', {}, 'is not a valid name'],
     ['cards', {}, 'write cert:COMMON-NAME'],
-    ['server:1', {}, 'names nobody'],
+    ['server:1', {}, 'is not a valid name'],
     ['cert:a\u202eb', {}, 'invisible characters'],
     ['cert:a', { ledgers: [978, 5] }, 'there is no ledger 5'],
     ['cert:a', { ledgers: [0] }, 'name none for all'],
@@ -156,7 +156,7 @@ describe('a cluster that began without rights', () => {
       'move unit 1 from server 1 to server 2',
       'limit unit 1 to zones z1',
       'let unit 1 live in any zone',
-      'spread the units over all servers, with 5 copies each',
+      'spread the units over all servers, with 5 replicas each',
       'keep all units on servers 1 and 2',
     ]);
     for (const { number } of waiting) await ops.call(method.reject, { number });

@@ -166,7 +166,7 @@ export class Administration {
     // The caller's next call should meet the change. It is made even if this server can't tell yet.
     await this.#deps.authority.catchUp().catch(() => {});
     if (outcome.outcome !== 'waits') return outcome;
-    const text = `request ${outcome.number} waits a day at most for 'evenkeel access approve ${outcome.number}' by somebody else`;
+    const text = `request ${outcome.number} waits for up to a day for 'evenkeel access approve ${outcome.number}' by somebody else`;
     throw new EvenkeelError('approval_needed', `approval_needed: ${text}`);
   }
 }

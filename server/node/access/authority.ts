@@ -84,6 +84,7 @@ export class Authority {
 }
 
 export function rightsUnknown(): EvenkeelError {
-  const text = "this server has not heard from the registry's leader who may do what; ask another";
+  const text =
+    "this server has not received the current grants from the registry's leader; ask another server";
   return refusal('rights_unknown', text);
 }

@@ -160,7 +160,7 @@ it('names a caller by its token before its certificate, and takes none over plai
   });
   await expect(
     cluster.connect({ token, isPlain: true }).call(Access.method.whoAmI, {}),
-  ).rejects.toThrow('UNAUTHENTICATED unauthenticated: a token counts only over TLS');
+  ).rejects.toThrow('UNAUTHENTICATED unauthenticated: a token is accepted only over TLS');
   const forged = cluster.connect({ token: `${token}x`, pair: issueClient(cluster.pki.ca, 'root') });
   await expect(forged.call(Access.method.listGrants, {})).rejects.toThrow('UNAUTHENTICATED');
 });

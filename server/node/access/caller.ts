@@ -83,7 +83,8 @@ export class Caller {
     // A proxy in front of a cluster without rights may use the header for its own ends.
     if (issuers === null && !authority.state.isInForce) return;
     const text = /^bearer +(\S+)$/i.exec(header)?.[1];
-    if (!this.line.isEncrypted) this.#unnamed('a token counts only over TLS: connect with TLS');
+    if (!this.line.isEncrypted)
+      this.#unnamed('a token is accepted only over TLS: connect with TLS');
     else if (issuers === null)
       this.#unnamed('this server has no access.tokenIssuer: send no token');
     else if (text === undefined) this.#unnamed('the header must be "authorization: Bearer TOKEN"');
@@ -140,7 +141,8 @@ export class Caller {
     // Without grants a token would let everybody whom the identity provider knows do everything.
     const tokenCounts = this.#token !== null && !givesAllRights;
     if (proof.kind === 'none' && this.line.isEncrypted && !tokenCounts) {
-      const token = this.#token === null ? '' : '; a token counts only once rights are in force';
+      const token =
+        this.#token === null ? '' : '; a token is accepted only once rights are in force';
       return refusal('unauthenticated', `${NO_CERTIFICATE}${token}`);
     }
     if (this.#name !== '' || !state.isInForce || this.isServer) return null;
@@ -166,7 +168,7 @@ const NO_CERTIFICATE =
   'no certificate was shown: connect with one that the CA for clients has signed';
 const NO_ROLE =
   'has no role, which a certificate without exactly one common name needs until rights are in force: grant it one, or name it in access.administrators';
-const NO_NAME = 'plaintext from another machine has no name: connect with TLS';
+const NO_NAME = 'plaintext from another machine is anonymous: connect with TLS';
 
 /** No grant can be for a server's name. */
 function nameOf(line: Line): string {

@@ -97,7 +97,7 @@ it('starts while the provider is down, tries again, and drops a withdrawn key in
 it.each<[string, Answer]>([
   ['HTTP 500', (response) => response.writeHead(500).end(keysText(next))],
   ['no redirect', (response) => response.writeHead(302, { location: tokenKeysUrl }).end()],
-  ['no JSON', (response) => response.end('<html>')],
+  ['not JSON', (response) => response.end('<html>')],
   ['more than 1048576 bytes', (response) => response.write(' '.repeat(KEYS_BYTES_MAX + 1))],
   ['aborted', (response) => response.write('{', () => response.destroy())],
 ])('keeps its keys after %s', async (problem, failure) => {
@@ -147,5 +147,5 @@ it("lets no provider give another's names", async () => {
   expect(await named(provider.sign('.pods:ann'))).toBe('token:.pods:ann');
   await expect(named(next.sign('ann'))).rejects.toThrow('not signed by a key');
   await expect(named(provider.sign('ann', { iss: 'k8s' }))).rejects.toThrow('not signed by a key');
-  await expect(named('none')).rejects.toThrow('is no JWT');
+  await expect(named('none')).rejects.toThrow('is not a JWT');
 });

@@ -224,7 +224,7 @@ it('tells a writer balances only of accounts that it may read', async () => {
       transfers: [transfer(card, to, { amount: u128(0) })],
       balances,
     });
-  await expect(ask(farCard)).rejects.toThrow('balances: cert:blind is no reader');
+  await expect(ask(farCard)).rejects.toThrow('balances: cert:blind is not a reader');
   await cluster.grant('cert:blind', 'reader', CARDS);
   await expect(ask(loan)).rejects.toThrow('may not see the balances of this account');
   expect((await ask(farCard)).results[0]!.creditAccount).toBeDefined();

@@ -128,7 +128,7 @@ function keysOf(text: string): JWK[] {
   } catch (error) {
     if (error instanceof RangeError) throw error;
     // The parser's own text quotes the file, which may be a secret that was put here by mistake.
-    throw new Error('it is no JSON');
+    throw new Error('it is not JSON');
   }
   const { keys } = createLocalJWKSet(set).jwks();
   if (keys.some((key) => key.kty === 'oct' || 'd' in key || 'priv' in key)) {

@@ -14,15 +14,15 @@ export function kindProblem(
 ): string | null {
   const types = tokenType === undefined ? USUAL_TYPES : [mediaType(tokenType)];
   if (typ === undefined ? tokenType !== undefined : !types.includes(mediaType(typ))) {
-    return `is no access token, for its header's typ is not ${tokenType ?? 'at+jwt or JWT'}`;
+    return `is not an access token, because its header's typ is not ${tokenType ?? 'at+jwt or JWT'}`;
   }
-  if ('events' in payload) return 'is a logout or security event token, and no access token';
+  if ('events' in payload) return 'is a logout or security event token, not an access token';
   // Keycloak says the kind in the claim `typ`, and Amazon Cognito in `token_use`.
   const said = payload.typ ?? payload.token_use;
   const kind = typeof said === 'string' ? said.toLowerCase() : '';
-  if (kind === 'refresh' || kind === 'offline') return 'is a refresh token, and no access token';
+  if (kind === 'refresh' || kind === 'offline') return 'is a refresh token, not an access token';
   const isId = kind === 'id' || 'at_hash' in payload || 'c_hash' in payload;
-  return isId && allowIdTokens !== true ? 'is an ID token, and no access token' : null;
+  return isId && allowIdTokens !== true ? 'is an ID token, not an access token' : null;
 }
 
 /** RFC 7515, section 4.1.9: case doesn't count, and `application/` may be left out. */

@@ -51,7 +51,7 @@ it.each<[string, () => string | Promise<string>, string]>([
   ['for refreshing', () => provider.sign('alice', { typ: 'Refresh' }), 'is a refresh token'],
   ['bound to a DPoP key', () => provider.sign('alice', { cnf: { jkt: 'k' } }), 'is bound (cnf)'],
   ['bound to nothing', () => provider.sign('alice', { cnf: null }), 'is bound (cnf)'],
-  ['that is none', () => 'hunter2', 'is no JWT'],
+  ['that is none', () => 'hunter2', 'is not a JWT'],
 ])('refuses a token %s', async (_, make, text) => {
   await expect(check(await make())).rejects.toThrow(text);
 });

@@ -159,7 +159,7 @@ export class Tokens {
       return bad(`is not signed by one of ${ALGORITHMS.join(', ')}`);
     }
     if (error instanceof errors.JWSInvalid || error instanceof errors.JWTInvalid) {
-      return bad('is no JWT');
+      return bad('is not a JWT');
     }
     if (!(error instanceof errors.JWTClaimValidationFailed)) {
       // A provider may name no key, or give a new key the `kid` of the old one.
@@ -179,7 +179,7 @@ export class Tokens {
 }
 
 export function expired(): EvenkeelError {
-  return refusal('token_expired', 'the token has expired: go on with a new one');
+  return refusal('token_expired', 'the token has expired: get a new one');
 }
 
 function bad(why: string): EvenkeelError {

@@ -153,10 +153,10 @@ export class Audit {
   checkpoint(log: number): Promise<string | null> {
     if (log > this.#place.units || this.#heldLogs().includes(log))
       return this.thread.ask('checkpoint', log);
-    if (log === EPOCHS_LOG) throw this.#notKeeper('is no keeper');
+    if (log === EPOCHS_LOG) throw this.#notKeeper('is not a full replica (keeper)');
     throw new ElsewhereError(
       'no_copy',
-      `this server has no copy of unit ${log}`,
+      `this server has no replica of unit ${log}`,
       this.#keeping(log),
     );
   }
@@ -178,7 +178,7 @@ export class Audit {
       }
       await sleep(POLL_MS);
       if (!this.#keepsEpochs)
-        throw new EvenkeelError('unavailable', 'this server is a keeper no more');
+        throw new EvenkeelError('unavailable', 'this server is no longer a full replica (keeper)');
     }
     return epoch;
   }
@@ -309,7 +309,7 @@ export class Audit {
     const isBehind =
       units.some(({ machine }) => !machine.initialised) ||
       this.progress.some(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
-    if (isBehind) throw this.#notKeeper('is a keeper that has not caught up yet');
+    if (isBehind) throw this.#notKeeper('is a full replica (keeper) that has not caught up yet');
   }
 
   #notKeeper(why: string): ElsewhereError {

@@ -61,7 +61,7 @@ export class MissedCheckpoints {
     this.#asked.add(server.id);
     this.#fetch(server.address, heldBy(server.id))
       .catch((error: unknown) => {
-        log('debug', 'checkpoints not fetched', { server: server.id, error: String(error) });
+        log('debug', "can't fetch checkpoints", { server: server.id, error: String(error) });
       })
       .finally(() => this.#asked.delete(server.id));
   }

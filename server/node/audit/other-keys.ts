@@ -58,7 +58,7 @@ export class OtherKeys {
       this.#dueMs.set(other.id, nowMs + REFRESH_MS);
       this.#ask(other).catch((error: unknown) => {
         this.#dueMs.delete(other.id);
-        this.#options.log('debug', 'key not fetched', { server: other.id, error: String(error) });
+        this.#options.log('debug', "can't fetch a key", { server: other.id, error: String(error) });
       });
     }
   }

@@ -23,7 +23,7 @@ export async function rotateKeys(options: RotationOptions): Promise<number> {
   const { core, thread, calls, others } = options;
   const old = core.units.find(({ machine }) => machine.ruleVersion < RuleVersion.common);
   if (old !== undefined) {
-    const text = `unit ${old.unit} goes by rules without new keys until all its servers run this release`;
+    const text = `unit ${old.unit} is at a cluster version without key rotation until all its servers run this release`;
     throw new EvenkeelError('release_too_old', `release_too_old: ${text}`);
   }
   const own = await thread.ask('keys', null);

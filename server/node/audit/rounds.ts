@@ -92,7 +92,7 @@ export class Rounds {
     const isNew = trouble !== this.#trouble;
     this.#trouble = trouble;
     if (!isNew || trouble === '' || this.#isClosed) return;
-    this.#options.log('warn', 'no checkpoint of the audit log', { error: trouble });
+    this.#options.log('warn', "can't make a checkpoint of the audit log", { error: trouble });
   }
 
   async #round(): Promise<void> {
@@ -116,7 +116,7 @@ export class Rounds {
       const held = notes.filter((note) => holds(id, logOfOrigin(note.split('\n', 1)[0]!)));
       if (held.length === 0) continue;
       calls.keep(address, held).catch((error: unknown) => {
-        log('debug', 'checkpoints not taken', { server: id, error: String(error) });
+        log('debug', 'checkpoints were not accepted', { server: id, error: String(error) });
       });
     }
   }

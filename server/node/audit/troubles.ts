@@ -11,7 +11,7 @@ export interface AuditTrouble {
 
 /** By default a checkpoint comes each second, so a log without one for this long has a trouble. */
 const LAG_MS = 5_000;
-const DIFFERS = `another server has other records: one of the two is wrong, see "The audit log" in docs/operate/troubleshoot.md`;
+const DIFFERS = `another server has different records: one of the two is wrong, see docs/operate/troubleshoot.md#an-audit-log-differs-or-has-stopped`;
 
 export function troublesOf(logs: readonly AuditView[]): AuditTrouble[] {
   return logs

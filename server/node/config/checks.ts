@@ -81,7 +81,7 @@ function quorumProblems({ zones, servers, join }: ConfigFields): string[] {
     const rest = servers.filter(({ zone }) => zone !== name).length;
     if (rest >= quorum) return [];
     const how = `without ${name} only ${rest} of ${servers.length} servers are left, and a quorum is ${quorum}`;
-    return [`servers: ${how}; take three zones, such as 1-1-1 or 2-2-1, or one for a trial`];
+    return [`servers: ${how}; use three zones, such as 1-1-1 or 2-2-1, or one for a trial`];
   });
 }
 
@@ -150,15 +150,19 @@ function timeProblems(times: ConfigFields['consensus']): string[] {
   const cityMax: [string, number] = ['candidacyCityMs.max', city.max];
   const remoteMin: [string, number] = ['candidacyRemoteMs.min', remote.min];
   const remoteMax: [string, number] = ['candidacyRemoteMs.max', remote.max];
-  inOrder(heartbeat, refusal, 'a leader must be heard before its voters turn to others');
+  inOrder(
+    heartbeat,
+    refusal,
+    'a leader must send a heartbeat before its voters may vote for another',
+  );
   inOrder(refusal, cityMin, 'survivors would refuse each other');
   inOrder(refusal, remoteMin, 'survivors would refuse each other');
-  inOrder(cityMin, cityMax, 'or all would stand at once');
-  inOrder(remoteMin, remoteMax, 'or all would stand at once');
-  inOrder(cityMax, remoteMin, 'the city stands first', true);
+  inOrder(cityMin, cityMax, 'or all would start an election at once');
+  inOrder(remoteMin, remoteMax, 'or all would start an election at once');
+  inOrder(cityMax, remoteMin, 'zones of the leading city start elections first', true);
   for (const [field, value] of [heartbeat, refusal, cityMin, cityMax, remoteMin, remoteMax]) {
     if (value % tickMs === 0) continue;
-    problems.push(`consensus.${field}: ${value} is no multiple of consensus.tickMs (${tickMs})`);
+    problems.push(`consensus.${field}: ${value} is not a multiple of consensus.tickMs (${tickMs})`);
   }
   return problems;
 }

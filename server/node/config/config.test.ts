@@ -271,11 +271,11 @@ describe('refused, naming the field:', () => {
     ],
     [
       times({ candidacyRemoteMs: { min: 395, max: 600 } }),
-      'consensus.candidacyCityMs.max: 400 must be at most consensus.candidacyRemoteMs.min (395): the city stands first',
+      'consensus.candidacyCityMs.max: 400 must be at most consensus.candidacyRemoteMs.min (395): zones of the leading city start elections first',
     ],
     [
       times({ heartbeatMs: 52 }),
-      'consensus.heartbeatMs: 52 is no multiple of consensus.tickMs (5)',
+      'consensus.heartbeatMs: 52 is not a multiple of consensus.tickMs (5)',
     ],
     [times({ stallMs: 49 }), 'consensus.stallMs: Too small'],
     [{ limits: { peerQueueBytes: 1 } }, 'limits.peerQueueBytes: Too small'],

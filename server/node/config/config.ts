@@ -107,7 +107,7 @@ export function warningsOf(config: ServerConfig): string[] {
   if (config.drill) warnings.push('drill: anyone on this machine can cut links');
   if (config.links.length > 0) warnings.push('links: the network between servers is emulated');
   for (const problem of linkProblems(config.links, { ...config, links: [] }, null))
-    warnings.push(`links.${problem} of this file; the rule counts once one is added`);
+    warnings.push(`links.${problem} of this file; the rule applies once one is added`);
   if (config.audit.enabled && config.audit.secretFile === undefined) {
     warnings.push('audit: no secretFile, so there is no audit log');
   }

@@ -97,8 +97,10 @@ it('takes a bound token only from the browser that has its certificate', async (
 
 it('is no way round TLS, and answers plaintext under no foreign name', async () => {
   const plain = plainRequest as typeof request;
-  expect((await ask('/', {}, undefined, plain)).text).toMatch(/^403 .*takes no plaintext/);
-  expect((await call(FIGURES, {}, undefined, plain)).text).toMatch(/^401 .*takes no plaintext/);
+  expect((await ask('/', {}, undefined, plain)).text).toMatch(/^403 .*does not accept plaintext/);
+  expect((await call(FIGURES, {}, undefined, plain)).text).toMatch(
+    /^401 .*does not accept plaintext/,
+  );
   expect((await call(FIGURES, { headers: { host: 'b.example' } }, undefined, plain)).text).toMatch(
     /^421 /,
   );

@@ -94,7 +94,10 @@ class Site {
     const line = this.#lineOf(request.socket);
     const { host = '' } = request.headers;
     if (!line.isEncrypted && !isOwnHost(host, this.#deps.config)) {
-      return text(421, "this is not the console's name: open it by the address of consoleListen");
+      return text(
+        421,
+        "this is not the console's host name: open it by the address of consoleListen",
+      );
     }
     const [path] = request.url!.split('?') as [string];
     if (path.startsWith(API)) return this.#call(path.slice(API.length), request, line);

@@ -91,12 +91,12 @@ function troublesOf(topology: GetTopologyResponse): string[] {
       .map(
         ({ id }) => `its books of unit ${id} differ from the leader's: run 'evenkeel verify-books'`,
       ),
-    ...(ailment === '' ? [] : [`it gives its units away: ${ailment}`]),
+    ...(ailment === '' ? [] : [`it is unhealthy and hands over its units: ${ailment}`]),
     ...topology.refusedPeers.map(
       ({ serverId, reason }) => `it and server ${serverId} refuse each other: ${reason}`,
     ),
     ...(tls?.filesProblem ? [`it keeps the certificate that it has: ${tls.filesProblem}`] : []),
-    ...(tls?.plaintext === 'all' ? ['it takes plaintext from everybody'] : []),
+    ...(tls?.plaintext === 'all' ? ['it accepts plaintext from everybody'] : []),
     ...(topology.access?.troubles ?? []),
     ...units
       .filter(({ standstill }) => standstill !== '')
@@ -106,7 +106,7 @@ function troublesOf(topology: GetTopologyResponse): string[] {
     ),
     ...topology.auditTroubles.map(
       ({ log, error }) =>
-        `the audit log of ${nameOf(log, 'epochs')}: ${error || 'no checkpoint comes, for which servers of two zones must sign'}`,
+        `the audit log of ${nameOf(log, 'epochs')}: ${error || 'no checkpoint is being made; servers of two zones must sign each one'}`,
     ),
   ];
 }

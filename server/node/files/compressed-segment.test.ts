@@ -170,7 +170,7 @@ it.each([
 it('finds rot that comes while it runs', async () => {
   await compress();
   writeFileSync(join(folder, FIRST), flipped(stored(FIRST), 400));
-  expect(intactEntries).toThrow(/^log_rotten.*entry 1 of unit 1 reads back wrong/);
+  expect(intactEntries).toThrow(/^log_rotten.*entry 1 of unit 1 is corrupt on disk/);
 });
 
 it('notices that the segment after a compressed one is lost', async () => {

@@ -127,7 +127,8 @@ export class OpenFile {
     let spare = openSync(draft, 'r+');
     try {
       const compressed = CompressedSegment.of(spare);
-      if (isCompressed && compressed === null) throw new Error(`${draft} reads back wrong`);
+      if (isCompressed && compressed === null)
+        throw new Error(`${draft} reads back differently than it was written`);
       await rename(draft, this.#path);
       [this.#fd, spare] = [spare, this.#fd];
       this.#compressed = compressed;

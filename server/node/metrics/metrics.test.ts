@@ -15,7 +15,7 @@ const FIGURES: Figures = {
     tls: create(TlsSchema, {
       expiresAtMs: 1_800_000_000_000n,
       chain: [{ fromMs: 1_799_996_400_000, untilMs: 1_800_000_000_000 }],
-      filesProblem: '"a" is no CA',
+      filesProblem: '"a" is not a CA',
     }),
     servers: [1, 2, 3, 4].map((id) => create(ServerSchema, { id, zone: 'hz1' })),
     units: [
@@ -85,7 +85,7 @@ it('and of the server itself', async () => {
     'evenkeel_tls_certificate_expiry_timestamp_seconds 1800000000',
     'evenkeel_tls_certificate_warning_timestamp_seconds 1799999100',
     'evenkeel_tls_certificate_critical_timestamp_seconds 1799999775',
-    'evenkeel_tls_files_refused{problem="\\"a\\" is no CA"} 1',
+    'evenkeel_tls_files_refused{problem="\\"a\\" is not a CA"} 1',
     'evenkeel_token_keys_failing{issuer="id"} 1',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',

@@ -59,7 +59,7 @@ it('others are told why they get no metrics, and the access log hears of it', as
   expect(await ask('/metrics', stranger)).toMatch(/^401 .*tls\.caFile/);
   expect(await ask('/metrics', expired)).toMatch(/^401 .*expired at/);
   expect(await ask('/metrics', bearing(await new TestProvider().sign('eve')))).toMatch(/^401 /);
-  expect(await askInPlaintext('/metrics')).toMatch(/^401 .*takes no plaintext/);
+  expect(await askInPlaintext('/metrics')).toMatch(/^401 .*does not accept plaintext/);
   await cluster.stop(1);
   const folder = cluster.path('data-1/access-log');
   const files = readdirSync(folder, { recursive: true, withFileTypes: true });

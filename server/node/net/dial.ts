@@ -49,7 +49,7 @@ export async function secured(
       return reach(connect(hostAndPort(address)), 'connect');
     }
     if (!isOtherProtocol) throw cause;
-    const text = `${address} speaks no TLS 1.3 (${code}): give that server tls, or this one tls.plaintext 'all' until it has`;
+    const text = `${address} does not use TLS 1.3 (${code}): give that server tls, or this one tls.plaintext 'all' until it has`;
     throw new WrongCallee(text, { cause });
   }
   const refusal = holdToName(socket, ShownCertificate.of(socket), certName, tls);

@@ -79,7 +79,7 @@ function hostOf({ remoteAddress = 'unknown' }: Socket): string {
 function plaintextProof({ plaintext }: ServerTls, isLoopback: boolean): Proof {
   if (plaintext === 'all' || (plaintext === 'loopback' && isLoopback)) return NONE;
   const from = plaintext === 'loopback' ? ' from other machines' : '';
-  return { kind: 'refused', why: `this server takes no plaintext${from}: connect with TLS` };
+  return { kind: 'refused', why: `this server does not accept plaintext${from}: connect with TLS` };
 }
 
 /** A proof holds while what it was found with stays, and until its time. */

@@ -52,5 +52,5 @@ it.each([
   ['holds less than it claims', Uint8Array.of(1, 0, 0, 0, 7, 3, 0, 0, 0, 0x20, 7, 7)],
   ['has no length', Uint8Array.of(1, 0, 0, 0, 1, 0)],
 ])('refuses a compressed message that %s', (_, bytes) => {
-  expect(readCompressed(bytes)).toBe('a message is no lz4 block of at most 16384 bytes');
+  expect(readCompressed(bytes)).toBe('a message is not an lz4 block of at most 16384 bytes');
 });

@@ -72,7 +72,7 @@ export class MessageReader {
       this.#prefixBytes = 0;
       this.#partsBytes = 0;
       const plain = isCompressed ? decompress(message, this.bytesMax) : message;
-      if (plain === null) return `a message is no lz4 block of at most ${this.bytesMax} bytes`;
+      if (plain === null) return `a message is not an lz4 block of at most ${this.bytesMax} bytes`;
       take(plain);
     }
     return null;

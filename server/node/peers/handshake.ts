@@ -172,7 +172,7 @@ export function decodeHello(frame: Uint8Array): Hello {
     } else if (field === 80) max = reader.uint32();
     else reader.skipType(field & 7);
   });
-  if (lane === null) throw new Error('the hello names no lane');
+  if (lane === null) throw new Error('the hello names no peer stream');
   return { ...hello, protocol: { min, max }, lane };
 }
 

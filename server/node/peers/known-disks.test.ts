@@ -34,7 +34,7 @@ describe('the disks of peers', () => {
 
   it('a peer that cannot be noted is refused for now', () => {
     const disks = new KnownDisks(join(folder, 'gone'));
-    expect(disks.refusalOf(2, OLD)?.text).toContain("the disk of server 2 can't be noted");
+    expect(disks.refusalOf(2, OLD)?.text).toContain("the disk of server 2 can't be recorded");
     mkdirSync(join(folder, 'gone'));
     expect(disks.refusalOf(2, NEW)).toBeNull();
   });

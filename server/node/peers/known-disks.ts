@@ -37,7 +37,7 @@ export class KnownDisks {
     if (known === disk) return null;
     if (known !== undefined)
       return otherDisk(
-        `server ${peer} came with disk ${known} before and has ${disk} now; what it had promised is gone. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
+        `server ${peer} came with disk ${known} before and has ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
       );
     if (disk === '') return { text: `no disk: server ${peer} does not say which one it has` };
     const disks = { ...Object.fromEntries(this.#disks), [`${peer}`]: disk };
@@ -47,7 +47,7 @@ export class KnownDisks {
       // The disk may be full. The peer asks again, and this server goes on with the peers that it
       // knows.
       const { message } = error as Error;
-      return { text: `the disk of server ${peer} can't be noted: ${message}` };
+      return { text: `the disk of server ${peer} can't be recorded: ${message}` };
     }
     this.#disks.set(`${peer}`, disk);
     return null;

@@ -602,12 +602,12 @@ describe('with TLS', () => {
   const TWO = 'two.bank.example';
 
   test.each<[string, () => Pair, RegExp]>([
-    ['of an application', () => issueClient(pki.ca, TWO), /does not bear the name/],
+    ['of an application', () => issueClient(pki.ca, TWO), /does not have the name/],
     ['of an application with its name', () => named('a', [TWO], [Use.client]), /not for servers/],
     ['of the CA for clients', () => issueServer(apps, [TWO]), /not signed by a CA in tls.caFile/],
-    ['of another server', () => issueServer(pki.ca, ['server-3']), /does not bear the name/],
-    ['with a wildcard', () => issueServer(pki.ca, ['*.bank.example']), /does not bear the name/],
-    ['with a common name alone', () => named(TWO, [], BOTH), /does not bear the name/],
+    ['of another server', () => issueServer(pki.ca, ['server-3']), /does not have the name/],
+    ['with a wildcard', () => issueServer(pki.ca, ['*.bank.example']), /does not have the name/],
+    ['with a common name alone', () => named(TWO, [], BOTH), /does not have the name/],
     ['that signs itself', () => named(TWO, [TWO], BOTH, null), /not signed by/],
     ['that has expired', () => issueServer(pki.ca, [TWO], PAST), /expired at/],
     ['that is not valid yet', () => issueServer(pki.ca, [TWO], FUTURE), /not valid before/],
@@ -755,8 +755,8 @@ describe('with TLS', () => {
   test('a server without it is refused even on loopback, and both say why', async () => {
     const [one, two] = await startBoth(await pki.open(1, { plaintext: 'loopback' }), null);
     await until(() => refusalAt(one) !== '' && refusalAt(two) !== '');
-    expect(refusalAt(one)).toContain('speaks no TLS');
-    expect(refusalAt(two)).toContain('takes no plaintext from servers');
+    expect(refusalAt(one)).toContain('does not use TLS');
+    expect(refusalAt(two)).toContain('does not accept plaintext from servers');
   });
 
   test('strangers and garbage on the port keep no server out', async () => {

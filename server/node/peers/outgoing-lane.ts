@@ -199,7 +199,7 @@ export class OutgoingLane {
 
   #write(frame: Uint8Array): void {
     const state = this.#state;
-    if (state.name !== 'open') throw new Error('a frame for a lane that is not open');
+    if (state.name !== 'open') throw new Error('a frame for a peer stream that is not open');
     this.#unwrittenBytes += frame.length;
     this.#frames += 1;
     this.#frameBytes += frame.length;
@@ -276,7 +276,7 @@ export class OutgoingLane {
     this.#lastRefusal = '';
     const nowMs = this.#options.nowMs();
     this.#queue.dropBefore(nowMs - HELD_UNCONNECTED_MS);
-    log('debug', 'lane open', { peer: peer.id, lane });
+    log('debug', 'peer stream open', { peer: peer.id, lane });
     this.#options.onOpen();
     this.release(nowMs);
     this.#options.onProgress();
@@ -285,7 +285,7 @@ export class OutgoingLane {
   #ended(end: LaneEnd): void {
     const { peer, lane, log } = this.#options;
     const wasOpen = this.isOpen;
-    log('debug', 'lane ended', { peer: peer.id, lane, wasOpen, reason: end.details });
+    log('debug', 'peer stream ended', { peer: peer.id, lane, wasOpen, reason: end.details });
     if (end.code === status.FAILED_PRECONDITION) {
       this.#refuse(end.details);
       if (saysOtherDisk(end)) this.#options.onDisowned(end.details);

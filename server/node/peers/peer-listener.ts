@@ -13,7 +13,7 @@ import { type Caller, IncomingCall } from './incoming-call.ts';
 import { STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
 
 const NO_PLAINTEXT =
-  "this server takes no plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
+  "this server does not accept plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
 
 /** The peers' port. It gives each call of a lane to `onCall`, and keeps no other connection long. */
 export class PeerListener {

@@ -19,7 +19,7 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       topology === null
         ? servers
         : holdersOf(topology, unit).flatMap((holder) => servers.filter(({ id }) => id === holder));
-    return new ElsewhereError('no_copy', `this server has no copy of unit ${unit}`, holders);
+    return new ElsewhereError('no_copy', `this server has no replica of unit ${unit}`, holders);
   };
   const isPlaced = (unit: number) => placementOf(core.registry.topology ?? {}, unit) !== undefined;
   return {

@@ -73,12 +73,12 @@ const lose = (core: Core, placement: object) => {
 
 it.each<[string | null, (core: Core) => unknown]>([
   ['this server was removed from the cluster', (core) => (core.registry.isRemoved = true)],
-  ['the disk is full, so this server takes no entries', (core) => (core.isDiskSpent = true)],
+  ['the disk is full, so this server accepts no log entries', (core) => (core.isDiskSpent = true)],
   ['this server reaches no other zone', (core) => (core.isCutOff = true)],
-  ['unit 2 lacks entries, for the log is damaged', (core) => core.recovering.push({ unit: 2 })],
+  ['unit 2 lacks entries, because the log is corrupt', (core) => core.recovering.push({ unit: 2 })],
   ['unit 2 has no leader yet, 1 of 2 have', (core) => (core.units[1].group.leader = 0)],
   ['this server has no vote in unit 1 yet', learn],
-  ['unit 3 has no copy here yet', (core) => (core.registry.topology.units = 3)],
+  ['unit 3 has no replica here yet', (core) => (core.registry.topology.units = 3)],
   ['the registry does not name this server yet', (core) => (core.registry.topology.servers = [])],
   ['unit 1 has no leader yet, 1 of 2 have', (core) => lose(core, { servers: [1, 2, SELF] })],
   [null, (core) => lose(core, { servers: [1, 2, SELF], before: [1, 2, 4] })],

@@ -50,7 +50,7 @@ export class Readiness {
       (unit) => this.#counts(unit) && !held.has(unit),
     );
     if (missing !== undefined && !isDiskSpent && !registry.isRemoved)
-      return `unit ${missing} has no copy here yet`;
+      return `unit ${missing} has no replica here yet`;
     const first = units.find((unit) => !isLed(unit));
     if (first === undefined) return null;
     return `unit ${first.unit} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
@@ -60,11 +60,11 @@ export class Readiness {
   whyNotReady(nowMs: number): string | null {
     const { registry, isCutOff, isDiskSpent, recovering } = this.#core;
     if (registry.isRemoved) return 'this server was removed from the cluster';
-    if (isDiskSpent) return 'the disk is full, so this server takes no entries';
+    if (isDiskSpent) return 'the disk is full, so this server accepts no log entries';
     if (isCutOff) return 'this server reaches no other zone';
     const damaged = recovering.find(({ unit }) => this.#counts(unit));
     if (damaged !== undefined)
-      return `${nameOf(damaged.unit)} lacks entries, for the log is damaged`;
+      return `${nameOf(damaged.unit)} lacks entries, because the log is corrupt`;
     return this.whyNotServing() ?? this.#whyNotLevel(nowMs) ?? this.#whyNoVote();
   }
 

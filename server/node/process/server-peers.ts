@@ -119,7 +119,7 @@ export class ServerPeers {
       this.#knownLogs.hasOlder(serverId, logEnd);
     if (!hasOlder) return null;
     return otherDisk(
-      `server ${serverId} has less in its log than it had told before: its folder was put back from an older copy, and what it has promised since is gone. Move the folder's content elsewhere, and add it under a new id with 'evenkeel member replace ${serverId}'`,
+      `server ${serverId} has a shorter log than it reported before: its folder was restored from an older backup, and its later votes and acknowledged entries are lost. Move the folder's content elsewhere, and add it under a new id with 'evenkeel member replace ${serverId}'`,
     );
   }
 }

@@ -180,7 +180,9 @@ export class ServerProcess {
     this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#peers.members });
     const reserveBytes = config.limits.diskReserveBytes;
     this.#flushThread.ready.catch((error: unknown) =>
-      log('warn', 'the log is slower, for its thread has not started', { error: String(error) }),
+      log('warn', 'the log is slower, because its thread has not started', {
+        error: String(error),
+      }),
     );
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
     const epoch = randomInt(1, 2 ** 32);
@@ -249,7 +251,7 @@ export class ServerProcess {
       audit: this.#audit,
       onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,
       onDefect: (error) =>
-        log('error', 'a request failed by a fault of ours', { error: String(error) }),
+        log('error', 'a request failed with an internal error', { error: String(error) }),
     });
     this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
     this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
@@ -358,7 +360,7 @@ export class ServerProcess {
       scrape: async (request) =>
         this.#stopping ? notReady(STOPPING) : scrape(request, gate, () => this.#figures()),
       onDefect: (error) =>
-        log('error', 'a scrape or probe failed by a fault of ours', { error: String(error) }),
+        log('error', 'a scrape or probe failed with an internal error', { error: String(error) }),
     });
   }
 
@@ -380,7 +382,7 @@ export class ServerProcess {
         writeTimes: this.#writeTimes.counts,
       }),
       onDefect: (error) =>
-        log('error', 'the console failed by a fault of ours', { error: String(error) }),
+        log('error', 'the console failed with an internal error', { error: String(error) }),
     });
   }
 

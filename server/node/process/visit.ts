@@ -130,7 +130,9 @@ async function call<Output extends DescMessage>(
     if (bytes.length > ANSWER_BYTES_MAX) throw new Error('the answer is too long');
   }
   if (headers['grpc-status'] !== '0') {
-    throw new Error(decodeURIComponent(String(headers['grpc-message'] ?? 'no answer of Evenkeel')));
+    throw new Error(
+      decodeURIComponent(String(headers['grpc-message'] ?? 'the answer is not from Evenkeel')),
+    );
   }
   const dateMs = Date.parse(headers.date ?? '');
   const aheadMs = Math.max(0, dateMs - Date.now()) + Math.min(0, dateMs + DATE_STEP_MS - askedMs);

@@ -82,9 +82,10 @@ export class ExportStreams {
     });
     const begin = read(call.request);
     const audit = this.#audit;
-    if (audit === null) throw new EvenkeelError('audit_off', 'audit_off: this server has none');
+    if (audit === null)
+      throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
     if (this.#count > EXPORTS_MAX) {
-      const text = `this server has ${EXPORTS_MAX} exports under way, as many as it may; ask another one`;
+      const text = `this server has ${EXPORTS_MAX} exports under way, which is the maximum; ask another one`;
       throw new EvenkeelError('overloaded', text);
     }
     let { thread, piece } = await begin(audit);

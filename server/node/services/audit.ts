@@ -55,6 +55,7 @@ export function auditHandlers(deps: ServiceDeps) {
 }
 
 export function auditOf({ audit }: ServiceDeps): Audit {
-  if (audit === null) throw new EvenkeelError('audit_off', 'audit_off: this server has none');
+  if (audit === null)
+    throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
   return audit;
 }

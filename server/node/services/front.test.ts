@@ -132,7 +132,7 @@ it('ends what stands still, and nothing that moves or owes nothing', async () =>
   }
   for (const call of [standing, silent, halfStream]) {
     expect(await call.end).toBe(status.RESOURCE_EXHAUSTED);
-    expect(call.details).toContain('nothing more came');
+    expect(call.details).toContain('did not arrive in time');
   }
   moving.stream.end();
   idleStream.stream.end();

@@ -47,12 +47,12 @@ const LIMITS: FrontLimits = {
 
 const EXCESS_TEXTS: Record<Excess, string> = {
   too_much:
-    'this server holds too much of requests that have not come whole, and most of it from this connection. Send fewer at once, or smaller ones',
+    'this server is buffering too many incomplete requests, most of them from this connection. Send fewer at once, or smaller ones',
   standstill:
-    'nothing more came of a request that had not come whole. End each call behind its last message',
+    'the rest of an incomplete request did not arrive in time. End each call after its last message',
 };
 const TOO_MANY_CALLS =
-  'this server has as many calls open as it may, and this connection more than its share. End some first';
+  'this server has the maximum number of calls open, and this connection more than its share. End some first';
 const LONG_HEADERS = 'the headers of the call are too long: send less metadata';
 
 /** HTTP/2 counts so many bytes for a header beside its name and value. */

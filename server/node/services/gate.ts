@@ -25,7 +25,7 @@ const callers = new WeakMap<Metadata, Caller>();
 
 const LEFT: CallStatus = {
   code: status.CANCELLED,
-  details: 'the caller left; it may have been done',
+  details: 'the caller disconnected; the call may have been carried out',
 };
 
 /** Gives a handler the caller whom the gate has let through. */

@@ -23,21 +23,21 @@ export async function assertRoom(
   };
   const unitIn = ({ units }: GetTopologyResponse) => units.find(({ id }) => id === unit);
   const target = await viewOf(to).catch((cause: Error) => {
-    const text = `server_silent: server ${to} does not tell how much room it has (${cause.message}); start it, or take another`;
+    const text = `server_silent: server ${to} does not report its free space (${cause.message}); start it, or choose another`;
     throw new EvenkeelError('server_silent', text, { cause });
   });
   // A keeper has the books already.
   if (unitIn(target)?.hasCopy === true) return;
   const sizes = (unitIn(own)?.placement?.servers ?? []).map(async (server) => {
     const copy = unitIn(await viewOf(server));
-    if (copy?.hasCopy !== true) throw new Error(`server ${server} has no copy`);
+    if (copy?.hasCopy !== true) throw new Error(`server ${server} has no replica`);
     return copy.booksBytes;
   });
   const booksBytes = await Promise.any(sizes).catch((cause: unknown) => {
-    const text = `no server with a copy of unit ${unit} tells the size of its books`;
+    const text = `no server with a replica of unit ${unit} reports the size of its books`;
     throw new EvenkeelError('unavailable', text, { cause });
   });
   if (target.roomBytes >= booksBytes) return;
-  const text = `no_room: server ${to} has ${target.roomBytes} bytes free beyond its reserve, and the books of unit ${unit} take ${booksBytes}; free some, or take another server`;
+  const text = `no_room: server ${to} has ${target.roomBytes} bytes free beyond its reserve, and the books of unit ${unit} take ${booksBytes}; free some space, or choose another server`;
   throw new EvenkeelError('no_room', text);
 }

@@ -71,7 +71,7 @@ function keptBy(rights: Rights, balance: TrialBalance): TrialBalance {
     ledgers: balance.ledgers.filter(({ ledger }) => keeps(rights, ledger)),
     // These lines have amounts of any ledger.
     wrong:
-      balance.wrong.length === 0 ? [] : ["an operator's trial balance tells what does not add up"],
+      balance.wrong.length === 0 ? [] : ["an operator's trial balance shows what does not add up"],
   };
 }
 

@@ -76,7 +76,7 @@ describe('WatchEvents', () => {
     [{}, 'unit: 0, units are numbered from 1'],
     [
       { unit: 1, cursor: [1] },
-      'cursor: damaged; go on after the timestamp of the last event instead',
+      'cursor: damaged; resume after the timestamp of the last event instead',
     ],
     [
       { unit: 1, cursor: [...encodeCursor(2, { account: 1n, row: 1n }, true)] },

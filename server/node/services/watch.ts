@@ -113,7 +113,7 @@ export class WatchStreams {
     const why =
       this.count < WATCH_STREAMS_MAX
         ? `${name || 'this caller'} has its share of this server's ${WATCH_STREAMS_MAX} event streams`
-        : `this server has ${WATCH_STREAMS_MAX} event streams open, as many as it may`;
+        : `this server has ${WATCH_STREAMS_MAX} event streams open, which is the maximum`;
     throw new EvenkeelError('overloaded', `${why}; ask another one`);
   }
 
@@ -210,13 +210,13 @@ class WatchStream {
   /** Ends the stream if it has sent all that this server knows. */
   sendAway(): void {
     if (this.#state !== 'idle') return;
-    const text = 'this server reaches no other zone; go on at another after the last event';
+    const text = 'this server reaches no other zone; resume on another server after the last event';
     this.#fail(new EvenkeelError('unavailable', text));
   }
 
   giveWay(): void {
     const name = callerOf(this.#call).name || 'this caller';
-    const text = `${name} has more than its share of this server's ${WATCH_STREAMS_MAX} event streams; go on at another after the last event`;
+    const text = `${name} has more than its share of this server's ${WATCH_STREAMS_MAX} event streams; resume on another server after the last event`;
     this.#fail(new EvenkeelError('overloaded', text));
   }
 

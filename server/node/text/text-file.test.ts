@@ -39,7 +39,7 @@ test('nothing is lost of an empty file, a mark alone or a last line without its 
 
 test('text in another encoding is refused with its line, never read as other letters', () => {
   expect(() => read(Buffer.from(TEXT, 'latin1'))).toThrow(
-    /line 2 is no UTF-8 text: save it as UTF-8/,
+    /line 2 is not UTF-8 text: save it as UTF-8/,
   );
 });
 

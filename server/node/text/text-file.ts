@@ -25,7 +25,7 @@ export function readTextFile(path: string, bytesMax: number = TEXT_BYTES_MAX): s
   const bytes = plainText(readSmallFile(path, bytesMax));
   const line = firstLineNotUtf8(bytes);
   if (line === null) return bytes.toString('utf8');
-  throw new Error(`${path}: line ${line} is no UTF-8 text: save it as UTF-8`);
+  throw new Error(`${path}: line ${line} is not UTF-8 text: save it as UTF-8`);
 }
 
 /** Throws RangeError above the limit. A pipe or a device has no size, and is read up to there. */

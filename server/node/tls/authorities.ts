@@ -56,7 +56,7 @@ export class Authorities {
 
 /** Continues "the certificate" for one that has no path to the CAs of `file`. */
 export function strangerProblem({ issuer }: X509Certificate, file: string): string {
-  return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): take one that is, with its chain behind it, or add its CA there`;
+  return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): use one that is, followed by its chain, or add its CA there`;
 }
 
 function signerOf(

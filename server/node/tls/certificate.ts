@@ -56,7 +56,7 @@ export function serverProblem(certificate: X509Certificate, certName: string): s
   if (!bears(certificate, certName)) {
     const { subjectAltName } = certificate;
     const has = subjectAltName === undefined ? 'none' : quoted(subjectAltName);
-    return `does not bear the name ${certName} among its subject alternative names (${has}), and wildcards and common names don't count: issue one with that name, or correct certName`;
+    return `does not have the name ${certName} among its subject alternative names (${has}), and wildcards and common names don't count: issue one with that name, or correct certName`;
   }
   if (isFor(certificate, Use.server) && isFor(certificate, Use.client)) return null;
   return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';

@@ -43,7 +43,9 @@ async function readAuthorities(file: string): Promise<Authorities> {
   const certificates = await readCertificates(file);
   const other = certificates.find(({ ca }) => !ca);
   if (other === undefined) return new Authorities(certificates);
-  throw badCertificate(`${file}: ${quoted(other.subject)} is no CA: put only CAs into this file`);
+  throw badCertificate(
+    `${file}: ${quoted(other.subject)} is not a CA: put only CAs into this file`,
+  );
 }
 
 /** Throws `bad_certificate` unless the pair names this server and leads to the servers' CA. */

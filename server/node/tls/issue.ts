@@ -112,7 +112,7 @@ export function issue(subject: Subject, ca: Pair | null, validity: Validity): Pa
 function signatureBy({ asymmetricKeyType: type }: KeyObject) {
   const signature = SIGNATURES[type ?? ''];
   if (signature !== undefined) return signature;
-  throw badCertificate(`the CA's key is of type ${type}: take one of ECDSA, RSA or Ed25519`);
+  throw badCertificate(`the CA's key is of type ${type}: use one of ECDSA, RSA or Ed25519`);
 }
 
 function nameOf({ commonNames }: Subject): Buffer {

@@ -30,7 +30,7 @@ export async function readPair(certFile: string, keyFile: string): Promise<Pair>
   const key = await readKey(keyFile);
   if (chain[0].checkPrivateKey(key)) return { chain, key };
   throw badCertificate(
-    `${keyFile} is not the key of the first certificate in ${certFile}: put in both files of one pair`,
+    `${keyFile} is not the key of the first certificate in ${certFile}: use a certificate and key that belong together`,
   );
 }
 
@@ -62,7 +62,7 @@ export function writePair(pair: Pair, { certFile, keyFile }: PairFiles): void {
 async function readKey(file: string): Promise<KeyObject> {
   const text = await readText(file);
   if (/^(-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(text)) {
-    throw badCertificate(`${file} has a passphrase: take it off with 'openssl pkey'`);
+    throw badCertificate(`${file} has a passphrase: remove it with 'openssl pkey'`);
   }
   try {
     return createPrivateKey(text);
@@ -77,7 +77,7 @@ async function readText(file: string): Promise<string> {
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     throw badCertificate(
-      `${file} can't be read (${code ?? message}): check its path and rights`,
+      `${file} can't be read (${code ?? message}): check its path and permissions`,
       cause,
     );
   }

@@ -31,7 +31,7 @@ it.each<[string, () => unknown, RegExp]>([
   [
     'for another server',
     () => pki.writePair('server-1', issueServer(pki.ca, ['server-2'])),
-    /does not bear the name server-1/,
+    /does not have the name server-1/,
   ],
   [
     'of no use for clients',
@@ -49,7 +49,7 @@ it.each<[string, () => unknown, RegExp]>([
   ],
   ['without a CA', () => truncateSync(pki.caFile), /holds no certificate/],
   ['without their own CA', () => pki.writeCas('ca', OTHER), /not signed by/],
-  ['with a CA that is none', () => pki.writeCas('ca', issueServer(OTHER, ['a'])), /is no CA/],
+  ['with a CA that is none', () => pki.writeCas('ca', issueServer(OTHER, ['a'])), /is not a CA/],
   ['that are missing', () => rmSync(options.certFile), /can't be read \(ENOENT\)/],
 ])('files %s start no server, and change none that runs', async (_, spoil, why) => {
   const tls = await ServerTls.open(options);
@@ -80,7 +80,7 @@ it('takes a pair only while it is valid', async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: FUTURE.fromMs });
   await tls.reload();
   await tls.reload();
-  expect(logged.slice(2)).toEqual(['certificate files taken']);
+  expect(logged.slice(2)).toEqual(['certificate files loaded']);
   vi.setSystemTime(FUTURE.untilMs - 3_600_000);
   await tls.reload();
   await tls.reload();

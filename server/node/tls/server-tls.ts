@@ -141,7 +141,7 @@ export class ServerTls {
     this.#credentials = credentials;
     const { serialNumber, expiresAtMs } = this.state;
     const fields = { serialNumber, expires: timeText(expiresAtMs) };
-    this.#options.log('info', 'certificate files taken', fields);
+    this.#options.log('info', 'certificate files loaded', fields);
     for (const listener of this.#listeners) listener();
   }
 

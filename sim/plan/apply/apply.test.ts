@@ -158,7 +158,7 @@ describe('faults of a plan', () => {
       );
       expect(planned.seen.map(({ bit }) => bit)).toEqual([true, true]);
       const isReplaced = world.members.some(({ id }) => id === 4);
-      const hasFetched = lines.some((line) => line.includes('is fetched from the other servers'));
+      const hasFetched = lines.some((line) => line.includes('are fetched from the other servers'));
       expect(isReplaced || hasFetched).toBe(true);
     },
   );
@@ -180,7 +180,7 @@ describe('faults of a plan', () => {
       );
       expect(planned.seen[0], what.kind).toMatchObject({ bit: true });
       expect(lines.join('\n'), what.kind).toContain(
-        'what is lost is fetched from the other servers',
+        'the lost entries are fetched from the other servers',
       );
       expect(world.members.map(({ id }) => id)).toEqual([1, 2, 3]);
     }

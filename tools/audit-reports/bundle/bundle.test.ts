@@ -51,7 +51,7 @@ describe('a folder that is no bundle to report', () => {
 
   it('an empty one', async () => {
     rmSync(join(folder, 'bundle.json'));
-    expect(await messageOf(() => openBundle(folder))).toContain('this is no bundle');
+    expect(await messageOf(() => openBundle(folder))).toContain('this is not a bundle');
   });
 
   it('one with files that are cut short or missing', async () => {
@@ -59,7 +59,7 @@ describe('a folder that is no bundle to report', () => {
     const records = join(folder, 'unit-2', 'records.bin');
     appendFileSync(records, 'x');
     expect(await messageOf(read)).toContain(
-      'records.bin: 1 bytes are no whole number of 176-byte rows',
+      'records.bin: 1 bytes are not a whole number of 176-byte rows',
     );
     rmSync(records);
     expect(await messageOf(read)).toContain('lacks a file');

@@ -26,7 +26,7 @@ const FORM = z.object({
   ledgers: z.array(
     z
       .object({ ledger: U32, currency: z.string(), scale: z.int() })
-      .refine((ledger) => ledgerProblem(ledger) === null, 'no such ledger can be'),
+      .refine((ledger) => ledgerProblem(ledger) === null, 'not a valid ledger number'),
   ),
   units: z.array(z.object({ unit: U32, fromTime: NS, toTime: NS })).min(1),
   made: z.iso.datetime(),
@@ -122,11 +122,13 @@ function parseForm(folder: string, text: string): z.infer<typeof FORM> {
   const parsed = FORM.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new MisuseError(
-    `${join(folder, 'bundle.json')} is none that this release can read:\n${z.prettifyError(parsed.error)}`,
+    `${join(folder, 'bundle.json')} is not in a format that this release can read:\n${z.prettifyError(parsed.error)}`,
   );
 }
 
 function noBundle(cause: unknown): MisuseError {
   const reason = (cause as Error).message;
-  return new MisuseError(`this is no bundle of \`evenkeel audit export\`: ${reason}`, { cause });
+  return new MisuseError(`this is not a bundle from \`evenkeel audit export\`: ${reason}`, {
+    cause,
+  });
 }

@@ -34,7 +34,9 @@ export class RowFile {
     const { size } = fstatSync(this.#fd);
     if (size % rowBytes !== 0) {
       closeSync(this.#fd);
-      throw new MisuseError(`${path}: ${size} bytes are no whole number of ${rowBytes}-byte rows`);
+      throw new MisuseError(
+        `${path}: ${size} bytes are not a whole number of ${rowBytes}-byte rows`,
+      );
     }
     this.count = size / rowBytes;
     this.words = new Uint32Array(Math.max(1, Math.floor(chunkBytes / rowBytes)) * rowWords);

@@ -44,7 +44,7 @@ export async function writeBundle(
       bytes += piece.bytes.length;
       told(path, bytes);
     }
-    if (!written.has(LAST)) throw new FailedError(`the bundle broke off before ${LAST}`);
+    if (!written.has(LAST)) throw new FailedError(`the bundle ended before ${LAST}`);
     await handle?.close();
     return { files: written.size, bytes };
   } catch (error) {

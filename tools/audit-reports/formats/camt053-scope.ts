@@ -84,7 +84,7 @@ function checkLedger(ledger: Ledger, asked: string | undefined): void {
 
 function refusal(what: string): MisuseError {
   return new MisuseError(
-    `camt.053 has no room for ${what}; \`audit csv\` and \`audit hledger\` have no such limit`,
+    `camt.053 cannot represent ${what}; \`audit csv\` and \`audit hledger\` have no such limit`,
   );
 }
 

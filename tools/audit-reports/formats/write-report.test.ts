@@ -38,7 +38,7 @@ it('leaves the older file alone if it fails, and nothing of its own', async () =
 });
 
 it('puts no file in the place of a device or a folder', async () => {
-  await expect(writeReport(lines(1), folder, async () => {})).rejects.toThrow('is no file');
+  await expect(writeReport(lines(1), folder, async () => {})).rejects.toThrow('is not a file');
   await expect(writeReport(lines(1), join(folder, 'a', 'b'), async () => {})).rejects.toThrow(
     '-o:',
   );

@@ -55,7 +55,7 @@ async function inChunks(
 async function openDraft(file: string, draft: string): Promise<FileHandle> {
   // A rename would put a file in the place of a device or a folder.
   if (statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
-    throw new MisuseError(`-o: ${file} is no file; without -o the report goes to stdout`);
+    throw new MisuseError(`-o: ${file} is not a file; without -o the report goes to stdout`);
   }
   try {
     return await open(draft, 'w');

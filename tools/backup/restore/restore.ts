@@ -40,7 +40,7 @@ export function assertUnused(folder: string): void {
 
 function assertEmpty(folder: string): void {
   if (statSync(folder).isDirectory() && namesIn(folder).length === 0) return;
-  const text = `folder_in_use: ${folder} is no empty folder, and nothing was changed; name a new one with --into`;
+  const text = `folder_in_use: ${folder} is not an empty folder, and nothing was changed; name a new one with --into`;
   throw new EvenkeelError('folder_in_use', text);
 }
 

@@ -24,7 +24,7 @@ type Setting = readonly [path: string, value: unknown];
 const ADMINISTRATORS = 'access.administrators';
 const UNRECORDED: Dropped = {
   what: 'settings',
-  text: "this cut was made by a release that kept none: set 'survive', copies, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
+  text: "this cut was made by a release that kept none: set 'survive', the number of replicas, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
 };
 /** The new cluster has a new CA, and speaks TLS only. */
 const NEVER_CARRIED: Readonly<Record<string, string>> = {
@@ -60,7 +60,7 @@ export function carrySettings(
         ? !keepsAdministrators
         : what === 'tokens' && given[0]!.access?.tokenIssuer !== undefined;
     const outcome = isReplaced
-      ? 'the flags count instead'
+      ? 'the flags apply instead'
       : carryGroup(configs, what, group, settings);
     if (typeof outcome === 'string') {
       const values = group.map(

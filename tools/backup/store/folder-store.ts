@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path';
 import { syncPath } from '../../../server/node/files/sync-path.ts';
 import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
-const ADVICE = 'see that the folder is there, has room, and that this user may use it';
+const ADVICE = 'check that the folder exists, has free space, and that this user may use it';
 
 /** Says how files are written that others read while more are added. */
 export interface Readers {

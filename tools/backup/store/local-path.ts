@@ -21,7 +21,7 @@ export function whyNotLocal(
 ): string | null {
   if (looksRemote(path)) {
     const shown = path.replace(URL_LOGIN, '');
-    return `'${shown}' looks like an address, and is no path on this machine; mount a share and name its folder, or put ./ before a local name`;
+    return `'${shown}' looks like an address, not a path on this machine; mount a share and name its folder, or put ./ before a local name`;
   }
   const wanted = mountOf(path, tables.wanted);
   const mounted = mountOf(path, tables.mounted);

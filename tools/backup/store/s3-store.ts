@@ -20,7 +20,7 @@ import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 const DOWNLOAD_PAUSES_MS = [100, 1_000, 5_000, 25_000];
 const PRECONDITION_FAILED = 412;
 const ADVICE =
-  'see that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
+  'check that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
 /** Other settings are to blame for these errors. */
 const ADVICE_BY_ERROR: Readonly<Record<string, string>> = {
   InvalidObjectState: 'a lifecycle rule has archived it: restore the object in the bucket first',

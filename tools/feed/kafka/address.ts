@@ -76,7 +76,8 @@ function optionsOf(query: string): Options {
   for (const pair of query === '' ? [] : query.split('&')) {
     const [name = '', ...rest] = pair.split('=');
     const value = decoded(rest.join('='));
-    if (!OPTIONS.includes(name)) refuse(`"${name}" is no option. There are ${OPTIONS.join(', ')}`);
+    if (!OPTIONS.includes(name))
+      refuse(`"${name}" is not an option. The options are ${OPTIONS.join(', ')}`);
     if (options.has(name)) refuse(`it has ${name} twice`);
     if (value === '') refuse(`${name} has no value`);
     options.set(name, value);

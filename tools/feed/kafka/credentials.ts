@@ -32,8 +32,8 @@ function tlsOf(files: TlsFiles): NonNullable<ConnectionOptions['tls']> {
   });
   // Node takes a file without any certificate as a list of authorities, and then trusts nobody.
   if (ca !== undefined)
-    attempt(`ca=${files.ca} is no PEM certificate`, () => new X509Certificate(ca));
-  const secureContext = attempt('cert and key are no PEM certificate with its key', () =>
+    attempt(`ca=${files.ca} is not a PEM certificate`, () => new X509Certificate(ca));
+  const secureContext = attempt('cert and key are not a PEM certificate with its key', () =>
     createSecureContext({ ca, cert, key }),
   );
   return { secureContext };

@@ -56,7 +56,7 @@ export function failureOf(error: unknown, topic: string): Error {
   const form = refusal(NO_SUCH_FORM);
   if (form !== undefined) {
     const text =
-      `Kafka refuses the form of ${topic} or its cursors (${describe(form)}). ` +
+      `Kafka refuses the settings of ${topic} or its cursors (${describe(form)}). ` +
       'Change partitions= or replicas=, or make both topics yourself';
     return new FeedError('other_form', text, options);
   }

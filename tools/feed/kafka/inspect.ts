@@ -132,7 +132,7 @@ function checkCursors(cursors: Cursors, topic: Topic | null, wanted: Wanted): vo
   if (topic?.id !== cursors.topicId) {
     otherForm(
       `the topic ${name} was deleted, and with it the events that its cursors have passed. ` +
-        `Delete ${name}${CURSORS_ENDING} too, to begin anew`,
+        `Delete ${name}${CURSORS_ENDING} too, to start over`,
     );
   }
   if (topic.partitions !== cursors.partitions && wanted.partitions === null) {

@@ -205,5 +205,5 @@ async function waitFor<T>(what: string, look: () => Promise<T | null>): Promise<
     if (found !== null) return found;
     await sleep(POLL_MS);
   }
-  throw new Error(`waited ${WAIT_MS / 1000} s in vain for ${what}`);
+  throw new Error(`timed out after ${WAIT_MS / 1000} s waiting for ${what}`);
 }

@@ -76,7 +76,7 @@ export class Journal {
     return names.map((name) => {
       const digits = RECORD_NAME.exec(name)?.[1];
       if (digits !== undefined) return Number(digits);
-      const text = `${this.#folder}/${name} in ${this.#store.name} is no record of a feed`;
+      const text = `${this.#folder}/${name} in ${this.#store.name} is not a feed's record`;
       throw new FeedError('other_form', `${text}: take it out of that folder`);
     });
   }

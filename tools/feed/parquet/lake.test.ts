@@ -220,7 +220,7 @@ describe('a folder is refused, and nothing is written', () => {
       'with a stranger in the journal',
       (files) => files.set(`${RECORD} copy`, Buffer.of()),
       'other_form',
-      /copy in memory is no record/,
+      /copy in memory is not a feed's record/,
     ],
     [
       "within another feed's",

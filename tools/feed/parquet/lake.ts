@@ -42,7 +42,7 @@ export class Lake {
       for (const name of await store.names(drafts)) await store.remove(`${drafts}/${name}`);
       return lake;
     }
-    throw new Error(`another feed writes to ${lake.#name} without a pause`);
+    throw new Error(`another feed writes to ${lake.#name} continuously`);
   }
 
   private constructor(store: SharedStore, { clusterId, feedName, after }: Source) {
@@ -101,7 +101,7 @@ export class Lake {
       const { record, number } = last;
       if (record.clusterId !== clusterId) {
         const text = `${this.#name} has the events of cluster ${record.clusterId}, not ${clusterId}`;
-        const todo = 'see to --servers, feed into another folder, or give another --name';
+        const todo = 'check --servers, feed into another folder, or give another --name';
         throw new FeedError('other_cluster', `${text}: ${todo}`);
       }
       await this.#publish(record.files);
@@ -121,7 +121,7 @@ export class Lake {
     const publish = async ({ path, bytes }: DataFile) => {
       if (await createOnce(this.#store, `${this.#feedName}/${path}`, bytes)) return;
       const text = `${this.#name} has another ${path} than its journal says`;
-      const todo = `if ${OWN_FOLDER} was put back from a copy, feed into another folder`;
+      const todo = `if ${OWN_FOLDER} was restored from a backup, feed into another folder`;
       throw new FeedError('other_form', `${text}: ${todo}`);
     };
     for (let from = 0; from < files.length; from += FILES_AT_ONCE) {

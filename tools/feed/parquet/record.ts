@@ -56,7 +56,7 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
   }
   const rest = bytes.subarray(line.length);
   if (Number.parseInt(check, 16) !== crc32(rest)) {
-    const text = `${name} is damaged, or no record of a feed`;
+    const text = `${name} is damaged, or is not a feed's record`;
     throw new FeedError('other_form', `${text}: feed into another folder, or give another --name`);
   }
   let end = rest.indexOf('\n') + 1;

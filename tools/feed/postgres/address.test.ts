@@ -46,16 +46,16 @@ test('all hosts are tried within the time of one opening', () => {
 });
 
 test.each([
-  ['?sslmod=verify-full', {}, '"sslmod" is no option'],
+  ['?sslmod=verify-full', {}, '"sslmod" is not an option'],
   ['?sslmode', {}, 'NAME=VALUE'],
   ['?application_name=a?sslmode=verify-full', {}, 'with "&" between two'],
   ['?password=hunter2;sslmode=verify-full', {}, 'with "&" between two'],
   ['?options=-c%20search_path=a?sslmode=verify-full', {}, 'with "&" between two'],
   ['?sslmode=', {}, 'sslmode (or PGSSLMODE) is ""'],
   ['?sslmode=no-verify', {}, 'is "no-verify"'],
-  ['?ssl=1', {}, '"ssl" is no option'],
-  ['?constructor=1', {}, 'no option'],
-  ['?service=reports', {}, '"service" is no option'],
+  ['?ssl=1', {}, '"ssl" is not an option'],
+  ['?constructor=1', {}, 'not an option'],
+  ['?service=reports', {}, '"service" is not an option'],
   ['?gssencmode=require', {}, 'gssencmode'],
   ['?target_session_attrs=standby', {}, 'only any, read-write, primary'],
   ['?channel_binding=require&sslmode=disable', {}, 'needs TLS'],

@@ -121,7 +121,7 @@ async function logIn(
     await Promise.race([stopped, client.connect()]);
     const asked = client.query('show transaction_read_only');
     const [row] = (await Promise.race([stopped, asked])).rows;
-    if (row.transaction_read_only === 'on') throw new Error('the server takes no writes');
+    if (row.transaction_read_only === 'on') throw new Error('the server is read-only');
     return client;
   } catch (error) {
     client.connection.stream.destroy();

@@ -75,7 +75,10 @@ export function optionsOf(address: string, env: Environment): Options {
   for (const [name, value] of pairs) {
     if (Object.hasOwn(VARIABLES, name)) options[name as OptionName] = value;
     else if (name === 'ssl' && value === 'true') requireTls(options);
-    else refuse(`"${name}" is no option of the feed. It has ${Object.keys(VARIABLES).join(', ')}`);
+    else
+      refuse(
+        `"${name}" is not an option of the feed. The options are ${Object.keys(VARIABLES).join(', ')}`,
+      );
   }
   // libpq would go on in plaintext with these, where the address has plainly asked for TLS.
   if (!has('sslmode')) {

@@ -59,7 +59,7 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
     }
   }
   throw new FailedError(
-    `server_id_used: the ${IDS_TRIED_MAX} ids from ${first} on are used; upgrade the other servers, which then tell a free one`,
+    `server_id_used: the ${IDS_TRIED_MAX} ids from ${first} on are used; upgrade the other servers, which can then report a free one`,
   );
 }
 
@@ -92,7 +92,7 @@ async function change(
       else if (!asked.mustRepeat) continue;
     }
     if (performance.now() >= untilMs) {
-      const text = `${what}: not through after ${timeoutMs / 1_000} s, ${asked.waitsFor}; run this again to go on`;
+      const text = `${what}: not finished after ${timeoutMs / 1_000} s, ${asked.waitsFor}; run this again to continue`;
       throw new FailedError(text, { code: 'timeout' });
     }
     progress.update(`${what}: ${asked.waitsFor}`);

@@ -73,7 +73,9 @@ function checkedHolder(
   const holder = servers.find((server) => server.peerAddress === peerAddress);
   if (former === undefined && roster?.removedServerIds.includes(formerId) === false) {
     const ids = servers.map(({ id }) => id).join(', ');
-    throw new FailedError(`member_unknown: server ${formerId} is no member: there are ${ids}`);
+    throw new FailedError(
+      `member_unknown: server ${formerId} is not a member: the members are ${ids}`,
+    );
   }
   const isMisplaced = former !== undefined && former !== holder;
   // Successors have higher ids, and their files have `join`.

@@ -349,7 +349,9 @@ describe('an encoding', () => {
   test('is asked for where two of them cut a row differently, and both fit', async () => {
     const rows = '1|20260112|Ren\xe9|1|2\n2|20260112|A|3|4\n3|20260112|B|5\n';
     const file = bytes(`account|day|name|balance|limit\n${rows}`);
-    expect(await amounts(file)).toMatch(/:2: a bar .* part of a letter: give --encoding/);
+    expect(await amounts(file)).toMatch(
+      /:2: a vertical bar .* multi-byte character: give --encoding/,
+    );
     expect(await amounts(file, { encoding: 'windows-1252' })).toEqual([100, 300, 500]);
   });
 

@@ -105,7 +105,7 @@ export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Wri
   }
   if (readings.point !== undefined || readings.comma !== undefined) return readings;
   const isRounded = /\dE[-+]?\d/i.test(text);
-  throw new CellError(isRounded ? 'a spreadsheet may have rounded it: take the original file' : '');
+  throw new CellError(isRounded ? 'a spreadsheet may have rounded it: use the original file' : '');
 }
 
 /** What a column of its own says of an amount: its side, its sign, or that it is 0. */

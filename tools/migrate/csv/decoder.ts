@@ -134,13 +134,14 @@ export class Decoder {
       if (cells.length === 1 || hasTotalWord(cells[this.#header.places[0]!] ?? '')) continue;
       const others = rivals.map((lines) => this.#cellsOf(lines[i]!).length);
       if (others.some((width) => width !== cells.length && widths.has(width))) {
-        const problem = 'a bar in this line may be a part of a letter: give --encoding';
+        const problem =
+          'a vertical bar in this line may be part of a multi-byte character: give --encoding';
         throw new FileError(this.#path, first + i, problem);
       }
       if (cells.length < this.#cellsOf(line).length && cells.length < Math.min(...widths)) {
         const { encoding } = this.#candidates[0]!.decoder;
-        const problem = `read as ${encoding}, a letter takes the bar behind it, and a field is missing`;
-        const todo = 'complete a name that is cut inside a letter, or give the right --encoding';
+        const problem = `read as ${encoding}, a multi-byte character includes the vertical bar after it, and a field is missing`;
+        const todo = 'complete a name that is cut inside a character, or give the right --encoding';
         throw new FileError(this.#path, first + i, `${problem}: ${todo}`);
       }
     }

@@ -44,7 +44,7 @@ export function findHeader(path: string, head: Buffer, form: Form): Header {
     }
   }
   if (nearest === undefined || nearest.cells.every((cell) => cell === ''))
-    throw new FileError(path, null, 'is empty, or no CSV file');
+    throw new FileError(path, null, 'is empty, or not a CSV file');
   const isLong = head.length >= HEAD_BYTES || readings[0]!.lines.length >= HEADER_LINE_MAX;
   const { name, hint } = form.columns[Math.max(0, nearest.places.indexOf(-1))]!;
   const has = nearest.cells.slice(0, 30).map(shown).join(', ');

@@ -38,4 +38,4 @@ export class Sums<Total> {
   }
 }
 
-export const NO_TOTAL = 'it is no total either, for the rows above it have another sum';
+export const NO_TOTAL = 'it is not a total either, because the rows above it have a different sum';

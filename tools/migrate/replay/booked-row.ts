@@ -33,7 +33,7 @@ export function changesOf(row: BookRow, booked: Transfer): string[] {
   compare('side', was.side, row.side);
   compare('amount_haler', booked.amount, row.amount);
   if (booked.code !== planned.code || bankOf(booked, was.side) !== bankOf(planned, row.side)) {
-    changes.push('operation, purpose or partner_bank is another');
+    changes.push('operation, purpose or partner_bank differs');
   }
   return changes;
 }

@@ -28,7 +28,9 @@ test('a whole run takes two lines', () => {
 test('a run that ended early says what is booked, and what may be', () => {
   const run = { ...RUN, booked: 1, existed: 0, unanswered: 1, failure: new Error('interrupted') };
   expect(reportText(run)).toContain('1 of 3 rows booked, ');
-  expect(reportText(run)).toContain('\n1 more may be booked, for no answer came: the same command');
+  expect(reportText(run)).toContain(
+    '\n1 more may be booked, because no answer came: run the same command',
+  );
   expect(JSON.parse(reportJson({ ...run, ok: false }))).toMatchObject({
     rows: 3,
     booked: 1,
@@ -45,6 +47,6 @@ test('what is wrong in the ledger is named with its line, its customer and both 
   expect(text).toContain(
     'WRONG: after line 7 customer 9001 has 700.00 CZK, and by addition 800.00 CZK',
   );
-  expect(text).toContain("record doesn't go on from what they had before the file: 2.");
+  expect(text).toContain("record doesn't continue from what they had before the file: 2.");
   expect(text).toContain('by an earlier release: transactions 920002');
 });

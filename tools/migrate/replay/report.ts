@@ -27,12 +27,12 @@ export function reportText(run: BookRun): string {
   ];
   if (unanswered > 0) {
     lines.push(
-      `${unanswered} more may be booked, for no answer came: the same command again tells, and books the rest`,
+      `${unanswered} more may be booked, because no answer came: run the same command again to find out and to book the rest`,
     );
   }
   if (run.gaps > 0) {
     lines.push(
-      `customers whose record doesn't go on from what they had before the file: ${run.gaps}. Is a file missing?`,
+      `customers whose record doesn't continue from what they had before the file: ${run.gaps}. Is a file missing?`,
     );
   }
   if (run.twice.length > 0) {

@@ -92,7 +92,7 @@ export async function runBook({ clients, rows, rate, signal }: RunOptions): Prom
 function refuseChanged(rows: readonly BookRow[], { booked }: Before): void {
   const changed = rows.flatMap(({ line, transactionId }) => {
     const changes = booked.get(transactionId)?.changes ?? [];
-    const what = `line ${line}: transaction ${transactionId} is booked already, and otherwise`;
+    const what = `line ${line}: transaction ${transactionId} is booked already, with different values`;
     return changes.length === 0 ? [] : [`${what}: ${changes.join('; ')}`];
   });
   if (changed.length === 0) return;

@@ -119,8 +119,8 @@ describe('a row that is booked', () => {
     [',7,', ',8,', ['account_id was 7, is 8']],
     [',50,', ',51,', ['amount_haler was 50, is 51']],
     ['credit,transfer-in', 'debit,transfer-in', ['side was credit, is debit']],
-    [',AB,', ',CD,', ['operation, purpose or partner_bank is another']],
-    ['transfer-in', 'transfer-out', ['operation, purpose or partner_bank is another']],
+    [',AB,', ',CD,', ['operation, purpose or partner_bank differs']],
+    ['transfer-in', 'transfer-out', ['operation, purpose or partner_bank differs']],
   ])('with %s for %s is told to be another', (was, is, changes) => {
     const [changed] = book(second.replace(was, is));
     expect(changesOf(changed!, transferOf(row!))).toEqual(changes);

@@ -97,7 +97,7 @@ export class GuardedCluster {
     };
     const server = await ServerProcess.start(
       checkConfig(input, 'test'),
-      (_level, text, fields) => text.includes('fault of ours') && this.#faults.push(fields),
+      (_level, text, fields) => text.includes('internal error') && this.#faults.push(fields),
       (error) => this.#faults.push(String(error)),
     );
     this.#running.set(id, server);

@@ -235,7 +235,7 @@ describe('the program', () => {
     [[tmpdir(), '--policy', join(folder, 'policy.txt')], 'lies in a bundle'],
     [[tmpdir(), '--policy', noText], 'not UTF-8'],
     [[folder, '--since', join(folder, 'policy.txt')], 'lies in the bundle'],
-    [[folder, '--force'], 'no option'],
+    [[folder, '--force'], 'not an option'],
     [[folder, folder], 'one folder at a time'],
   ])('leaves with 2 where it was not asked well: %j', async (args, message) => {
     const log = console.error;

@@ -61,6 +61,6 @@ describe("the auditor's own files", () => {
   ])('a checkpoint %s is exit 2 and no verdict on the bank', async (_, kept, why) => {
     const outcome = await verdictBy(logs.policy, kept);
     expect(outcome).toEqual({ code: 2, verdict: undefined, error: expect.stringContaining(why) });
-    expect(outcome.error).toContain('kept.txt is no checkpoint to compare with');
+    expect(outcome.error).toContain('kept.txt is not a checkpoint to compare with');
   });
 });

@@ -37,7 +37,7 @@ export class LedgersFile {
       this.#written = ledgers;
     } catch (error) {
       this.#dueMs = performance.now() + RETRY_MS;
-      this.#log('warn', 'the ledgers are not written down for auditors', { error: String(error) });
+      this.#log('warn', "can't write the list of ledgers for auditors", { error: String(error) });
     }
   }
 }

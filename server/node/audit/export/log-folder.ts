@@ -21,7 +21,7 @@ export class LogFolder {
   constructor(folder: string, store: AuditStore, size: number) {
     const checkpoint = store.checkpointOver(size);
     if (checkpoint === null) {
-      const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster makes one once it is asked for all until now, if it has them`;
+      const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster that has them makes one when you export up to the present`;
       throw new EvenkeelError('no_checkpoint', message);
     }
     this.folder = folder;

@@ -35,7 +35,7 @@ export function periodOf(logs: ExportedLogs, request: BundleRequest): [from: num
 export function assertScope({ ledgers }: ExportedLogs, scope: BundleScope): void {
   if (isClearing(scope)) {
     const message =
-      'account_not_found: this is a clearing account, which units have each for themselves: export its ledger';
+      'account_not_found: this is a clearing account, of which each unit has its own: export its ledger';
     throw new EvenkeelError('account_not_found', message);
   }
   if (scope.kind !== 'ledger' || ledgers.some(({ ledger }) => ledger === scope.ledger)) return;
@@ -61,7 +61,7 @@ export function sinceOf(
       size > 0 && size <= store.checkpointSize && Buffer.compare(store.rootAt(size), root) === 0;
     if (cluster === clusterId || (isRestored && isBeginning())) return { folder, size };
   }
-  const message = `log_unknown: the checkpoint is of ${origin}, which is no log of this cluster, nor the beginning of one`;
+  const message = `log_unknown: the checkpoint is of ${origin}, which is neither a log of this cluster nor a prefix of one`;
   throw new EvenkeelError('log_unknown', message);
 }
 
@@ -84,7 +84,7 @@ function epochOf(logs: ExportedLogs, point: BundleRequest['to'], side: 'from' | 
   const newest = newestEpoch(logs);
   if (newest === 0) {
     const message =
-      'no_checkpoint: no checkpoint covers a seal of all units yet: a running cluster makes one once it is asked for all until now';
+      'no_checkpoint: no checkpoint covers a seal of all units yet: a running cluster makes one when you export up to the present';
     throw new EvenkeelError('no_checkpoint', message);
   }
   if (point === null) return newest;

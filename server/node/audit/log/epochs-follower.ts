@@ -60,9 +60,9 @@ export class EpochsFollower {
       this.close();
       const { message } = error as Error;
       if (isDamage(error as Error)) {
-        log('warn', `the stored log of epochs is damaged, and made anew: ${message}`);
+        log('warn', `the stored log of epochs is damaged, and is being rebuilt: ${message}`);
         removeStore(storeFile);
-      } else if (this.#error === '') log('error', `the log of epochs stands still: ${message}`);
+      } else if (this.#error === '') log('error', `the log of epochs is stalled: ${message}`);
       this.#error = message;
       return false;
     }

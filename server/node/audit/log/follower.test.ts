@@ -94,7 +94,9 @@ describe('a follower', () => {
     writeFileSync(bank.storeFile, 'no database at all');
     bank.follower = bank.start();
     expect(bank.follow()).toEqual(whole);
-    expect(bank.told).toEqual([expect.stringMatching(/^warn unit 1: .*damaged, and made anew/)]);
+    expect(bank.told).toEqual([
+      expect.stringMatching(/^warn unit 1: .*damaged, and is being rebuilt/),
+    ]);
     expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
   });
 
@@ -122,7 +124,7 @@ describe('a follower', () => {
     bank.nowMs += 10_000;
     bank.follow();
     expect(bank.follower.progress).toMatchObject({ size: 0, error: 'disk I/O error' });
-    expect(bank.told).toEqual(['error unit 1: its audit log stands still: disk I/O error']);
+    expect(bank.told).toEqual(['error unit 1: its audit log is stalled: disk I/O error']);
     bank.failure = null;
     expect(bank.follow().size).toBe(0);
     bank.nowMs -= 3_600_000;
@@ -313,7 +315,7 @@ describe('a large seal on a crowded machine', () => {
       bank.nowMs += PACED_MS_MAX;
       bank.follow();
     }
-    expect(bank.told).toEqual(['error unit 1: its audit log stands still: disk full']);
+    expect(bank.told).toEqual(['error unit 1: its audit log is stalled: disk full']);
     addSeal.mockRestore();
     bank.nowMs += PACED_MS_MAX;
     expect(bank.follow()).toEqual(atOnce);

@@ -217,7 +217,7 @@ export class Follower {
     if (isDamage(error) && !this.#isRemade) {
       log(
         'warn',
-        `unit ${unit}: the stored audit log is damaged, and made anew from the books: ${error.message}`,
+        `unit ${unit}: the stored audit log is damaged, and is being rebuilt from the books: ${error.message}`,
       );
       removeStore(storeFile);
       this.#isRemade = true;
@@ -225,7 +225,7 @@ export class Follower {
       return;
     }
     if (this.#error === '')
-      log('error', `unit ${unit}: its audit log stands still: ${error.message}`);
+      log('error', `unit ${unit}: its audit log is stalled: ${error.message}`);
     this.#error = error.message;
     this.#failedMs = this.#options.nowMs();
   }

@@ -194,7 +194,7 @@ export class AuditStore {
     const database = open(file, true);
     if (!VERSIONS.includes(versionOf(database))) {
       database.close();
-      const text = `${file} is of another release; a server of this one makes it anew`;
+      const text = `${file} is of another release; a server of this one rebuilds it`;
       throw new EvenkeelError('other_release', `other_release: ${text}`);
     }
     assertKey(database, firstKey);

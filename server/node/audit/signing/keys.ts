@@ -48,7 +48,7 @@ export class AuditKeys {
       (line) => !/^[0-9a-f]{64}\s*$/i.test(line) && !SALT_LINE.test(line),
     );
     if (lines.length === 0 || wrong >= 0) {
-      const which = wrong >= 0 ? `line ${wrong + 1} is none` : 'it has no line';
+      const which = wrong >= 0 ? `line ${wrong + 1} is not a secret` : 'it has no line';
       const message = `bad_secret: ${source}: ${which}; each must have 64 hex digits, as 'openssl rand -hex 32' writes them`;
       throw new EvenkeelError('bad_secret', message);
     }

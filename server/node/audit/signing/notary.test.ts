@@ -90,7 +90,9 @@ describe('a notary', () => {
     expect(verdict).toEqual({ line: '', key: '', differs: true, signedSize: 0 });
     await two.notary.cosign(heads);
     expect([two.notary.differs(1), two.notary.differs(2)]).toEqual([true, false]);
-    expect(two.errors).toEqual([expect.stringContaining('evenkeel/c/unit-1 has other first 3')]);
+    expect(two.errors).toEqual([
+      expect.stringContaining("evenkeel/c/unit-1 differs from another server's in its first 3"),
+    ]);
 
     const three = newServer('sh1');
     three.grow(3, 'other');

@@ -167,7 +167,7 @@ export class Notary {
     try {
       this.keep(notes);
     } catch (error) {
-      this.#options.log('error', `checkpoints are not kept: ${(error as Error).message}`);
+      this.#options.log('error', `checkpoints can't be stored: ${(error as Error).message}`);
     }
   }
 
@@ -191,7 +191,7 @@ export class Notary {
       return 'same';
     }
     if (!this.#differing.has(log)) {
-      const text = `the audit log ${this.#originOf(log)} has other first ${size} leaves here than on another server: one of the two has computed wrongly. Run 'evenkeel verify-books' on both`;
+      const text = `the audit log ${this.#originOf(log)} differs from another server's in its first ${size} leaves: one of the two is wrong. Run 'evenkeel verify-books' on both`;
       this.#options.log('error', text);
     }
     this.#differing.add(log);

@@ -25,7 +25,7 @@ export class CopyThread {
   }
 
   ask(message: ToCopy, transfer: ArrayBuffer[], answered: Answered): void {
-    if (this.#closed) throw new Error('this copy is closed');
+    if (this.#closed) throw new Error('this snapshot is closed');
     if (this.#failure !== null) {
       const failure = this.#failure;
       process.nextTick(() => {
@@ -50,7 +50,9 @@ export class CopyThread {
   }
 
   #fail(text: string): void {
-    this.#failure ??= { error: { code: 'copy_failed', message: `the copy failed: ${text}` } };
+    this.#failure ??= {
+      error: { code: 'copy_failed', message: `the snapshot transfer failed: ${text}` },
+    };
     for (const answered of this.#waiting.splice(0)) answered(this.#failure);
   }
 }

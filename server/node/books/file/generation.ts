@@ -69,7 +69,7 @@ export async function removeAllGenerations(file: string): Promise<void> {
 function generationOf(file: string): number {
   if (!isLink(file)) return 0;
   const number = /\.generation-(\d+)\.sqlite$/.exec(readlinkSync(file))?.[1];
-  if (number === undefined) throw new Error(`${file} is a link to no generation of these books`);
+  if (number === undefined) throw new Error(`${file} does not link to a generation of these books`);
   return Number(number);
 }
 

@@ -171,7 +171,11 @@ describe('another program that locks the books', () => {
         await waiting;
         await until(() => !one.isLocked);
         await commit(one, emptyFold(1, 1, 2));
-        expect(log).toHaveBeenLastCalledWith('info', 'the books of unit 1 go on', { unit: 1 });
+        expect(log).toHaveBeenLastCalledWith(
+          'info',
+          'the books of unit 1 are being written again',
+          { unit: 1 },
+        );
       } finally {
         await told.close();
       }

@@ -248,7 +248,8 @@ export class StorageThread {
     const open = this.#units.get(unit);
     if (open === undefined || open.lock === null) return;
     clearTimeout(open.lock.timer);
-    if (open.lock.isTold) this.#log('info', `the books of unit ${unit} go on`, { unit });
+    if (open.lock.isTold)
+      this.#log('info', `the books of unit ${unit} are being written again`, { unit });
     open.lock = null;
   }
 

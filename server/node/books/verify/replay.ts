@@ -144,7 +144,7 @@ export class Replay {
     from: number,
   ): void {
     if (this.#accounts.post(handle, column, sign, words, from)) return;
-    const balance = sign < 0 ? 'at least this much' : 'room for it';
+    const balance = sign < 0 ? 'at least this much' : 'a balance that does not overflow';
     const name = `${rowName(rows, at)} amount`;
     const expected = `${balance} in word ${column} of ${this.#accounts.name(handle)}`;
     differ('transfer_row', name, expected, u128At(words, from));

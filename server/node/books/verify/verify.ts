@@ -201,10 +201,10 @@ function unread(file: string, error: Error & { readonly code: string }): Evenkee
   const todo = isLocked(error)
     ? 'another program has locked it: try again once that is done'
     : code === 'SQLITE_NOTADB'
-      ? 'it is no SQLite database'
+      ? 'it is not an SQLite database'
       : /^SQLITE_(READONLY|CANTOPEN|PERM|AUTH)/.test(code)
         ? 'this user may not read it, or not write beside it, which SQLite needs while no server has it open: verify a copy'
-        : 'the disk failed, or this machine lacks room or memory';
+        : 'the disk failed, or this machine lacks disk space or memory';
   const text = `${file} was not verified, and nothing is known of its books: ${todo} (${code}: ${message})`;
   return new EvenkeelError('books_unread', text, { cause: error });
 }
