@@ -77,7 +77,6 @@ export class UnitLeader {
   /** Digests up to this index were sent to the other replicas, or are on their way. */
   #comparedTo = 0;
   #initProposed = false;
-  #transfers = 0;
 
   constructor(
     options: UnitLeaderOptions,
@@ -96,14 +95,6 @@ export class UnitLeader {
     const { onWork } = options;
     this.#crossings = new Crossings(group.unit, state, this.#proposals, router, onWork);
     this.#expiry = new Expiry(state, this.#proposals);
-  }
-
-  /**
-   * Counts the transfers, refused ones among them, that were applied here while this server led the
-   * unit.
-   */
-  get transfersLed(): number {
-    return this.#transfers;
   }
 
   /** True if no entry of this leader is on its way through the log. */
@@ -186,9 +177,6 @@ export class UnitLeader {
   }
 
   applied({ index, term }: Entry, results: Results): void {
-    for (const { kind, count } of results.subBatches) {
-      if (kind === SubBatchKind.createTransfers) this.#transfers += count;
-    }
     // Waiting requests come first, because an entry may hold both a chain's Complete and, before
     // it, the question that it answers.
     this.#proposals.applied(index, term, results);

@@ -24,7 +24,7 @@
  * group's output, and `endTurn` at the end of a turn in which the unit had work.
  */
 import type { Entry, Message, ServerId, Snapshot } from '../../../consensus/types.ts';
-import { RuleVersion } from '../../../ledger/layout.ts';
+import { RuleVersion, SubBatchKind } from '../../../ledger/layout.ts';
 import type { Machine, MachineOptions, Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';
@@ -98,6 +98,8 @@ export class LedgerUnit implements ProposalBlockers {
   readonly #reads: ReadQueue<WaitingRead>;
   readonly #consistent = new ConsistentReads();
   #differsIndex = 0;
+  #transfersLed = 0;
+  #transfersApplied = 0;
   #isClosed = false;
 
   constructor(options: LedgerUnitOptions, log: Log, router: Router, env: UnitEnvironment) {
@@ -166,7 +168,12 @@ export class LedgerUnit implements ProposalBlockers {
    * leader since it started.
    */
   get transfersLed(): number {
-    return this.#leader.transfersLed;
+    return this.#transfersLed;
+  }
+
+  /** Counts as `transfersLed` does, but in any role. */
+  get transfersApplied(): number {
+    return this.#transfersApplied;
   }
 
   /** A summary of the unit's open crossings as this replica has applied them. */
@@ -422,6 +429,11 @@ export class LedgerUnit implements ProposalBlockers {
   #applied(entry: Entry, results: Results): void {
     const { differsIndex } = this.machine;
     if (differsIndex !== this.#differsIndex) this.#reportDifference(differsIndex);
+    for (const { kind, count } of results.subBatches) {
+      if (kind !== SubBatchKind.createTransfers) continue;
+      this.#transfersApplied += count;
+      if (this.group.serving) this.#transfersLed += count;
+    }
     if (this.group.serving) this.#leader.applied(entry, results);
   }
 
