@@ -2,12 +2,14 @@ import { h } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Consoles } from './cluster/consoles.ts';
 import { Ledgers } from './cluster/ledgers.ts';
+import { TROUBLESHOOT } from './cluster/outage.ts';
 import { BLIND, type Sight, Watch } from './cluster/watch.ts';
 import { DrillView } from './drill/view.ts';
 import { html, type Markup } from './parts/html.ts';
 import { heading, problem } from './parts/pieces.ts';
 import { isLive, newestEpochOf, type Route, routeOf, TABS, viewOf } from './routes.ts';
 import type { Format } from './text/format.ts';
+import { emptyBanner, outageBanner } from './views/banner.ts';
 import { NameView } from './views/name.ts';
 
 interface Props {
@@ -41,10 +43,9 @@ export function App({ format, addresses }: Props): Markup {
     if (view !== null) return html`<div class="stack" key=${rights}>${view}</div>`;
     return [heading('Evenkeel'), html`<p class="quiet" role="status">Asking the servers…</p>`];
   };
-  const old = sight.picture === null ? '' : ' What you see is from before.';
   return html`${header(route, sight)}
     <main class="stack">
-      ${sight.refusal !== null && problem(`${sight.refusal}${old} The page keeps trying.`)}
+      ${bannerOf(sight)}
       ${route.view !== 'name' && nameWanted(sight)}
       ${content()}
     </main>
@@ -53,6 +54,16 @@ export function App({ format, addresses }: Props): Markup {
       ${sight.source !== null && html`<span>Reads go to server ${sight.source}.</span>`}
       <span>Times are in ${format.timeZone}.</span>
     </footer>`;
+}
+
+/** Whatever keeps the bank from booking comes before the view. */
+function bannerOf({ refusal, picture, outage }: Sight): Markup {
+  if (refusal !== null) {
+    const old = picture === null ? '' : ' What you see is out of date.';
+    return problem(`${refusal}${old} The page keeps trying. See ${TROUBLESHOOT}.`);
+  }
+  if (outage !== null) return outageBanner(outage);
+  return picture?.units.every(({ isEmpty }) => isEmpty) && emptyBanner();
 }
 
 function header({ view }: Route, { viewer, picture }: Sight): Markup {

@@ -1,5 +1,6 @@
 import { h } from 'preact';
 import { AccountView } from './books/account.ts';
+import { BrowseView } from './books/browse.ts';
 import { FindView } from './books/find.ts';
 import { TransferView } from './books/transfer.ts';
 import { TrialBalanceView } from './books/trial-balance.ts';
@@ -21,7 +22,8 @@ export interface Route {
 /** Each tab leads to the first of its views. */
 export const TABS = [
   { name: 'Cluster', views: [''] },
-  { name: 'Accounts', views: ['find', 'account', 'transfer'] },
+  { name: 'Accounts', views: ['accounts', 'find', 'account'] },
+  { name: 'Transfers', views: ['transfers', 'transfer'] },
   { name: 'Ledgers', views: ['ledgers'] },
   { name: 'Members', views: ['members'] },
   { name: 'Trial balance', views: ['trial-balance'] },
@@ -51,6 +53,9 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
   switch (view) {
     case '':
       return h(Overview, { session, sight });
+    case 'accounts':
+    case 'transfers':
+      return h(BrowseView, { key: view, session, what: view, ledger: asked('ledger') });
     case 'find':
       return h(FindView, { session, by: asked('by'), value: asked('value') });
     case 'account':

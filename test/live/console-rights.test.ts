@@ -80,11 +80,11 @@ describe('with rights in force the console', BUDGET, () => {
       'Checkpoints and who signed them are hidden: cert:olga lacks the role auditor. Give another name',
     ]);
     await page.getByRole('button', { name: 'List them now' }).click();
-    await sees(region(page, 'Money on its way between units').getByRole('status')).toEqual([
-      expect.stringMatching(/nothing was on the way/),
+    await sees(region(page, 'Transfers in flight between units').getByRole('status')).toEqual([
+      expect.stringMatching(/nothing was in flight/),
     ]);
     await sees(page.locator('.alerts li')).toEqual([
-      expect.stringMatching(/^The certificate of server 2 ends in 9 days/),
+      expect.stringMatching(/^The certificate of server 2 expires in 9 days/),
     ]);
   });
 
@@ -106,10 +106,10 @@ describe('with rights in force the console', BUDGET, () => {
     await give(page, await cluster.provider.sign('otto'));
     await sees(page.locator('.server .badge')).toEqual(['up', 'up', 'up']);
     await page.getByRole('button', { name: 'List them now' }).click();
-    await sees(region(page, 'Money on its way between units').getByRole('status')).toEqual([
-      expect.stringContaining('€47.11 and amounts that you may not read (1) were on the way'),
+    await sees(region(page, 'Transfers in flight between units').getByRole('status')).toEqual([
+      expect.stringContaining('€47.11 and amounts that you may not read (1) were in flight'),
     ]);
-    const rows = await rowsOf(page, 'Transfers on their way');
+    const rows = await rowsOf(page, 'Transfers in flight');
     expect(rows.map((cells) => cells[2])).toEqual(['€47.11', 'hidden']);
   });
 
@@ -129,6 +129,12 @@ describe('with rights in force the console', BUDGET, () => {
       'token:tom sees only accounts in ledger 978. Others are hidden, as if they were not there.',
       'There is no such account.',
     ]);
+
+    await goTo(page, '#/accounts');
+    await sees(region(page, 'Newest accounts').getByRole('link')).toEqual(['1']);
+    await sees(page.getByLabel('Ledger').locator('option')).toEqual(['all', '978 (EUR)']);
+    await goTo(page, '#/accounts?ledger=840');
+    await page.getByText('There are no accounts to show in this ledger.').waitFor();
 
     await cluster.stop(3);
     await goTo(page, '#/account/1');

@@ -39,6 +39,10 @@ test('the console shows 256 units, on a phone too', { timeout: 240_000 }, async 
   await page.getByRole('img', { name: 'Server 1 leads 256 units' }).waitFor();
   expect(await page.locator('.units .leads').count()).toBe(UNITS);
 
+  await sees(page.locator('main > :first-child')).toEqual([
+    expect.stringMatching(/^This bank has no accounts yet\..* evenkeel account create 1 /),
+  ]);
+
   const rows: string[][] = [];
   while (rows.length < UNITS) {
     if (rows.length > 0) await page.locator('.pager button').last().click();

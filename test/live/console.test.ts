@@ -166,7 +166,8 @@ function reportFile(): string {
 describe('the console', BUDGET, () => {
   test('shows the cluster, its members, ledgers and trial balance as the API tells them', async () => {
     const page = await open('');
-    await sees(page.locator('.heading .badge')).toEqual(['all is well']);
+    await sees(page.locator('.heading .badge')).toEqual(['healthy']);
+    expect(await page.locator('.banner').count()).toBe(0);
     await sees(page.locator('.zone h3')).toEqual(['hz1', 'hz2', 'sh1']);
     await sameLeaders(page, 1);
     await cluster.seal(PATIENCE.timeout);
@@ -259,8 +260,38 @@ describe('the console', BUDGET, () => {
     await sees(page.locator('.note')).toEqual(['There is no such account.']);
     await goTo(page, '#/find?by=32&value=4294967296');
     await sees(page.getByRole('alert')).toEqual([
-      expect.stringContaining('no whole number below 2^32'),
+      expect.stringContaining('not a whole number below 2^32'),
     ]);
+  });
+
+  test('lists accounts and the latest transfers, by ledger and page, and leads to each', async () => {
+    const page = await open('#/accounts');
+    await seesRows(page, 'Accounts').toHaveLength(6);
+    await page.getByLabel('Ledger').selectOption(`${POINTS.number}`);
+    await page.getByRole('button', { name: 'Show newest' }).click();
+    await seesRows(page, 'Accounts', (row) => row[2]).toEqual(['7', '7']);
+    expect(await page.locator('img').count()).toBe(0);
+    await page.getByRole('link', { name: `${rich}`, exact: true }).click();
+    await sees(page.locator('h1')).toEqual([`Account ${rich}`]);
+
+    await page.getByRole('link', { name: 'Transfers' }).click();
+    const amounts = () => seesRows(page, 'Transfers', (row) => row[5]);
+    const counted = (from: number, length: number) =>
+      Array.from({ length }, (_, i) => euros(BigInt(from - i)));
+    await amounts().toEqual([
+      ...['€20.00', '€7.50', '€30.00', '€20.00', '€10.00'],
+      ...counted(LONG_ROWS, 20),
+    ]);
+    await page.getByRole('button', { name: 'Next' }).click();
+    await amounts().toEqual(counted(LONG_ROWS - 20, 25));
+    await page.getByRole('button', { name: 'Show newest' }).click();
+    await page.getByTitle(formatId(postId)).click();
+    await sees(page.locator('h1')).toEqual([`Transfer ${formatId(postId)}`]);
+    // This one lies behind more transfers of another ledger than one call looks at.
+    await goTo(page, `#/transfers?ledger=${POINTS.number}`);
+    await amounts().toEqual([expect.stringMatching(/^340,282/)]);
+    await goTo(page, '#/transfers?ledger=EUR');
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('not a whole number')]);
   });
 
   test('says which time it shows, and refuses one that there is not', async () => {
@@ -283,7 +314,7 @@ describe('the console', BUDGET, () => {
     await by.selectOption('32');
     await value.fill('5');
     await value.press('Enter');
-    await page.getByText('No account carries this.').waitFor();
+    await page.getByText('No account has this user data.').waitFor();
     expect(await fields()).toEqual(['32', '5']);
     await page.goBack();
     await seesRows(page, 'Accounts').toHaveLength(2);
@@ -336,7 +367,7 @@ describe('the console', BUDGET, () => {
       again: '',
     });
     await seesRows(page, 'Checks of zone-loss', (row) => [row[0], row[3]]).toEqual(
-      checks.map(({ check, pass }) => [check, pass ? 'holds' : 'fails']),
+      checks.map(({ check, pass }) => [check, pass ? 'pass' : 'fail']),
     );
     expect(await page.getByRole('img').first().getAttribute('aria-label')).toMatch(
       /^answered: from 0 to [1-9]/,
@@ -344,7 +375,7 @@ describe('the console', BUDGET, () => {
     expect(await page.title()).toBe('Drills · Evenkeel');
     await page.getByLabel('File of the report').setInputFiles(import.meta.filename);
     await sees(page.getByRole('alert')).toEqual([
-      expect.stringContaining("This is no drill's report"),
+      expect.stringContaining("This is not a drill's report"),
     ]);
   });
 
@@ -360,7 +391,7 @@ describe('the console', BUDGET, () => {
       throw new Error(`the keyboard does not reach ${text}`);
     };
     await tabTo('Accounts');
-    await sees(focused).toEqual(['Accounts and transfers']);
+    await sees(focused).toEqual(['Accounts']);
     for (const key of ['Tab', 'Tab', '1', '1', 'Enter']) await page.keyboard.press(key);
     await sees(focused).toEqual(['Account 11']);
     await seesRows(page, 'Statement').toHaveLength(25);
@@ -380,6 +411,8 @@ describe('the console', BUDGET, () => {
       [accountPath(rich)]: 'td:has-text("340,282")',
       [`#/transfer/${posted}`]: 'section[aria-label=Details]',
       '#/find?by=64&value=4711': 'table[aria-label=Transfers]',
+      '#/accounts': 'section[aria-label="Newest accounts"] table',
+      '#/transfers': 'section[aria-label="Latest transfers"] table',
       '#/ledgers': 'table[aria-label=Ledgers]',
       '#/members': 'table[aria-label=Servers]',
       [`#/trial-balance?epoch=${epoch}`]: 'tfoot',
@@ -433,6 +466,35 @@ describe('the console', BUDGET, () => {
     await sees(page.locator('.zone.lost')).toEqual([]);
   });
 
+  test('shows that loss to a page that is opened afterwards, on the server that was lost', async () => {
+    const page = await open('');
+    await sees(page.getByRole('log').locator('span:last-child')).toSatisfy((lines: string[]) =>
+      /hz1 is back.*has taken over.*hz1 is lost/.test(lines.join()),
+    );
+    expect(await page.locator('.band').allTextContents()).toContain('hz1 lost');
+    expect(await page.locator('.axes').first().getAttribute('aria-label')).toMatch(/ to [1-9]/);
+  });
+
+  test('says first on every view that nothing is booked while most servers are gone', async () => {
+    for (const server of [1, 2]) cluster.kill(server, 'SIGKILL', { hold: true });
+    const page = await open('', { viewport: { width: 390, height: 844 } }, 3);
+    for (const hash of ['#/', '#/accounts', '#/members', '#/drill']) {
+      await goTo(page, hash);
+      await sees(page.locator('main > :first-child')).toEqual([
+        expect.stringMatching(
+          /^The bank books nothing.* servers 1 and 2 cannot be reached.* docs\/operate\/troubleshoot\.md#most-servers-are-gone/,
+        ),
+      ]);
+    }
+    expect(await barriersOf(page)).toEqual([]);
+    await Promise.all([1, 2].map((server) => cluster.restart(server)));
+    await sees(page.locator('.banner')).toEqual([]);
+    await goTo(page, '#/');
+    await sees(page.getByRole('log').locator('span:last-child')).toContain(
+      'All units can commit again.',
+    );
+  });
+
   test('goes on when its server hangs, and says so when all have ended', async () => {
     const page = await open('#/members', {}, 3);
     await seesRows(page, 'Servers', (row) => row[2]).toEqual(['up', 'up', 'up']);
@@ -441,7 +503,7 @@ describe('the console', BUDGET, () => {
     await sees(page.locator('.value')).toEqual(['€1,234,567.89']);
     for (const server of cluster.servers) cluster.kill(server.id, 'SIGKILL', { hold: true });
     await sees(page.getByRole('alert')).toEqual([
-      expect.stringMatching(/^No server answers\. What you see is from before/),
+      expect.stringMatching(/^No server answers\. What you see is out of date/),
     ]);
   });
 });

@@ -1,14 +1,14 @@
 import { h } from 'preact';
-import { type Account, Ledger, type Transfer } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { shown, useLoaded } from '../parts/loaded.ts';
-import { goTo, heading, idLink, moment, problem, section } from '../parts/pieces.ts';
+import { goTo, heading, problem, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
-import { type Column, table } from '../parts/table.ts';
-import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { table } from '../parts/table.ts';
+import { bytesOf, idText, parseNumber } from '../text/u128.ts';
 import { together } from './accounts-together.ts';
-import { pages } from './pages.ts';
-import { booksHidden, outcomeOf, postedOf, scopeNote } from './records.ts';
+import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
+import { booksHidden, scopeNote } from './records.ts';
 
 const USER_DATA = ['128', '64', '32'];
 
@@ -19,9 +19,8 @@ interface Props {
   readonly value: string;
 }
 
-/** Finds accounts and transfers by their id, or by user data. */
-export function FindView({ session, by, value }: Props): Markup {
-  const form = html`<form class="card fields" role="search" onSubmit=${goTo('#/find')}>
+export function findForm(by: string, value: string): Markup {
+  return html`<form class="card fields" role="search" onSubmit=${goTo('#/find')}>
     <label>Find by
       <select name="by">
         <option value="id">id</option>
@@ -33,11 +32,15 @@ export function FindView({ session, by, value }: Props): Markup {
     </label>
     <button class="primary">Find</button>
   </form>`;
+}
+
+/** Finds accounts and transfers by their id, or by user data. */
+export function FindView({ session, by, value }: Props): Markup {
   return [
     heading('Accounts and transfers'),
     booksHidden(session) ?? [
       scopeNote(session),
-      form,
+      findForm(by, value),
       value !== '' &&
         html`<div class="stack" key="${by} ${value}">${results({ session, by, value })}</div>`,
     ],
@@ -86,79 +89,17 @@ function ById({ session, id }: { session: Session; id: bigint }): Markup {
 }
 
 function byUserData(session: Session, bits: string, value: bigint): Markup {
-  const { consoles, ledgers, format } = session;
   const query = {
-    reversed: true,
     ...(bits === '128' && {
       ifUserData128: { case: 'userData128', value: bytesOf(value) } as const,
     }),
     ...(bits === '64' && { ifUserData64: { case: 'userData64', value } as const }),
     ...(bits === '32' && { ifUserData32: { case: 'userData32', value: Number(value) } as const }),
   };
-  const accounts = pages({
-    ...{
-      name: 'Accounts',
-      none: 'No account carries this.',
-      columns: accountColumns(session),
-      format,
-    },
-    read: async (page, signal) => {
-      const answer = await consoles.call(
-        Ledger.method.queryAccounts,
-        { ...query, ...page },
-        signal,
-      );
-      await ledgers.learn(answer.accounts, signal);
-      return { ...answer, rows: answer.accounts };
-    },
-    finish: (rows, signal) => together(consoles, rows, signal),
+  const accounts = accountPages(session, query, {
+    none: 'No account has this user data.',
+    finish: (rows, signal) => together(session.consoles, rows, signal),
   });
-  const transfers = pages({
-    ...{
-      name: 'Transfers',
-      none: 'No transfer carries this.',
-      columns: transferColumns(session),
-      format,
-    },
-    read: async (page, signal) => {
-      const answer = await consoles.call(
-        Ledger.method.queryTransfers,
-        { ...query, ...page },
-        signal,
-      );
-      const rows = answer.transfers.map(({ transfer }) => transfer!);
-      await ledgers.learn(rows, signal);
-      return { ...answer, rows };
-    },
-  });
+  const transfers = transferPages(session, query, 'No transfer has this user data.');
   return [section('Accounts', accounts), section('Transfers', transfers)];
-}
-
-function accountColumns({ format, ledgers }: Session): Column<Account>[] {
-  return [
-    { name: 'Account', cell: ({ id }) => idLink('account', numberOf(id)) },
-    { name: 'Opened', cell: ({ timestamp }) => moment(format, timestamp) },
-    { name: 'Ledger', isNumber: true, cell: ({ ledger }) => ledger },
-    { name: 'Code', isNumber: true, cell: ({ code }) => code },
-    {
-      name: 'Balance',
-      isNumber: true,
-      cell: (row) => format.money(postedOf(row), ledgers.of(row.ledger)),
-    },
-  ];
-}
-
-function transferColumns({ format, ledgers }: Session): Column<Transfer>[] {
-  return [
-    { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
-    { name: 'Booked', cell: ({ timestamp }) => moment(format, timestamp) },
-    { name: 'Outcome', cell: outcomeOf },
-    { name: 'Debit account', cell: (row) => idLink('account', numberOf(row.debitAccountId)) },
-    { name: 'Credit account', cell: (row) => idLink('account', numberOf(row.creditAccountId)) },
-    {
-      name: 'Amount',
-      isNumber: true,
-      cell: (row) => format.money(numberOf(row.amount), ledgers.of(row.ledger)),
-    },
-  ];
 }

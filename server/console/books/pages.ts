@@ -69,7 +69,9 @@ function Pages<Row>({ name, columns, none, format, read, finish }: PagedRead<Row
     const { rowsBefore } = starts.at(-1)!;
     const rowsAfter = rowsBefore + rows.length;
     const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, newest first`;
-    const empty = leadsOn ? 'None in this stretch, but there is more to look at' : 'No more rows';
+    const empty = leadsOn
+      ? 'No match among the rows searched so far. Next searches older ones.'
+      : 'No more rows';
     const isAll = rowsBefore === 0 && !leadsOn && rows.length <= PAGE_SIZES[0]!;
     const ways = {
       back: starts.length > 1 ? () => setStarts(starts.slice(0, -1)) : null,

@@ -39,7 +39,7 @@ function Found({ session, id }: Props): Markup {
   });
   return shown(loaded, ({ transfer, end }) => {
     if (transfer === undefined) {
-      return html`<p class="note">There is no such transfer. One that was refused leaves none.</p>`;
+      return html`<p class="note">There is no such transfer. A transfer that was refused is not stored.</p>`;
     }
     const { ledger, pendingState, expiresTimestamp } = transfer;
     const money = (amount: Uint8Array) => format.money(numberOf(amount), ledgers.of(ledger));

@@ -121,11 +121,11 @@ function Sums(props: Props): Markup {
       return [
         html`<p role="status">
           ${wrong.length === 0 ? badge('good', 'debits equal credits') : badge('bad', 'the books do not balance')}
-          ${` in epoch ${epoch}`}${lastCut > 0n && html`, cut by ${moment(session.format, lastCut)}`}
+          ${` in epoch ${epoch}`}${lastCut > 0n && html`, as of ${moment(session.format, lastCut)}`}
         </p>`,
         wrong.map(problem),
         !isWhole &&
-          problem('Further ledgers are left out, for there are too many rows: choose one.'),
+          problem('Further ledgers are left out, because there are too many rows: choose one.'),
         isWhole && books.length === 0 && html`<p class="note">There was no account.</p>`,
         books.map((book) => bookSection(session, book)),
       ];
@@ -162,7 +162,7 @@ function bookSection({ format, ledgers }: Session, book: Book): Markup {
   ];
   const pairColumns: Column<ClearingPair>[] = [
     { name: 'Units', cell: (pair) => `${pair.fromUnitId} to ${pair.toUnitId}` },
-    { name: 'On their way', isNumber: true, cell: (pair) => format.count(pair.crossings) },
+    { name: 'In flight', isNumber: true, cell: (pair) => format.count(pair.crossings) },
     ...Object.entries(PAIR_SUMS).map(
       ([field, name]): Column<ClearingPair> => ({
         name,

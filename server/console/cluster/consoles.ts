@@ -29,7 +29,6 @@ const PASSING = ['unreachable', 'unavailable', 'resource_exhausted'];
 /** A read waits this long for any server to answer again, and looks after each pause. */
 const SILENCE_MS_MAX = 30_000;
 const PAUSE_MS = 250;
-const NOTHING = new Uint8Array(0);
 
 /** The consoles that this page may call. A read goes to whichever of them answers. */
 export class Consoles {
@@ -73,8 +72,14 @@ export class Consoles {
   }
 
   /** Makes one of the calls that only the console has, to one server. */
-  async poll<Answer>(origin: string, name: string, withinMs: number): Promise<Answer> {
-    const bytes = await this.#post(origin, name, NOTHING, AbortSignal.timeout(withinMs));
+  async poll<Answer>(
+    origin: string,
+    name: string,
+    withinMs: number,
+    request = '',
+  ): Promise<Answer> {
+    const body = new TextEncoder().encode(request);
+    const bytes = await this.#post(origin, name, body, AbortSignal.timeout(withinMs));
     return JSON.parse(new TextDecoder().decode(bytes)) as Answer;
   }
 
@@ -95,6 +100,10 @@ export class Consoles {
         if (!(error instanceof CallError && PASSING.includes(error.code))) throw error;
         if (error.code !== 'unreachable') refusal = error;
       }
+    }
+    // The server's own words are meant for a writer, who has to send the same ids again.
+    if (refusal?.message.startsWith('outcome_unknown')) {
+      throw new CallError(refusal.code, 'This cannot be read while its units are unavailable.');
     }
     if (refusal !== null) throw refusal;
     return null;

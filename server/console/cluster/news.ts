@@ -1,5 +1,66 @@
 import { unitsText } from '../text/format.ts';
+import { OUTAGE_MS_MIN, outageOf } from './outage.ts';
 import { isAway, type Picture } from './picture.ts';
+
+export interface News {
+  readonly atMs: number;
+  readonly text: string;
+}
+
+/** A zone was lost in this time, or units could not commit. */
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly name: string;
+}
+
+/** What changed at one time, and how things stood from then on. */
+export interface Moment {
+  readonly atMs: number;
+  readonly news: readonly string[];
+  readonly lostZones: readonly string[];
+  readonly outage: string | null;
+}
+
+export function momentsOf(pictures: Iterable<{ atMs: number; picture: Picture }>): Moment[] {
+  const moments: Moment[] = [];
+  let before: Picture | null = null;
+  for (const { atMs, picture } of pictures) {
+    const outage = outageOf(picture);
+    moments.push({
+      atMs,
+      news: before === null ? [] : newsOf(before, picture),
+      lostZones: picture.zones.filter(({ isLost }) => isLost).map(({ name }) => name),
+      outage: outage && [outage.headline, ...outage.causes.map(({ text }) => text)].join(' '),
+    });
+    before = picture;
+  }
+  return moments;
+}
+
+/** Gives the lines of "What happened" and the shaded parts of the charts. */
+export function storyOf(
+  moments: readonly Moment[],
+  nowMs: number,
+): { news: News[]; spans: Span[] } {
+  const news: News[] = [];
+  const spans: Span[] = [];
+  let told: string | null = null;
+  for (const [i, { atMs, lostZones, ...moment }] of moments.entries()) {
+    const endMs = moment.outage && (moments.slice(i).find((one) => !one.outage)?.atMs ?? nowMs);
+    const outage: string | null =
+      endMs && (told !== null || endMs - atMs >= OUTAGE_MS_MIN) ? moment.outage : null;
+    const texts = outage === told ? [] : [outage ?? 'All units can commit again.'];
+    news.push(...[...moment.news, ...texts].map((text) => ({ atMs, text })));
+    told = outage;
+    if (outage === null && lostZones.length === 0) continue;
+    const name = outage === null ? `${lostZones.join(', ')} lost` : 'outage';
+    const last = spans.at(-1);
+    const fromMs = last?.name === name && last.toMs === atMs ? spans.pop()!.fromMs : atMs;
+    spans.push({ fromMs, toMs: moments[i + 1]?.atMs ?? nowMs, name });
+  }
+  return { news, spans };
+}
 
 /** Tells in sentences what has changed from one picture to the next. */
 export function newsOf(before: Picture, now: Picture): string[] {

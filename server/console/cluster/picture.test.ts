@@ -3,6 +3,7 @@ import { alertsOf } from '../overview/alerts.ts';
 import { Format } from '../text/format.ts';
 import type { Figures, ReplicaFigures } from '../wire/figures.ts';
 import { newsOf } from './news.ts';
+import { outageOf } from './outage.ts';
 import { type Picture, pictureOf } from './picture.ts';
 import { reportOf } from './report.ts';
 
@@ -48,10 +49,7 @@ it('names no leader who is lost, and tells of the loss and of the successor', ()
   const lost = picture(view(2, [3]), view(3, [2]));
   expect(states(lost)).toEqual(['lost', 'up', 'up']);
   expect(alerts(healthy)).toEqual([]);
-  expect(alerts(lost)).toEqual([
-    'Zone z1 is lost: no other zone hears it.',
-    'Nobody leads unit 1, so nothing is booked there.',
-  ]);
+  expect(alerts(lost)).toEqual(['Zone z1 is lost: no other zone can reach it.']);
   const elected = picture(view(2, [3], { term: 2, leader: 2 }), view(3, [2]));
   expect(newsOf(healthy, lost)).toEqual(['Zone z1 is lost.']);
   expect(newsOf(lost, elected)).toEqual(['Server 2 (z2) has taken over unit 1.']);
@@ -73,8 +71,8 @@ it('takes no server for lost that only the browser does not reach, and says why 
   const alone = picture(view(1, ALL));
   expect(states(alone)).toEqual(['up', 'heard', 'heard']);
   expect(alerts(alone)).toEqual([
-    'The figures lack server 2: its console at h2:2 does not answer this browser.',
-    'The figures lack server 3, which has no console.',
+    'No figures from server 2: its console at h2:2 does not answer this browser.',
+    'No figures from server 3, which has no console.',
   ]);
   expect(alerts(alone, ['http://h1:2'])[0]).toMatch(/reload the page/);
 });
@@ -87,15 +85,66 @@ it('tells of certificates that have ended before those that end soon', () => {
   const ending = (id: number, days: number, endsSoon: boolean) =>
     view(id, ALL, {}, { certificate: { endsMs: days * DAY_MS, endsSoon } });
   expect(alerts(picture(ending(1, 9, true), ending(2, -1, true), ending(3, 99, false)))).toEqual([
-    'The certificate of server 2 ended on 12/31/1969, so new connections fail.',
-    'The certificate of server 1 ends in 9 days, on 01/10/1970.',
+    'The certificate of server 2 expired on 12/31/1969, so new connections fail.',
+    'The certificate of server 1 expires in 9 days, on 01/10/1970.',
   ]);
 });
 
+const outage = (...views: Figures[]) => {
+  const found = outageOf(picture(...views));
+  return found && [found.headline, ...found.causes.map(({ text, page }) => `${text} ${page}`)];
+};
+const NOTHING = 'The bank books nothing: no unit can commit.';
+const PAGE = 'docs/operate/troubleshoot.md';
+
+it('sees no outage in an idle cluster, nor in one that has lost a follower or a full one', () => {
+  expect(outageOf(healthy)).toBeNull();
+  expect(outage(view(1, [2]), view(2, [1]))).toBeNull();
+  expect(outage(view(1, ALL), view(2, ALL), view(3, ALL, { standstill: 'disk full' }))).toBeNull();
+});
+
+it('names the cause of an outage, and the section to read', () => {
+  const full = { standstill: 'disk full' };
+  expect(outage(view(3, []))).toEqual([
+    NOTHING,
+    `Most servers of unit 1 are gone: servers 1 and 2 cannot be reached, and a commit needs a majority. ${PAGE}#most-servers-are-gone`,
+  ]);
+  expect(outage(view(2, [3]), view(3, [2]))).toEqual([
+    NOTHING,
+    `No leader has been elected for unit 1. ${PAGE}#a-server-or-a-zone-is-down`,
+  ]);
+  expect(outage(view(1, ALL), view(2, ALL, full), view(3, ALL, full))).toEqual([
+    NOTHING,
+    `The disk is full on servers 2 and 3, which stops unit 1. ${PAGE}#a-disk-is-full`,
+  ]);
+  expect(outage(view(1, [2]), view(2, [1], full))![1]).toMatch(/^The disk is full on server 2,/);
+  expect(outage(view(1, ALL, { standstill: 'audit log behind' }))![1]).toMatch(/^The audit log/);
+});
+
+it('sees the full disk of a leader of an older release', () => {
+  const troubles = ['it books nothing of unit 1: disk full'];
+  expect(outage(view(1, ALL, {}, { troubles }))![1]).toMatch(/^The disk is full on server 1,/);
+});
+
+it('sees the outage of a unit whose replicas are all on servers that are gone', () => {
+  expect(outage(view(1, [2], {}, { unitCount: 2, voters: [ALL, [3]] }))).toEqual([
+    'Part of the bank books nothing: 1 of 2 units cannot commit.',
+    expect.stringMatching(/^Most servers of unit 2 are gone: server 3 cannot/),
+  ]);
+});
+
+it('calls a unit empty only if a replica says so and none disagrees', () => {
+  const isEmpty = (...has: Partial<ReplicaFigures>[]) =>
+    picture(...has.map((one, i) => view(i + 1, ALL, one))).units[0]!.isEmpty;
+  expect(isEmpty({ hasAccounts: false }, {})).toBe(true);
+  expect(isEmpty({ hasAccounts: false }, { hasAccounts: true })).toBe(false);
+  expect(isEmpty({})).toBe(false);
+});
+
 it('counts rates by the clock of one process', () => {
-  const first = reportOf(view(1, ALL, { transfers: 100 }, { writeTimes: [4] }), undefined);
-  const later = { uptimeMs: 1_500, cpuMs: 250, writeTimes: [9] };
+  const first = reportOf(view(1, ALL, { transfers: 100 }), undefined);
+  const later = { uptimeMs: 1_500, cpuMs: 250 };
   const second = reportOf(view(1, ALL, { transfers: 600 }, later), first);
-  expect(second.rates).toEqual({ transfers: new Map([[1, 1_000]]), cpu: 0.5, writeTimes: [5] });
+  expect(second.rates).toEqual({ transfers: new Map([[1, 1_000]]), cpu: 0.5 });
   expect(reportOf(view(1, ALL, {}, { startedMs: 7, uptimeMs: 2_000 }), second).rates).toBeNull();
 });

@@ -28,6 +28,11 @@ export interface UnitPicture {
   /** This is 0 if nobody leads, and null if no server with a copy answers. */
   readonly leader: number | null;
   readonly term: number;
+  readonly voters: readonly number[];
+  /** Says for each server that books nothing of the unit why that is. */
+  readonly standstills: ReadonlyMap<number, string>;
+  /** True if a replica says that the unit has no account, and none says otherwise. */
+  readonly isEmpty: boolean;
   readonly epoch: number;
   readonly transfersPerSecond: number;
   readonly crossings: number;
@@ -59,11 +64,11 @@ export function pictureOf(reports: ReadonlyMap<number, Report>): Picture | null 
   if (registry === undefined) return null;
   const states = new Map(registry.members.map(({ id }) => [id, stateOf(id, views)]));
   const copies = Map.groupBy(
-    views.flatMap(({ replicas }) => replicas),
+    views.flatMap((view) => view.replicas.map((replica) => heldBy(view, replica))),
     ({ unit }) => unit,
   );
   const units = Array.from({ length: registry.unitCount }, (_, i) =>
-    unitOf(i + 1, copies.get(i + 1) ?? [], states, fresh),
+    unitOf(i + 1, copies.get(i + 1) ?? [], registry, states, fresh),
   );
   const servers = registry.members.map((member): ServerPicture => {
     const report = reports.get(member.id);
@@ -99,9 +104,23 @@ function stateOf(id: number, views: readonly Figures[]): ServerState {
   return isHeard || hearsSome || others.length === 0 ? 'up' : 'cut off';
 }
 
+interface Held extends ReplicaFigures {
+  readonly server: number;
+  readonly voters: readonly number[] | undefined;
+}
+
+function heldBy({ serverId, voters, troubles }: Figures, replica: ReplicaFigures): Held {
+  // An older release tells of a standstill only among its troubles.
+  const words = `it books nothing of unit ${replica.unit}: `;
+  const told = voters ? undefined : troubles.find((trouble) => trouble.startsWith(words));
+  const standstill = replica.standstill ?? told?.slice(words.length);
+  return { ...replica, server: serverId, voters: voters?.[replica.unit - 1], standstill };
+}
+
 function unitOf(
   id: number,
-  copies: readonly ReplicaFigures[],
+  copies: readonly Held[],
+  registry: Figures,
   states: ReadonlyMap<number, ServerState>,
   fresh: readonly Report[],
 ): UnitPicture {
@@ -116,6 +135,12 @@ function unitOf(
     id,
     leader: newest === undefined ? null : leader,
     term,
+    voters: newest?.voters ?? registry.voters?.[id - 1] ?? [...states.keys()],
+    standstills: new Map(
+      copies.flatMap(({ server, standstill }) => (standstill ? [[server, standstill]] : [])),
+    ),
+    isEmpty:
+      copies.some((copy) => copy.hasAccounts === false) && !copies.some((copy) => copy.hasAccounts),
     epoch: newest?.epoch ?? 0,
     transfersPerSecond: fresh.reduce((sum, { rates }) => sum + (rates?.transfers.get(id) ?? 0), 0),
     crossings: newest?.crossings ?? 0,

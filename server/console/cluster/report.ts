@@ -14,7 +14,6 @@ export interface Rates {
   readonly transfers: ReadonlyMap<number, number>;
   /** 1 stands for all of one core. */
   readonly cpu: number;
-  readonly writeTimes: readonly number[];
 }
 
 export function reportOf(figures: Figures, last: Report | undefined): Report {
@@ -23,7 +22,7 @@ export function reportOf(figures: Figures, last: Report | undefined): Report {
   const ms = figures.uptimeMs - before.uptimeMs;
   if (ms <= 0) return { ...last, isFresh: true };
   const led = new Map(before.replicas.map(({ unit, transfers }) => [unit, transfers]));
-  // The count of a copy that has left and come back begins anew.
+  // The count of a replica that has left and come back begins anew.
   const transfers = figures.replicas.map(({ unit, transfers: now }): [number, number] => [
     unit,
     (Math.max(0, now - (led.get(unit) ?? 0)) * 1_000) / ms,
@@ -31,7 +30,6 @@ export function reportOf(figures: Figures, last: Report | undefined): Report {
   const rates = {
     transfers: new Map(transfers),
     cpu: (figures.cpuMs - before.cpuMs) / ms,
-    writeTimes: figures.writeTimes.map((count, i) => count - (before.writeTimes[i] ?? 0)),
   };
   return { figures, isFresh: true, rates };
 }

@@ -1,6 +1,8 @@
 import type { FiguresAnswer, Viewer } from '../wire/figures.ts';
+import type { HistoryAnswer } from '../wire/history.ts';
 import { CallError, type Consoles, originAt } from './consoles.ts';
-import { newsOf } from './news.ts';
+import { History, NO_PAST, type Past } from './history.ts';
+import { OUTAGE_MS_MIN, type Outage, outageOf } from './outage.ts';
 import { type Picture, pictureOf } from './picture.ts';
 import { type Report, reportOf } from './report.ts';
 
@@ -11,22 +13,6 @@ const MANY_UNITS = 64;
 const ANSWER_MS_MAX = 3_000;
 /** Each refusal costs the server a handshake, so one that refuses is asked only this often. */
 const AFTER_REFUSAL_MS = 2_000;
-export const HISTORY_MS = 300_000;
-const NEWS_MAX = 50;
-
-export interface Sample {
-  readonly atMs: number;
-  /** This is null while no server has told twice. */
-  readonly transfersPerSecond: number | null;
-  readonly writeTimes: readonly number[];
-  readonly lostZones: readonly string[];
-}
-
-export interface News {
-  readonly number: number;
-  readonly atMs: number;
-  readonly text: string;
-}
 
 /** All that the page knows of the cluster at one moment. */
 export interface Sight {
@@ -40,13 +26,13 @@ export interface Sight {
   readonly refusal: string | null;
   /** The browser gets the figures of these servers from these consoles. */
   readonly origins: ReadonlyMap<number, string>;
-  readonly samples: readonly Sample[];
-  readonly news: readonly News[];
+  readonly outage: Outage | null;
+  readonly past: Past;
 }
 
 export const BLIND: Sight = {
   ...{ picture: null, viewer: null, source: null, wantsName: null, refusal: null },
-  ...{ origins: new Map(), samples: [], news: [] },
+  ...{ origins: new Map(), outage: null, past: NO_PAST },
 };
 
 /** How it stands with the console at one origin. */
@@ -62,10 +48,11 @@ export class Watch {
   readonly #consoles: Consoles;
   readonly #show: (sight: Sight) => void;
   readonly #reports = new Map<number, Report>();
+  readonly #history = new History();
   #lines: Line[];
   #sight = BLIND;
-  /** The times of writes have come in with these reports since the last sample. */
-  #unsampled: Report[] = [];
+  /** Some units have been unable to commit since this time. */
+  #stoppedSinceMs: number | null = null;
   #isStopped = false;
 
   constructor(consoles: Consoles, show: (sight: Sight) => void) {
@@ -98,14 +85,25 @@ export class Watch {
       .catch((error: unknown) =>
         error instanceof CallError ? error : new CallError('unreachable', String(error)),
       );
-    line.isAsked = false;
     if (this.#isStopped) return;
     line.outcome = outcome instanceof CallError ? outcome : this.#take(line, outcome);
     this.#consoles.noteAnswering(line.origin, !(line.outcome instanceof CallError));
+    if (!(line.outcome instanceof CallError)) await this.#askForHistory(line, line.outcome);
+    line.isAsked = false;
     if (!(outcome instanceof CallError) || outcome.code === 'unreachable') return;
     // Asking again with this credential would only fill the access log with refusals.
     const waitMs = outcome.code === 'unauthenticated' ? Number.POSITIVE_INFINITY : AFTER_REFUSAL_MS;
     line.notBeforeMs = Date.now() + waitMs;
+  }
+
+  /** If this fails, the next figures lead to another try. */
+  async #askForHistory(line: Line, { figures }: FiguresAnswer): Promise<void> {
+    const request = this.#history.requestFor(figures);
+    if (request === null) return;
+    const answer = await this.#consoles
+      .poll<HistoryAnswer>(line.origin, 'Console/GetHistory', ANSWER_MS_MAX, request)
+      .catch(() => null);
+    if (answer !== null) this.#history.take(figures, answer);
   }
 
   #take(line: Line, answer: FiguresAnswer): FiguresAnswer | CallError {
@@ -114,10 +112,7 @@ export class Watch {
     if (known !== undefined && known.figures.clusterId !== clusterId) {
       return new CallError('other_cluster', 'Another cluster answers here now: reload the page.');
     }
-    const last = this.#reports.get(serverId);
-    const report = reportOf(answer.figures, last);
-    this.#reports.set(serverId, report);
-    if (report.rates !== last?.rates) this.#unsampled.push(report);
+    this.#reports.set(serverId, reportOf(answer.figures, this.#reports.get(serverId)));
     // The page's own server may be listed under another name as well.
     const own = members.find(({ id }) => id === serverId)?.consoleAddress;
     if (line === this.#lines[0] && own) {
@@ -134,29 +129,13 @@ export class Watch {
     const origins = new Map(answers.map(({ origin, figures }) => [figures.serverId, origin]));
     for (const [id, report] of this.#reports)
       this.#reports.set(id, { ...report, isFresh: origins.has(id) });
-    const before = this.#sight;
     const picture = pictureOf(this.#reports);
-    const atMs = Date.now();
-    const samples = [
-      ...before.samples.filter((sample) => sample.atMs > atMs - HISTORY_MS),
-      this.#sample(atMs, picture),
-    ];
-    if (picture === null) this.#sight = this.#withoutAnswer({ ...before, origins, samples });
+    const outage = this.#lasting(picture && outageOf(picture));
+    if (picture === null) this.#sight = this.#withoutAnswer({ ...this.#sight, origins, outage });
     else {
-      const told = before.picture === null ? [] : newsOf(before.picture, picture);
-      const first = (before.news.at(-1)?.number ?? 0) + 1;
-      const news = [...before.news, ...told.map((text, i) => ({ number: first + i, atMs, text }))];
       const { viewer, figures } = answers[0]!;
-      const source = figures.serverId;
-      this.#sight = {
-        ...BLIND,
-        picture,
-        viewer,
-        source,
-        origins,
-        samples,
-        news: news.slice(-NEWS_MAX),
-      };
+      const past = this.#history.past(answers.map((answer) => answer.figures));
+      this.#sight = { ...BLIND, picture, viewer, source: figures.serverId, origins, outage, past };
     }
     this.#show(this.#sight);
   }
@@ -173,21 +152,10 @@ export class Watch {
     return { ...sight, source: null, refusal: refusal ?? (isOver ? 'No server answers.' : null) };
   }
 
-  #sample(atMs: number, picture: Picture | null): Sample {
-    const writeTimes: number[] = [];
-    for (const { rates } of this.#unsampled) {
-      for (const [i, count] of rates?.writeTimes.entries() ?? [])
-        writeTimes[i] = (writeTimes[i] ?? 0) + count;
-    }
-    this.#unsampled = [];
-    const hasRates = picture?.servers.some(({ rates }) => rates !== null);
-    return {
-      atMs,
-      transfersPerSecond: hasRates
-        ? picture!.units.reduce((sum, unit) => sum + unit.transfersPerSecond, 0)
-        : null,
-      writeTimes,
-      lostZones: picture?.zones.filter(({ isLost }) => isLost).map(({ name }) => name) ?? [],
-    };
+  /** An outage counts only once it has lasted longer than an election. */
+  #lasting(outage: Outage | null): Outage | null {
+    const nowMs = performance.now();
+    this.#stoppedSinceMs = outage === null ? null : (this.#stoppedSinceMs ?? nowMs);
+    return nowMs - (this.#stoppedSinceMs ?? nowMs) >= OUTAGE_MS_MIN ? outage : null;
   }
 }

@@ -27,12 +27,12 @@ it('takes no colon in a text for a key', () => {
 });
 
 it.each([
-  ['', /holds no JSON/],
-  ['<html>hello</html>', /holds no JSON/],
-  ['null', /a run is no object/],
+  ['', /contains no report in JSON/],
+  ['<html>hello</html>', /contains no report in JSON/],
+  ['null', /a run is not an object/],
   ['{"format":"evenkeel run 1"}', /'evenkeel drill report' makes its report/],
-  [line({ drill: { type: 'script' } }), /drill is no text/],
-  [line({ availability: '1' }), /availability is no number/],
+  [line({ drill: { type: 'script' } }), /drill is not a text/],
+  [line({ availability: '1' }), /availability is not a number/],
   [line({}).replace(/}$/, ',"verdict":"pass"}'), /a key twice/],
   [line({}).replace('"pass":false', '"pass":false,"pass":true'), /a key twice/],
   [line({ checks: 3 }), /checks are no list/],

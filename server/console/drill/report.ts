@@ -59,10 +59,14 @@ export function drillReportsOf(text: string): DrillReport[] {
       },
     ];
   } catch (cause) {
-    const why = cause instanceof SyntaxError ? 'it holds no JSON of one' : (cause as Error).message;
-    throw new RangeError(`This is no drill's report: ${why}. Take a file of --report or --json.`, {
-      cause,
-    });
+    const why =
+      cause instanceof SyntaxError ? 'it contains no report in JSON' : (cause as Error).message;
+    throw new RangeError(
+      `This is not a drill's report: ${why}. Choose a file written with --report or --json.`,
+      {
+        cause,
+      },
+    );
   }
 }
 
@@ -137,7 +141,7 @@ function timelineOf(value: unknown): Timeline {
 
 function fields(value: unknown, what: string): Record<string, unknown> {
   if (typeof value === 'object' && value !== null) return value as Record<string, unknown>;
-  throw new Error(`${what} is no object`);
+  throw new Error(`${what} is not an object`);
 }
 
 function list(value: unknown, what: string, lengthMax: number): unknown[] {
@@ -148,10 +152,10 @@ function list(value: unknown, what: string, lengthMax: number): unknown[] {
 function text(of: Record<string, unknown>, name: string): string {
   const value = of[name];
   if (typeof value === 'string') return value;
-  throw new Error(`${name} is no text`);
+  throw new Error(`${name} is not a text`);
 }
 
 function figure(value: unknown, name: string): number | null {
   if (value === null || (typeof value === 'number' && Number.isFinite(value))) return value;
-  throw new Error(`${name} is no number`);
+  throw new Error(`${name} is not a number`);
 }

@@ -18,7 +18,7 @@ const CHECK_COLUMNS: Column<DrillCheck>[] = [
   { name: 'Check', cell: ({ check }) => check },
   { name: 'Bound', cell: ({ bound }) => bound },
   { name: 'Measured', cell: ({ measured }) => measured },
-  { name: 'Verdict', cell: ({ pass }) => (pass ? badge('good', 'holds') : badge('bad', 'fails')) },
+  { name: 'Verdict', cell: ({ pass }) => (pass ? badge('good', 'pass') : badge('bad', 'fail')) },
 ];
 
 export function DrillView({ format }: { format: Format }): Markup {
@@ -27,7 +27,7 @@ export function DrillView({ format }: { format: Format }): Markup {
     if (file === undefined) return [];
     if (file.size <= FILE_BYTES_MAX) return drillReportsOf(await file.text());
     throw new RangeError(
-      `This is no drill's report: none has more than ${format.bytes(FILE_BYTES_MAX)}.`,
+      `This is not a drill's report: it is larger than ${format.bytes(FILE_BYTES_MAX)}.`,
     );
   }, [file]);
   const onChange = ({ currentTarget }: Event) =>

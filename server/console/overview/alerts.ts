@@ -1,6 +1,6 @@
 import { originAt } from '../cluster/consoles.ts';
 import { isAway, type Picture, type ServerPicture } from '../cluster/picture.ts';
-import { type Format, unitsText } from '../text/format.ts';
+import type { Format } from '../text/format.ts';
 
 export interface Alert {
   readonly tone: 'bad' | 'warn';
@@ -16,20 +16,18 @@ export function alertsOf(
 ): Alert[] {
   const alerts: Alert[] = [];
   const add = (tone: Alert['tone'], text: string) => alerts.push({ tone, text });
-  const unled = picture.units.filter(({ leader }) => leader === 0).map(({ id }) => id);
   for (const { name, isLost, servers } of picture.zones) {
-    if (isLost) add('bad', `Zone ${name} is lost: no other zone hears it.`);
+    if (isLost) add('bad', `Zone ${name} is lost: no other zone can reach it.`);
     else
       for (const { id, state } of servers.filter(isAway)) add('bad', `Server ${id} is ${state}.`);
   }
-  if (unled.length > 0) add('bad', `Nobody leads ${unitsText(unled)}, so nothing is booked there.`);
   for (const server of picture.servers) {
     const { certificate = null, troubles = [] } = server.figures ?? {};
     if (certificate?.endsSoon) {
       const { endsMs } = certificate;
       const [whose, day] = [`The certificate of server ${server.id}`, format.day(endsMs)];
-      if (endsMs < nowMs) add('bad', `${whose} ended on ${day}, so new connections fail.`);
-      else add('warn', `${whose} ends in ${format.duration(endsMs - nowMs)}, on ${day}.`);
+      if (endsMs < nowMs) add('bad', `${whose} expired on ${day}, so new connections fail.`);
+      else add('warn', `${whose} expires in ${format.duration(endsMs - nowMs)}, on ${day}.`);
     }
     for (const trouble of troubles) add('warn', `Server ${server.id}: ${trouble}.`);
     if (server.state === 'heard') add('warn', unseenText(server, origins));
@@ -38,7 +36,7 @@ export function alertsOf(
 }
 
 function unseenText({ id, consoleAddress }: ServerPicture, origins: readonly string[]): string {
-  const lacks = `The figures lack server ${id}`;
+  const lacks = `No figures from server ${id}`;
   if (consoleAddress === null) return `${lacks}, which has no console.`;
   return origins.includes(originAt(origins[0]!, consoleAddress))
     ? `${lacks}: its console at ${consoleAddress} does not answer this browser.`

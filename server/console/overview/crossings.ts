@@ -23,8 +23,8 @@ interface Props {
 export function Crossings(props: Props): Markup {
   const [round, setRound] = useState(0);
   return section(
-    'Money on its way between units',
-    hidden(props.session, 'Transfers on their way are', 'operator') ?? [
+    'Transfers in flight between units',
+    hidden(props.session, 'Transfers in flight are', 'operator') ?? [
       html`<div class="row">
         <p class="quiet">A transfer between two units is reserved in the first until the second has decided.</p>
         <button type="button" onClick=${() => setRound(round + 1)}>List them now</button>
@@ -68,7 +68,7 @@ function List({ session, units }: Props): Markup {
         row.hidden ? 'hidden' : format.money(numberOf(row.amount), ledgers.of(row.ledger)),
     },
     {
-      name: 'Waits for',
+      name: 'Age',
       isNumber: true,
       cell: ({ ageNs }) => format.duration(Number(ageNs) / 1e6),
     },
@@ -84,11 +84,13 @@ function List({ session, units }: Props): Markup {
     const unread = rows.length - readable.length;
     const parts = unread === 0 ? sums : [...sums, `amounts that you may not read (${unread})`];
     const what = rows.length === 0 ? 'nothing was' : `${parts.join(' and ')} were`;
-    const rest = isPart ? " There is more: 'evenkeel unit crossings' lists all of a unit." : '';
+    const rest = isPart
+      ? " The list is incomplete: 'evenkeel unit crossings' lists all those of a unit."
+      : '';
     return [
-      html`<p role="status">${`At ${format.clock(atMs)}, ${what} on the way.${rest}`}</p>`,
+      html`<p role="status">${`At ${format.clock(atMs)}, ${what} in flight.${rest}`}</p>`,
       rows.length > 0 &&
-        longTable({ name: 'Transfers on their way', columns, rows }, format, PAGE_ROWS),
+        longTable({ name: 'Transfers in flight', columns, rows }, format, PAGE_ROWS),
     ];
   });
 }

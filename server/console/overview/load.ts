@@ -1,23 +1,26 @@
 import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Past } from '../cluster/history.ts';
 import type { Picture, UnitPicture } from '../cluster/picture.ts';
-import type { Sample } from '../cluster/watch.ts';
-import { Chart, type ChartProps } from '../parts/chart.ts';
+import { Chart } from '../parts/chart.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { type Tile, tiles } from '../parts/pieces.ts';
 import type { Format } from '../text/format.ts';
 import { BUCKETS, quantileMs } from '../wire/buckets.ts';
+import { RECENT } from '../wire/history.ts';
 
 /** The charts begin this wide, and grow with the history. */
 const SPAN_MS_MIN = 60_000;
-/** The tile of latency tells of the writes in this time. */
-const RECENT_MS = 5_000;
+/** The tile of latency tells of the writes in so many seconds. */
+const LATENCY_STEPS = 5;
 /** A crossing or a checkpoint that takes this long waits for something. */
 const SLOW_MS = 5_000;
 
-export function loadTiles(picture: Picture, samples: readonly Sample[], format: Format): Markup {
+export function loadTiles(picture: Picture, past: Past, format: Format): Markup {
   const { units, servers, registry } = picture;
-  const { atMs, transfersPerSecond } = samples.at(-1)!;
-  const recent = samples.filter((sample) => sample.atMs > atMs - RECENT_MS);
+  const hasRates = servers.some(({ rates }) => rates !== null);
+  const isRecorded = servers.some(({ figures }) => figures?.historyMs !== undefined);
+  const recent = isRecorded ? past.recent.slice(-LATENCY_STEPS) : [];
   const times = Array.from({ length: BUCKETS }, (_, i) =>
     sum(recent, (one) => one.writeTimes[i] ?? 0),
   );
@@ -31,30 +34,30 @@ export function loadTiles(picture: Picture, samples: readonly Sample[], format: 
     name: 'Audit log lags by',
     value: measure(format.count(most((unit) => unit.auditBehind)), 'transfers'),
     about:
-      unsignedMs === 0 ? 'all in the log is signed' : `unsigned for ${format.duration(unsignedMs)}`,
+      unsignedMs === 0 ? 'every record is signed' : `unsigned for ${format.duration(unsignedMs)}`,
     tone: unsignedMs > SLOW_MS ? 'warn' : undefined,
   };
   return tiles([
     {
       name: 'Transfers a second',
-      value: transfersPerSecond === null ? '–' : format.count(transfersPerSecond),
+      value: hasRates ? format.count(sum(units, (unit) => unit.transfersPerSecond)) : '–',
       about: `open requests: ${format.count(open)}`,
     },
     {
       name: 'Latency, median',
       value: p50 === null ? '–' : format.duration(p50),
-      about: p99 === null ? 'no writes lately' : `99 % within ${format.duration(p99)}`,
+      about: p99 === null ? 'no recent writes' : `99 % within ${format.duration(p99)}`,
     },
     {
       name: 'Between units',
-      value: measure(format.count(crossings), 'on their way'),
+      value: measure(format.count(crossings), 'in flight'),
       about: crossings === 0 ? 'all have arrived' : `the oldest for ${format.duration(oldestMs)}`,
       tone: oldestMs > SLOW_MS ? 'warn' : undefined,
     },
     {
       name: 'Books lag by',
       value: measure(format.count(most((unit) => unit.booksLag)), 'entries'),
-      about: `copies lag by ${format.count(most((unit) => unit.replicaLag))}`,
+      about: `replicas lag by ${format.count(most((unit) => unit.replicaLag))}`,
     },
     registry.hasAuditLog || servers.some(({ figures }) => figures?.hasAuditLog)
       ? audit
@@ -64,7 +67,7 @@ export function loadTiles(picture: Picture, samples: readonly Sample[], format: 
 }
 
 function certificateTile({ servers }: Picture, format: Format): Tile {
-  const name = 'Certificates last';
+  const name = 'Certificates expire in';
   const [first] = servers
     .flatMap(({ figures }) => figures?.certificate ?? [])
     .sort((a, b) => a.endsMs - b.endsMs);
@@ -72,27 +75,37 @@ function certificateTile({ servers }: Picture, format: Format): Tile {
   const leftMs = first.endsMs - Date.now();
   return {
     name,
-    value: leftMs < 0 ? 'ended' : format.duration(leftMs),
-    about: `until ${format.day(first.endsMs)}`,
+    value: leftMs < 0 ? 'expired' : format.duration(leftMs),
+    about: `on ${format.day(first.endsMs)}`,
     tone: leftMs < 0 ? 'bad' : first.endsSoon ? 'warn' : undefined,
   };
 }
 
-export function loadCharts(samples: readonly Sample[], format: Format): Markup {
+/** Draws the last hour, or the last five minutes second by second. */
+export function LoadCharts({ past, format }: { past: Past; format: Format }): Markup {
+  const [wantsRecent, setWantsRecent] = useState(false);
+  const isLong = (past.hour.at(-1)?.atMs ?? 0) - (past.hour[0]?.atMs ?? 0) >= RECENT.keptMs;
+  const samples = isLong && !wantsRecent ? past.hour : past.recent;
+  if (samples.length === 0) return null;
   const times = samples.map(({ atMs }) => atMs);
   const fromMs = times[0]!;
-  const shared = {
-    times,
-    fromMs,
-    toMs: Math.max(times.at(-1)!, fromMs + SPAN_MS_MIN),
-    bands: lossesOf(samples),
-    timeText: (ms: number) => format.clock(ms),
-  };
+  const toMs = Math.max(times.at(-1)!, fromMs + SPAN_MS_MIN);
+  const bands = past.spans
+    .filter((span) => span.toMs > fromMs && span.fromMs < toMs)
+    .map((span) => ({
+      ...span,
+      fromMs: Math.max(span.fromMs, fromMs),
+      toMs: Math.min(span.toMs, toMs),
+    }));
+  const shared = { times, fromMs, toMs, bands, timeText: (ms: number) => format.clock(ms) };
+  const choice = (name: string, isRecent: boolean) =>
+    html`<button type="button" aria-pressed=${wantsRecent === isRecent} onClick=${() => setWantsRecent(isRecent)}>${name}</button>`;
   const latency = (name: string, share: number) => ({
     name,
     values: samples.map(({ writeTimes }) => quantileMs(writeTimes, share)),
   });
-  return html`<div class="pair">
+  return html`${isLong && html`<div class="choices">${choice('Last hour', false)}${choice('Last 5 minutes', true)}</div>`}
+  <div class="pair">
     ${h(Chart, {
       ...shared,
       title: 'Transfers a second',
@@ -106,19 +119,6 @@ export function loadCharts(samples: readonly Sample[], format: Format): Markup {
       valueText: (ms: number) => format.duration(ms),
     })}
   </div>`;
-}
-
-function lossesOf(samples: readonly Sample[]): NonNullable<ChartProps['bands']> {
-  const bands: { fromMs: number; toMs: number; name: string }[] = [];
-  for (const [i, { atMs, lostZones }] of samples.entries()) {
-    if (lostZones.length === 0) continue;
-    const name = `${lostZones.join(', ')} lost`;
-    const fromMs = samples[i - 1]?.atMs ?? atMs;
-    const last = bands.at(-1);
-    if (last?.name === name && last.toMs === fromMs) last.toMs = atMs;
-    else bands.push({ fromMs, toMs: atMs, name });
-  }
-  return bands;
 }
 
 function measure(value: string, unit: string): Markup {

@@ -1,26 +1,30 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { News, Sight } from '../cluster/watch.ts';
+import type { Past } from '../cluster/history.ts';
+import type { Picture } from '../cluster/picture.ts';
+import type { Sight } from '../cluster/watch.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, heading, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Format } from '../text/format.ts';
 import { type Alert, alertsOf } from './alerts.ts';
 import { Crossings } from './crossings.ts';
-import { loadCharts, loadTiles } from './load.ts';
+import { LoadCharts, loadTiles } from './load.ts';
 import { Units } from './units.ts';
 import { zones } from './zones.ts';
+
+const NEWS_MAX = 500;
 
 /** Shows the whole cluster, live. A pause holds it still for whoever needs time to read it. */
 export function Overview({ session, sight: live }: { session: Session; sight: Sight }): Markup {
   const [paused, pause] = useState<Sight | null>(null);
-  const { samples, news, origins, source, ...sight } = paused ?? live;
+  const { past, outage, origins, source, ...sight } = paused ?? live;
   const picture = sight.picture!;
   const { format, consoles } = session;
   const alerts = alertsOf(picture, consoles.origins, format, Date.now());
-  const beside = html`<span role="status">${source === null ? badge('quiet', 'not known') : verdict(alerts)}</span>
+  const beside = html`<span role="status">${source === null ? badge('quiet', 'unknown') : verdict(alerts, outage !== null)}</span>
     <button type="button" onClick=${() => pause(paused === null ? live : null)}>
-      ${paused === null ? 'Pause' : 'Go on'}
+      ${paused === null ? 'Pause' : 'Resume'}
     </button>`;
   return html`${heading('Cluster', beside)}
     <div class="stack ${source === null ? 'old' : ''}">
@@ -30,30 +34,42 @@ export function Overview({ session, sight: live }: { session: Session; sight: Si
         ${alerts.map(({ tone, text }) => html`<li class="note ${tone}">${text}</li>`)}
       </ul>`
       }
-      ${loadTiles(picture, samples, format)}
+      ${loadTiles(picture, past, format)}
       ${zones(picture, format)}
-      ${loadCharts(samples, format)}
+      ${h(LoadCharts, { past, format })}
       ${h(Units, { session, picture, origins, isPaused: paused !== null })}
-      <div class="pair">${newsLog(news, format)}${h(Crossings, { session, units: picture.units })}</div>
+      <div class="pair">${newsLog(past, picture, format)}${h(Crossings, { session, units: picture.units })}</div>
     </div>`;
 }
 
-function verdict([worst]: readonly Alert[]): Markup {
-  if (worst === undefined) return badge('good', 'all is well');
-  return badge(worst.tone, worst.tone === 'bad' ? 'in trouble' : 'needs a look');
+function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {
+  if (isOutage) return badge('bad', 'outage');
+  if (worst === undefined) return badge('good', 'healthy');
+  return badge(worst.tone, worst.tone === 'bad' ? 'degraded' : 'needs attention');
 }
 
 /** A screen reader reads out what is added to a log, and none of the figures that change. */
-function newsLog(news: readonly News[], format: Format): Markup {
+function newsLog({ news, sinceMs }: Past, { servers }: Picture, format: Format): Markup {
   const lines = news
+    .slice(-NEWS_MAX)
     .toReversed()
     .map(
-      ({ number, atMs, text }) =>
-        html`<p key=${number}><span class="quiet">${format.clock(atMs)}</span> <span>${text}</span></p>`,
+      ({ atMs, text }) =>
+        html`<p key="${atMs} ${text}"><span class="quiet">${format.clock(atMs)}</span> <span>${text}</span></p>`,
     );
+  const older = servers.filter(
+    ({ figures }) => figures !== null && figures.historyMs === undefined,
+  );
+  const about = [
+    sinceMs !== null &&
+      `${news.length === 0 ? 'Nothing has changed' : 'Recorded by the servers'} since ${format.clock(sinceMs)}.`,
+    news.length > NEWS_MAX &&
+      `The newest ${NEWS_MAX} of ${format.count(news.length)} events are shown.`,
+    ...older.map(({ id }) => `Server ${id} runs an older release, which keeps no history.`),
+  ];
   return section(
     'What happened',
-    news.length === 0 && html`<p class="quiet">Nothing has changed since this page was opened.</p>`,
+    html`<p class="quiet">${about.filter(Boolean).join(' ')}</p>`,
     html`<div class="news" role="log" aria-label="Changes" tabindex=${news.length === 0 ? undefined : 0}>${lines}</div>`,
   );
 }

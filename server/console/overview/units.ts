@@ -50,10 +50,10 @@ export function Units(props: Props): Markup {
     { name: 'Leader', cell: (unit) => leaderText(unit, picture) },
     count('Term', (unit) => unit.term),
     count('Transfers/s', (unit) => unit.transfersPerSecond),
-    count('On their way', (unit) => unit.crossings),
-    count('Copies lag', (unit) => unit.replicaLag),
+    count('In flight', (unit) => unit.crossings),
+    count('Replica lag', (unit) => unit.replicaLag),
     count('Books lag', (unit) => unit.booksLag),
-    ...(hasLogs ? [count('Audit lags', (unit) => unit.auditBehind)] : []),
+    ...(hasLogs ? [count('Audit lag', (unit) => unit.auditBehind)] : []),
     ...(hasLogs && !refusal ? signed : []),
   ];
   const epochs = checkpoints.get(EPOCHS_LOG);
@@ -69,8 +69,8 @@ export function Units(props: Props): Markup {
 }
 
 function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
-  if (leader === null) return badge('quiet', 'not known');
-  if (leader === 0) return badge('bad', 'nobody');
+  if (leader === null) return badge('quiet', 'unknown');
+  if (leader === 0) return badge('bad', 'none');
   return `server ${leader} (${servers.find(({ id }) => id === leader)?.zone})`;
 }
 

@@ -24,7 +24,7 @@ export function zones(picture: Picture, format: Format): Markup {
     <div class="section-head">
       <h2>Zones</h2>
       <span class="legend" aria-hidden="true">
-        <span><i class="unit leads"></i>leads the unit</span><span><i class="unit"></i>holds a copy</span>
+        <span><i class="unit leads"></i>leads the unit</span><span><i class="unit"></i>holds a replica</span>
       </span>
     </div>
     <div class="zones ${isDense ? 'dense' : ''}">
@@ -61,7 +61,7 @@ function serverBox(server: ServerPicture, isDense: boolean, format: Format): Mar
     ${facts([
       ['Transfers/s', perSecond === null ? '–' : format.count(perSecond)],
       ['CPU', rates === null ? '–' : format.percent(rates.cpu)],
-      ['Disk free', figures === null ? '–' : format.bytes(figures.roomBytes)],
+      ['Free space', figures === null ? '–' : format.bytes(figures.roomBytes)],
     ])}
   </div>`;
 }

@@ -46,7 +46,7 @@ it('gives an id back as it was typed or sent', () => {
 });
 
 it.each(['', '-1', '1.5', '1e3', '0x', `${U128_MAX + 1n}`])('refuses %j as an id', (text) => {
-  expect(() => parseNumber(text)).toThrow(/no whole number below 2\^128/);
+  expect(() => parseNumber(text)).toThrow(/not a whole number below 2\^128/);
 });
 
 it('writes a time to the nanosecond', () => {

@@ -16,9 +16,9 @@ it('counts a time to the end of its second, or of its last decimal', () => {
 });
 
 it.each([
-  ['1', /is no time\. Write it as/],
-  ['01/02/2026', /is no time\. Write it as/],
-  ['2026-01-31', /is no time\. Write it as/],
+  ['1', /is not a time\. Write it as/],
+  ['01/02/2026', /is not a time\. Write it as/],
+  ['2026-01-31', /is not a time\. Write it as/],
   ['2026-02-31T12:00', /no such time/],
   ['2026-13-01T12:00Z', /no such time/],
   ['2026-01-31T12:00:61Z', /no such time/],

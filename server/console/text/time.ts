@@ -8,7 +8,7 @@ export function parseTime(text: string): bigint {
   const [, minute, second = ':00', decimals = '', zone] = TIME.exec(text) ?? [];
   if (minute === undefined) {
     throw new RangeError(
-      `“${text}” is no time. Write it as 2026-01-31T12:00:00, with Z behind it for UTC.`,
+      `“${text}” is not a time. Write it as 2026-01-31T12:00:00, followed by Z for UTC.`,
     );
   }
   const time = new Date(`${minute}${second}${zone}`);
@@ -22,5 +22,5 @@ export function parseTime(text: string): bigint {
   const ns = BigInt(ms) * 1_000_000n + BigInt(decimals.padEnd(9, '9'));
   // The API takes the timestamp 0 for now.
   if (ns > 0n && ns < 2n ** 63n) return ns;
-  throw new RangeError(`“${text}” is no time between 1970 and 2262.`);
+  throw new RangeError(`“${text}” is not a time between 1970 and 2262.`);
 }

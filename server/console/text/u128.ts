@@ -17,6 +17,6 @@ export function parseNumber(text: string, bits = 128): bigint {
   const value = /^(\d+|0x[\da-f]+)$/i.test(text.trim()) ? BigInt(text.trim()) : -1n;
   if (value >= 0n && value < 2n ** BigInt(bits)) return value;
   throw new RangeError(
-    `“${text}” is no whole number below 2^${bits}. Write it in decimal, or in hex after 0x.`,
+    `“${text}” is not a whole number below 2^${bits}. Write it in decimal, or in hex after 0x.`,
   );
 }

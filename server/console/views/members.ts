@@ -20,15 +20,15 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
     { name: 'State', cell: stateBadge },
     { name: 'Address', cell: ({ address }) => html`<span class="id">${address}</span>` },
     { name: 'Console', cell: consoleLink },
-    { name: 'Holds', isNumber: true, cell: ({ figures }) => figures?.replicas.length ?? '–' },
+    { name: 'Replicas', isNumber: true, cell: ({ figures }) => figures?.replicas.length ?? '–' },
     { name: 'Leads', isNumber: true, cell: ({ leads }) => leads.length },
     { name: 'Release', cell: ({ figures }) => figures?.version ?? '–' },
     {
-      name: 'Up for',
+      name: 'Uptime',
       isNumber: true,
       cell: ({ figures }) => (figures ? format.duration(figures.uptimeMs) : '–'),
     },
-    { name: 'Certificate ends', cell: certificate },
+    { name: 'Certificate expires', cell: certificate },
   ];
   const zoneState = ({ isLost, drained }: ZonePicture) =>
     isLost ? badge('bad', 'lost') : drained ? badge('warn', 'drained') : badge('good', 'up');
@@ -40,7 +40,7 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
       cell: (zone) => (zone.servers.length === 0 ? badge('quiet', 'empty') : zoneState(zone)),
     },
     { name: 'Servers', cell: (zone) => zone.servers.map(({ id }) => id).join(', ') },
-    { name: 'Weight for leading', isNumber: true, cell: ({ leaderWeight }) => leaderWeight },
+    { name: 'Leader weight', isNumber: true, cell: ({ leaderWeight }) => leaderWeight },
   ];
   const { clusterId, unitCount, survives, keepers, registryLeader, rightsInForce } = registry;
   return [
@@ -52,9 +52,12 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
       facts([
         ['Id', html`<span class="id">${clusterId}</span>`],
         ['Units', unitCount],
-        ['A commit outlives', `any one ${survives}`],
-        ['Keepers', keepers.length === 0 ? 'all servers' : `servers ${keepers.join(' and ')}`],
-        ['Registry led by', registryLeader === 0 ? 'nobody' : `server ${registryLeader}`],
+        ['A commit survives', `the loss of one ${survives}`],
+        [
+          'Full replicas (keepers)',
+          keepers.length === 0 ? 'all servers' : `servers ${keepers.join(' and ')}`,
+        ],
+        ['Registry leader', registryLeader === 0 ? 'none' : `server ${registryLeader}`],
         ['Rights', rightsInForce ? 'in force' : 'not in force'],
       ]),
     ),

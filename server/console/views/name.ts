@@ -34,7 +34,7 @@ export function NameView({ sight, hasToken, giveToken }: Props): Markup {
     <button class="primary">Use it</button>
   </form>`;
   const overTls = html`<p>
-    ${'Certificates and tokens count only over TLS. If this server has it, open '}<a href=${secureUrl}>${secureUrl}</a>.
+    ${'Certificates and tokens work only over TLS. If this server has TLS, open '}<a href=${secureUrl}>${secureUrl}</a>.
   </p>`;
   return [
     heading(viewer === null ? 'Who are you?' : 'Your name'),
@@ -49,7 +49,7 @@ export function NameView({ sight, hasToken, giveToken }: Props): Markup {
             'Roles',
             picture?.registry.rightsInForce
               ? viewer.roles.join(', ') || 'none'
-              : 'all, for rights are not in force',
+              : 'all, because rights are not in force',
           ],
         ]),
         hasToken &&
@@ -60,7 +60,7 @@ export function NameView({ sight, hasToken, giveToken }: Props): Markup {
           section(
             'By a token',
             form,
-            isMalformed && problem('This is no token: paste the JWT alone, without “Bearer”.'),
+            isMalformed && problem('This is not a token: paste the JWT alone, without “Bearer”.'),
             html`<p class="quiet">The page keeps it in memory only, and sends it to this cluster’s consoles alone.</p>`,
           ),
           section(

@@ -45,6 +45,10 @@ export interface Figures {
   readonly troubles: readonly string[];
   readonly unitCount: number;
   readonly replicas: readonly ReplicaFigures[];
+  /** The servers that vote in each unit, from unit 1 on. Older releases do not tell. */
+  readonly voters?: readonly (readonly number[])[] | undefined;
+  /** The time of the newest sample in the server's history. Older releases keep none. */
+  readonly historyMs?: number;
 }
 
 export interface ZoneFigures {
@@ -82,6 +86,12 @@ export interface ReplicaFigures {
   readonly auditBehind: number;
   /** The audit log has had records without a checkpoint for this long. */
   readonly unsignedMs: number;
+  // Older releases tell none of the following.
+  /** The replica has applied so many transfers, as leader or follower. */
+  readonly transfersApplied?: number;
+  /** As `standstill` of a unit in GetTopology, and absent if that is empty. */
+  readonly standstill?: string | undefined;
+  readonly hasAccounts?: boolean;
 }
 
 /** The answer to `Console/GetCheckpoints` has the signed note of each log that the server keeps. */

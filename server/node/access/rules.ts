@@ -90,8 +90,9 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
 /** Scrapes of the port for metrics are judged by this rule. */
 export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
 
-/** A console polls these two. They show what `/metrics`, GetTopology and GetCheckpoint do. */
+/** A console polls these three. They show what `/metrics`, GetTopology and GetCheckpoint do. */
 export const FIGURES_RULE: Rule = { call: 'Console/GetFigures', who: ['named'] };
+export const HISTORY_RULE: Rule = { ...FIGURES_RULE, call: 'Console/GetHistory' };
 export const CHECKPOINTS_RULE: Rule = {
   call: 'Console/GetCheckpoints',
   who: ['auditor'],

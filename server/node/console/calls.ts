@@ -5,13 +5,20 @@ import type { CheckpointsAnswer, Figures, Viewer } from '../../console/wire/figu
 import { decodeRequest } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import type { Caller } from '../access/caller.ts';
-import { CHECKPOINTS_RULE, FIGURES_RULE, type Rule, ruleOf } from '../access/rules.ts';
+import {
+  CHECKPOINTS_RULE,
+  FIGURES_RULE,
+  HISTORY_RULE,
+  type Rule,
+  ruleOf,
+} from '../access/rules.ts';
 import type { Audit } from '../audit/audit.ts';
 import { pathOf } from '../net/server-calls.ts';
 import { callerOf } from '../services/gate.ts';
 import type { ServicesHandle } from '../services/register.ts';
 import { type Report, toReportedStatus } from '../services/unary.ts';
 import { CHECKPOINTS_KEPT_MS, FIGURES_KEPT_MS } from './limits.ts';
+import type { Recorder } from './recorder.ts';
 
 /** A browser can make these calls of the API, and no others. All of them only read. */
 const READS = [
@@ -39,6 +46,7 @@ export interface CallsDeps {
   readonly services: Pick<ServicesHandle, 'handlerOf'>;
   readonly audit: Audit | null;
   readonly figures: () => Figures;
+  readonly recorder: Recorder;
   readonly onDefect: Report;
 }
 
@@ -57,11 +65,14 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
   const checkpoints = kept(CHECKPOINTS_KEPT_MS, async () =>
     JSON.stringify(await checkpointsOf(deps.audit)),
   );
-  const polled = (rule: Rule, json: (caller: Caller) => Promise<string>): ConsoleCall => ({
+  const polled = (
+    rule: Rule,
+    json: (caller: Caller, request: Buffer) => Promise<string>,
+  ): ConsoleCall => ({
     rule,
     isPolled: true,
     handler: (call, reply) =>
-      void json(callerOf(call)).then(
+      void json(callerOf(call), call.request).then(
         (text) => reply(null, Buffer.from(text)),
         (error: unknown) => reply(toReportedStatus(error, deps.onDefect)),
       ),
@@ -73,6 +84,7 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
       async (caller) =>
         `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${await figures()}}`,
     ),
+    polled(HISTORY_RULE, async (_, request) => deps.recorder.answer(timeOf(request))),
     polled(CHECKPOINTS_RULE, checkpoints),
   ];
   return new Map(all.map((call) => [call.rule.call, call]));
@@ -91,6 +103,12 @@ function withoutNewEpoch(handler: Handler, report: Report): Handler {
     }
     handler(call, reply);
   };
+}
+
+function timeOf(request: Buffer): number {
+  const text = request.toString('latin1');
+  if (/^\d{0,15}$/.test(text)) return Number(text);
+  throw invalid('the request must be empty, or the untilMs of the previous answer in decimal');
 }
 
 function viewerOf(caller: Caller): Viewer {

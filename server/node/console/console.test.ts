@@ -86,6 +86,13 @@ it('gives the page to anybody over TLS, and nothing of the cluster without a nam
   );
 });
 
+it('gives the history to whoever may see the figures, and refuses a malformed time', async () => {
+  const history = 'Console/GetHistory';
+  expect((await call(history)).text).toMatch(/^401 /);
+  expect((await call(history, holding('guest'))).text).toMatch(/^200 .*"changes":\[{"atMs":\d+/);
+  expect((await call(history, holding('guest'), Buffer.from('-1'))).text).toMatch(/^400 .*untilMs/);
+});
+
 it('takes a bound token only from the browser that has its certificate', async () => {
   const pair = issueClient(cluster.pki.ca, 'browser');
   const bound = bearing(await cluster.provider.signBound('euro', pair));

@@ -14,8 +14,9 @@ import { figuresOf, type Sources } from './figures.ts';
 import { PageFiles } from './files.ts';
 import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
 import { pageAnswer } from './page.ts';
+import { keepSampling, Recorder } from './recorder.ts';
 
-export interface ConsoleDeps extends Omit<CallsDeps, 'figures'> {
+export interface ConsoleDeps extends Omit<CallsDeps, 'figures' | 'recorder'> {
   readonly config: ServerConfig;
   readonly tls: ServerTls | null;
   readonly members: () => readonly (Member & { readonly address: string })[];
@@ -54,7 +55,13 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
     members,
     deps.askTopology,
   );
-  const site = new Site(deps, directory);
+  const recorder = new Recorder();
+  const figures = () => ({
+    ...figuresOf(deps.sources(), (id) => directory.addressOf(id)),
+    historyMs: recorder.untilMs,
+  });
+  const api = new Api(deps.gate, consoleCalls({ ...deps, figures, recorder }));
+  const site = new Site(deps, directory, api);
   const port = await serveHttp(address, {
     tls,
     connectionsMax: CONNECTIONS_MAX,
@@ -66,8 +73,16 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
     directory.close();
     throw error;
   });
+  const sampling = keepSampling((nowMs) => {
+    try {
+      recorder.sample(figures(), nowMs);
+    } catch (error) {
+      onDefect(error);
+    }
+  });
   return {
     close: () => {
+      sampling.close();
       directory.close();
       port.close();
     },
@@ -83,11 +98,10 @@ class Site {
   /** A socket shows its certificate only once. */
   readonly #lines = new WeakMap<Socket, Line>();
 
-  constructor(deps: ConsoleDeps, directory: Directory) {
+  constructor(deps: ConsoleDeps, directory: Directory, api: Api) {
     this.#deps = deps;
     this.#directory = directory;
-    const figures = () => figuresOf(deps.sources(), (id) => directory.addressOf(id));
-    this.#api = new Api(deps.gate, consoleCalls({ ...deps, figures }));
+    this.#api = api;
   }
 
   async answer(request: IncomingMessage): Promise<Answer> {

@@ -5,13 +5,14 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Figures, ReplicaFigures } from '../../console/wire/figures.ts';
 import { HEARD_MS } from '../../core/limits.ts';
+import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { Figures as Scraped } from '../metrics/metrics.ts';
 import { endingSoon } from '../tls/expiry.ts';
 import { TROUBLES_MAX } from './limits.ts';
 
 /** The figures are made of what a scrape reads, and of little more. */
 export interface Sources extends Scraped {
-  readonly epochOf: (unit: number) => number;
+  readonly unitOf: (unit: number) => Pick<LedgerUnit, 'machine' | 'transfersApplied'> | undefined;
   readonly writeTimes: readonly number[];
 }
 
@@ -46,12 +47,15 @@ export function figuresOf(sources: Sources, consoleOf: (id: number) => string | 
     cpuMs: (user + system) / 1_000,
     roomBytes: Number(topology.roomBytes),
     openRequests: sources.load.requests,
-    writeTimes: sources.writeTimes,
+    writeTimes: [...sources.writeTimes],
     certificate: topology.tls ? certificateOf(topology.tls) : null,
     hasAuditLog: sources.audit.length > 0,
     troubles: more === 0 ? troubles : [...troubles, `${more} more: see 'evenkeel status'`],
     unitCount: topology.units.length,
     replicas: replicasOf(sources),
+    voters: topology.units.map(({ hasCopy, voters, standbys, placement }) =>
+      hasCopy ? voters.filter((id) => !standbys.includes(id)) : (placement?.servers ?? []),
+    ),
   };
 }
 
@@ -61,7 +65,7 @@ function certificateOf({ expiresAtMs, chain }: Tls): Figures['certificate'] {
   return { endsMs: soonMs ?? endsMs, endsSoon: soonMs !== null };
 }
 
-function replicasOf({ topology, audit, epochOf }: Sources): ReplicaFigures[] {
+function replicasOf({ topology, audit, unitOf }: Sources): ReplicaFigures[] {
   const logs = new Map(audit.map((view) => [view.log, view]));
   return topology.units
     .filter(({ hasCopy }) => hasCopy)
@@ -72,12 +76,15 @@ function replicasOf({ topology, audit, epochOf }: Sources): ReplicaFigures[] {
       commit: Number(unit.commitIndex),
       applied: Number(unit.appliedIndex),
       books: Number(unit.booksIndex),
-      epoch: epochOf(unit.id),
+      epoch: unitOf(unit.id)?.machine.epoch ?? 0,
       transfers: Number(unit.transfersLed),
       crossings: Number(unit.openCrossings),
       oldestCrossingMs: Number(unit.oldestCrossingAgeMs),
       auditBehind: logs.get(unit.id)?.behind ?? 0,
       unsignedMs: Math.round(logs.get(unit.id)?.unsignedMs ?? 0),
+      transfersApplied: unitOf(unit.id)?.transfersApplied ?? 0,
+      standstill: unit.standstill || undefined,
+      hasAccounts: (unitOf(unit.id)?.machine.accountCount ?? 0) > 0,
     }));
 }
 
@@ -95,14 +102,15 @@ function troublesOf(topology: GetTopologyResponse): string[] {
     ...topology.refusedPeers.map(
       ({ serverId, reason }) => `it and server ${serverId} refuse each other: ${reason}`,
     ),
-    ...(tls?.filesProblem ? [`it keeps the certificate that it has: ${tls.filesProblem}`] : []),
+    ...(tls?.filesProblem ? [`it still uses its previous certificate: ${tls.filesProblem}`] : []),
     ...(tls?.plaintext === 'all' ? ['it accepts plaintext from everybody'] : []),
     ...(topology.access?.troubles ?? []),
     ...units
       .filter(({ standstill }) => standstill !== '')
       .map(({ id, standstill }) => `it books nothing of unit ${id}: ${standstill}`),
     ...topology.recoveries.map(
-      ({ unitId }) => `its log is damaged, and lacks entries of ${nameOf(unitId, 'the registry')}`,
+      ({ unitId }) =>
+        `its log is corrupt, and it is fetching the lost entries of ${nameOf(unitId, 'the registry')}`,
     ),
     ...topology.auditTroubles.map(
       ({ log, error }) =>

@@ -14,6 +14,11 @@ export const CHECKPOINTS_KEPT_MS = 1_000;
 /** The figures name so many troubles of a server, and count the others. */
 export const TROUBLES_MAX = 12;
 
+/** The history keeps so many bytes of changes, and drops the oldest beyond that. */
+export const CHANGES_BYTES_MAX = 512 << 10;
+/** If two samples lie further apart, the server was stalled and its view of that time is void. */
+export const STALLED_MS = 3_000;
+
 /** A server asks another for the address of its console this often until it is told. */
 export const ASK_UNKNOWN_MS = 1_000;
 /** A server that has told is asked again after this time, for it may have been given another. */

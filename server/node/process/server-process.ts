@@ -378,7 +378,7 @@ export class ServerProcess {
       sources: () => ({
         // The sizes of the books take several system calls a unit, and no console shows them.
         ...this.#figures(this.#view(() => 0)),
-        epochOf: (unit) => this.#core.unit(unit)?.machine.epoch ?? 0,
+        unitOf: (unit) => this.#core.unit(unit),
         writeTimes: this.#writeTimes.counts,
       }),
       onDefect: (error) =>

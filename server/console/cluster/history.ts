@@ -1,0 +1,209 @@
+import type { Figures } from '../wire/figures.ts';
+import {
+  type Change,
+  type HistoryAnswer,
+  HOUR,
+  RECENT,
+  type Step,
+  type View,
+} from '../wire/history.ts';
+import { type Moment, momentsOf, type News, type Span, storyOf } from './news.ts';
+import { type Picture, pictureOf } from './picture.ts';
+import { reportOf } from './report.ts';
+
+/** The load of the whole cluster in the step that begins at `atMs`. */
+export interface Sample {
+  readonly atMs: number;
+  /** This is null if no server has recorded the step. */
+  readonly transfersPerSecond: number | null;
+  readonly writeTimes: readonly number[];
+}
+
+/** The last hour of the cluster, as far as its servers have recorded it. */
+export interface Past {
+  readonly recent: readonly Sample[];
+  readonly hour: readonly Sample[];
+  readonly news: readonly News[];
+  readonly spans: readonly Span[];
+  /** Nothing is known before this time. It is null while no server has given a history. */
+  readonly sinceMs: number | null;
+}
+
+export const NO_PAST: Past = { recent: [], hour: [], news: [], spans: [], sinceMs: null };
+
+/** What one process of a server has recorded. */
+interface Recording {
+  readonly figures: Figures;
+  readonly untilMs: number;
+  readonly recent: readonly Step[];
+  readonly hour: readonly Step[];
+  readonly changes: readonly Change[];
+}
+
+/** A process that began to record later than this after its start has dropped its first changes. */
+const START_MS_MAX = 600_000;
+
+/**
+ * Merges the histories of the servers. One that has restarted, or whose release keeps none, is
+ * covered by the others. What a server has told stays here when it ends.
+ */
+export class History {
+  readonly #recordings = new Map<string, Recording>();
+  /** The moments are worked out again only when a change, or the end of a recording, is new. */
+  #told: { readonly key: string; readonly moments: readonly Moment[] } = { key: '', moments: [] };
+
+  /** Gives the request that fetches what is new at the server of these figures, or null if nothing is. */
+  requestFor(figures: Figures): string | null {
+    const untilMs = this.#recordings.get(keyOf(figures))?.untilMs ?? 0;
+    return !figures.historyMs || figures.historyMs === untilMs ? null : `${untilMs}`;
+  }
+
+  take(figures: Figures, answer: HistoryAnswer): void {
+    if (answer.startedMs !== figures.startedMs) return;
+    const { untilMs } = answer;
+    const known = answer.continues ? this.#recordings.get(keyOf(figures)) : undefined;
+    const joined = (old: readonly Step[], added: readonly Step[], keptMs: number) => {
+      const endMs = added[0]?.atMs ?? Number.POSITIVE_INFINITY;
+      return [...old.filter(({ atMs }) => atMs < endMs && atMs > untilMs - keptMs), ...added];
+    };
+    const changes = [...(known?.changes ?? []), ...answer.changes];
+    const first = changes.findLastIndex(({ atMs }) => atMs <= untilMs - HOUR.keptMs);
+    this.#recordings.set(keyOf(figures), {
+      ...{ figures, untilMs, changes: changes.slice(Math.max(0, first)) },
+      recent: joined(known?.recent ?? [], answer.recent, RECENT.keptMs),
+      hour: joined(known?.hour ?? [], answer.hour, HOUR.keptMs),
+    });
+    for (const [key, other] of this.#recordings) {
+      if (other.untilMs < untilMs - HOUR.keptMs) this.#recordings.delete(key);
+    }
+  }
+
+  /** `answering` are the newest figures of the servers that answer. Their recordings go on. */
+  past(answering: readonly Figures[]): Past {
+    const all = [...this.#recordings.values()].filter(({ changes }) => changes.length > 0);
+    if (all.length === 0) return NO_PAST;
+    const nowMs = Math.max(...all.map(({ untilMs }) => untilMs));
+    const running = new Set(answering.map(keyOf));
+    const timelines = all.map(({ figures, changes, untilMs }) => ({
+      figures,
+      changes: running.has(keyOf(figures))
+        ? changes
+        : [...changes, { atMs: untilMs + 1, view: null }],
+    }));
+    const key = timelines.map(({ changes }) => `${changes.length} ${changes.at(-1)!.atMs}`).join();
+    if (key !== this.#told.key) this.#told = { key, moments: momentsOf(picturesOf(timelines)) };
+    const sinceMs = Math.max(
+      nowMs - HOUR.keptMs,
+      Math.min(...all.map((one) => one.changes[0]!.atMs)),
+    );
+    const story = storyOf(this.#told.moments, nowMs);
+    const starts = all
+      .filter(({ figures, changes }) => changes[0]!.atMs - figures.startedMs < START_MS_MAX)
+      .map(({ figures, changes }) => ({
+        atMs: changes[0]!.atMs,
+        text: `Server ${figures.serverId} started.`,
+      }));
+    return {
+      recent: samplesOf(
+        all.flatMap((one) => one.recent),
+        RECENT,
+        nowMs,
+      ),
+      hour: samplesOf(
+        all.flatMap((one) => one.hour),
+        HOUR,
+        nowMs,
+      ),
+      news: [...starts, ...story.news]
+        .filter(({ atMs }) => atMs >= sinceMs)
+        .sort((a, b) => a.atMs - b.atMs),
+      spans: story.spans,
+      sinceMs,
+    };
+  }
+}
+
+function keyOf({ serverId, startedMs }: Figures): string {
+  return `${serverId} ${startedMs}`;
+}
+
+/** Servers sample at the same full second, so changes that lie this close belong together. */
+function secondOf(ms: number): number {
+  return Math.round(ms / RECENT.stepMs) * RECENT.stepMs;
+}
+
+/** Judges each past moment as the present is judged: by the views that the servers had then. */
+function* picturesOf(
+  timelines: readonly Pick<Recording, 'figures' | 'changes'>[],
+): Iterable<{ atMs: number; picture: Picture }> {
+  const changes = timelines.flatMap(({ figures, changes: own }) =>
+    // A view that ends was still true in the second of its last sample.
+    own.map(({ atMs, view }) => ({
+      figures,
+      view,
+      atMs: secondOf(atMs) + (view ? 0 : RECENT.stepMs),
+    })),
+  );
+  const views = new Map<Figures, Figures>();
+  const seconds = Map.groupBy(changes, ({ atMs }) => atMs);
+  for (const [atMs, own] of [...seconds].sort(([a], [b]) => a - b)) {
+    for (const { figures, view } of own) {
+      if (view === null) views.delete(figures);
+      else views.set(figures, figuresWith(figures, view));
+    }
+    const reports = [...views.values()].map(
+      (one) => [one.serverId, reportOf(one, undefined)] as const,
+    );
+    const picture = pictureOf(new Map(reports));
+    // A server that has not read the registry yet knows nothing of the cluster.
+    if (picture !== null && picture.zones.length > 0) yield { atMs, picture };
+  }
+}
+
+function figuresWith(figures: Figures, view: View): Figures {
+  const indexes = { commit: 0, applied: 0, books: 0, epoch: 0, transfers: 0 };
+  const lags = { crossings: 0, oldestCrossingMs: 0, auditBehind: 0, unsignedMs: 0 };
+  const replicas = view.replicas.map((replica) => ({ ...indexes, ...lags, ...replica }));
+  return { ...figures, ...view, replicas };
+}
+
+function samplesOf(
+  steps: readonly Step[],
+  { stepMs, keptMs }: { stepMs: number; keptMs: number },
+  nowMs: number,
+): Sample[] {
+  const byTime = Map.groupBy(
+    steps.filter(({ atMs }) => atMs >= nowMs - keptMs),
+    ({ atMs }) => atMs,
+  );
+  const samples: Sample[] = [];
+  const lastMs = Math.max(...byTime.keys());
+  for (let atMs = Math.min(...byTime.keys()); atMs <= lastMs; atMs += stepMs) {
+    const own = byTime.get(atMs) ?? [];
+    const writeTimes: number[] = [];
+    for (const [bucket, count] of own.flatMap((step) => Object.entries(step.writeTimes))) {
+      writeTimes[Number(bucket)] = (writeTimes[Number(bucket)] ?? 0) + count;
+    }
+    samples.push({
+      atMs,
+      transfersPerSecond: own.length === 0 ? null : rateOf(own),
+      writeTimes: Array.from(writeTimes, (count) => count ?? 0),
+    });
+  }
+  return samples;
+}
+
+/**
+ * The leaders' counts add up to the whole only if every leader's history is here. A server that
+ * follows all units has counted the whole by itself, but too much while it catches up.
+ */
+function rateOf(steps: readonly Step[]): number {
+  const perSecond = (count: number, ms: number) => (1_000 * count) / Math.max(ms, 1);
+  const longestMs = Math.max(...steps.map(({ ms }) => ms));
+  // A server that started or ended within the step covers only a part of it.
+  const led = steps.reduce((sum, step) => sum + step.led, 0);
+  const wholes = steps.flatMap(({ applied, ms }) =>
+    applied === null ? [] : perSecond(applied, ms),
+  );
+  return Math.max(perSecond(led, longestMs), wholes.length === 0 ? 0 : Math.min(...wholes));
+}
