@@ -8,7 +8,8 @@ type Counts = Omit<Step, 'atMs'>;
 class Steps {
   readonly #stepMs: number;
   readonly #countMax: number;
-  readonly #steps: Step[] = [];
+  /** Steps are kept as JSON, so that a whole history can be sent without holding up transfers. */
+  readonly #steps: { readonly atMs: number; readonly json: string }[] = [];
 
   constructor({ stepMs, keptMs }: { stepMs: number; keptMs: number }) {
     this.#stepMs = stepMs;
@@ -18,13 +19,15 @@ class Steps {
   add(timeMs: number, counts: Counts): void {
     const atMs = timeMs - (timeMs % this.#stepMs);
     const earlier = this.#steps.at(-1)?.atMs === atMs ? this.#steps.pop() : undefined;
-    this.#steps.push({ ...(earlier === undefined ? counts : sumOf(earlier, counts)), atMs });
+    const sum = earlier === undefined ? counts : sumOf(JSON.parse(earlier.json) as Step, counts);
+    this.#steps.push({ atMs, json: JSON.stringify({ ...sum, atMs }) });
     while (this.#steps[0]!.atMs <= atMs - this.#countMax * this.#stepMs) this.#steps.shift();
   }
 
-  /** Gives the steps that a sample after this time may have changed. */
-  after(timeMs: number): Step[] {
-    return this.#steps.filter(({ atMs }) => atMs + this.#stepMs > timeMs - RECENT.stepMs);
+  /** Gives, as JSON, the steps that a sample after this time may have changed. */
+  after(timeMs: number): string {
+    const steps = this.#steps.filter(({ atMs }) => atMs + this.#stepMs > timeMs - RECENT.stepMs);
+    return `[${steps.map(({ json }) => json).join()}]`;
   }
 
   dropFrom(timeMs: number): void {
@@ -74,13 +77,12 @@ export class Recorder {
       startedMs: this.#last?.startedMs ?? 0,
       untilMs: this.#untilMs,
       continues,
-      recent: this.#recent.after(afterMs),
-      hour: this.#hour.after(afterMs),
     });
     const changes = this.#changes
       .filter(({ atMs }) => atMs > afterMs)
       .map(({ atMs, view }) => `{"atMs":${atMs},"view":${view}}`);
-    return `${head.slice(0, -1)},"changes":[${changes.join()}]}`;
+    const steps = `"recent":${this.#recent.after(afterMs)},"hour":${this.#hour.after(afterMs)}`;
+    return `${head.slice(0, -1)},${steps},"changes":[${changes.join()}]}`;
   }
 
   #note(atMs: number, seen: Change['view']): void {
