@@ -1,6 +1,7 @@
 import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
-import { ERROR_PREFIX, exitWith } from './exit-with.ts';
+import { exitWith } from './exit-with.ts';
+import { addHelpTexts, examplesText } from './help/help.ts';
 import { checkLocalPaths } from './local-paths.ts';
 
 /** Adds one subcommand. */
@@ -10,31 +11,45 @@ export type Register = (program: Command) => void;
 export async function runCommandLine(commands: readonly Register[]): Promise<void> {
   // Errors in the command line come before its options are known.
   const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
+  const program = programOf(commands);
   try {
-    await programOf(commands, json).parseAsync();
+    await program.parseAsync();
   } catch (error) {
-    exitWith(error, json);
+    exitWith(error, json, pathOf(program));
   }
 }
 
-/** With `json` commander prints no errors, so that they can be written as JSON. */
-export function programOf(commands: readonly Register[], json: boolean): Command {
+const EXAMPLES = ['demo', 'up', 'transfer --help'];
+const READ_ON = '\nThe tutorial is docs/start.md, and docs/README.md lists the whole manual.';
+
+export function programOf(commands: readonly Register[]): Command {
   const program = new Command('evenkeel')
-    .description('A distributed core-banking ledger that stays level when a data centre goes down.')
+    .description('A distributed core-banking ledger that keeps booking when a zone is lost.')
     .version(VERSION)
-    .showHelpAfterError(!json && '(--help shows what there is)')
     // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
     .enablePositionalOptions()
-    .configureOutput({
-      outputError: (text, write) => {
-        if (!json) write(text.replace(/^error: /, ERROR_PREFIX));
-      },
+    // Commander throws its errors too, and `exitWith` prints them like all others.
+    .configureOutput({ outputError: () => {} })
+    .configureHelp({
+      optionDescription,
+      minWidthToWrap: 30,
+      subcommandTerm: (command) => command.name(),
     })
-    .configureHelp({ optionDescription })
+    .addHelpText('after', `${examplesText(EXAMPLES)}\n${READ_ON}`)
     .hook('preAction', (_, command) => checkLocalPaths(command))
     .exitOverride();
   for (const register of commands) register(program);
-  return program;
+  addHelpTexts(program);
+  const lastGroup = program.commands.at(-1)!.helpGroup();
+  return program
+    .commandsGroup(lastGroup)
+    .helpCommand('help [command]', 'show the help of a command');
+}
+
+/** Gives the subcommands that parsing has reached, such as `account` and `create`. */
+function pathOf(command: Command): string[] {
+  const below = command.commands.find((one) => one.name() === command.args[0]);
+  return below === undefined ? [] : [below.name(), ...pathOf(below)];
 }
 
 function optionDescription(this: Help, option: Option): string {

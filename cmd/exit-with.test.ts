@@ -1,8 +1,10 @@
 import { CommanderError } from 'commander';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { BankError } from '../bank/index.ts';
 import { ClientError } from '../client/index.ts';
+import { PlanError } from '../sim/plan/error.ts';
 import { FailedError, MisuseError } from '../tools/terminal/exit.ts';
-import { errorJson } from './exit-with.ts';
+import { errorJson, errorText, exitWith } from './exit-with.ts';
 
 const cause = new ClientError('outcome_unknown', 'no answer came in time');
 
@@ -11,6 +13,7 @@ it.each([
     new CommanderError(1, 'commander.unknownOption', "error: unknown option '--x'"),
     { code: 'wrong_usage', message: "unknown option '--x'" },
   ],
+  [new PlanError(['no']), { code: 'wrong_usage', message: 'the plan is not valid: no' }],
   [new MisuseError('--limit takes'), { code: 'wrong_usage', message: '--limit takes' }],
   [
     new ClientError('already_exists', 'member_exists: server 1 is a member already'),
@@ -43,4 +46,64 @@ it.each([
   const text = errorJson(error);
   expect(text).not.toContain('\n');
   expect(JSON.parse(text)).toEqual({ error: expected });
+});
+
+const refusal = new ClientError('not_found', 'epoch_not_found: no epoch 9 yet');
+const HELP = "\n  'evenkeel loan draw --help' shows the usage, with examples";
+
+it.each([
+  [
+    new CommanderError(1, 'commander.x', "error: unknown option '--x'"),
+    `wrong_usage: unknown option '--x'${HELP}`,
+  ],
+  [
+    new MisuseError(`--at: ${refusal.message}`, { cause: refusal }),
+    `wrong_usage: --at: no epoch 9 yet${HELP}`,
+  ],
+  [
+    new ClientError('already_exists', 'member_exists: server 1 is one'),
+    'member_exists: server 1 is one',
+  ],
+  [
+    new ClientError('permission_denied', 'a:1: permission_denied: no'),
+    'permission_denied: a:1: no',
+  ],
+  [
+    new BankError('refused', 'the draw was refused: too much'),
+    'refused: the draw was refused: too much',
+  ],
+  [
+    new FailedError('transfer 7 was refused: exceeds_credits: too much', {
+      code: 'exceeds_credits',
+      hint: 'pay in',
+    }),
+    'exceeds_credits: transfer 7 was refused: too much\n  pay in',
+  ],
+  [new FailedError('no grant', { code: 'grant_not_found' }), 'grant_not_found: no grant'],
+])('an error for people has its code once, the cause, and what to do: %s', (error, expected) => {
+  expect(errorText(error, ['loan', 'draw'])).toBe(`evenkeel: ${expected}`);
+});
+
+it.each([
+  ['access', 'Another administrator must'],
+  ['member', 'Another operator or an administrator must'],
+])('a request of %s that waits is printed as no error, and is not done either', (command, who) => {
+  const waits = new ClientError('failed_precondition', 'approval_needed: request 12 waits a day');
+  const [log, error] = (['log', 'error'] as const).map((name) =>
+    vi.spyOn(console, name).mockImplementation(() => {}),
+  );
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    process.exitCode = undefined;
+  });
+  exitWith(waits, false, [command]);
+  expect(log).toHaveBeenCalledWith(
+    expect.stringMatching(`${who}.*\n  evenkeel access approve 12\n`),
+  );
+  expect(error).not.toHaveBeenCalled();
+  expect(process.exitCode).toBe(1);
+  expect(JSON.parse(errorJson(waits)).error).toMatchObject({
+    code: 'approval_needed',
+    requestNumber: 12,
+  });
 });

@@ -2,7 +2,6 @@ import { CommanderError } from 'commander';
 import { BankError } from '../bank/basics/error.ts';
 import { formatId } from '../client/id.ts';
 import { jsonReplacer } from '../client/json.ts';
-import { PlanError } from '../sim/plan/error.ts';
 import {
   type ErrorFacts,
   EXIT_FAILED,
@@ -12,26 +11,81 @@ import {
   MisuseError,
 } from '../tools/terminal/exit.ts';
 
-/** Every error that is written for people begins with this. */
-export const ERROR_PREFIX = 'evenkeel: ';
-
 /**
- * Ends the command on an error with a line that a person can act on, or with a line of JSON. Only a
- * bug of our own is shown with its stack.
+ * Ends the command on an error, with text that a person can act on or with a line of JSON. `path`
+ * has the words after `evenkeel` that name the command.
  */
-export function exitWith(error: unknown, json = false): void {
+export function exitWith(error: unknown, json = false, path: readonly string[] = []): void {
   // Commander's errors for help and version mean success.
   if (error instanceof CommanderError && error.exitCode === 0) {
     process.exitCode = 0;
     return;
   }
+  // A request that waits does not exit with 0 either: a script would go on as if the change were
+  // made, and for example stop a server that is still a member.
   process.exitCode = exitCodeOf(error);
-  if (json) {
-    console.error(errorJson(error));
-  } else if (!(error instanceof CommanderError)) {
-    const { hint } = factsOf(error);
-    console.error(`${ERROR_PREFIX}${textOf(error)}${hint === undefined ? '' : `\n${hint}`}`);
-  }
+  const request = waitingRequestOf(error);
+  const isHelpShown = error instanceof CommanderError && error.code === 'commander.help';
+  if (json) console.error(errorJson(error));
+  else if (request !== undefined) console.log(waitingText(request, path));
+  else if (!isHelpShown) console.error(errorText(error, path));
+}
+
+/** Describes an error to people: its code and cause, and below them what to do. */
+export function errorText(error: unknown, path: readonly string[] = []): string {
+  const code = codeOf(error);
+  const hint = factsOf(error).hint ?? usualHint(error, code, path);
+  const lines = [`evenkeel: ${code}: ${causeOf(error, code)}`, ...(hint?.split('\n') ?? [])];
+  return lines.join('\n  ');
+}
+
+function usualHint(error: unknown, code: string, path: readonly string[]): string | undefined {
+  if (code === 'wrong_usage')
+    return `'${['evenkeel', ...path, '--help'].join(' ')}' shows the usage, with examples`;
+  const isStatus = factsOf(error).accountIds !== undefined;
+  return HINTS[code] ?? (isStatus ? 'docs/reference/api.md explains each status' : undefined);
+}
+
+/** What to do about errors whose messages don't say it. */
+const HINTS: Readonly<Record<string, string>> = {
+  account_not_found: "'evenkeel query accounts' lists the accounts",
+  transfer_not_found: "'evenkeel query transfers' lists the transfers",
+  books_unbalanced: "run 'evenkeel verify-books' on the books of each unit",
+  disk_full: 'free some disk space on the servers, then try again',
+  overloaded: 'try again later, or with a longer --wait',
+  outcome_unknown: 'check whether it took effect before you repeat it',
+  unimplemented:
+    'check that the address is that of an Evenkeel server, and upgrade it if it is old',
+  internal_error: 'this should not happen: please report it, with the text above',
+  ENOENT: 'check the path',
+  EACCES: 'check the permissions, or run the command as another user',
+  ENOSPC: 'free some disk space, then try again',
+};
+
+/** Takes out the codes that the client, servers and commander have put into a message. */
+function causeOf(error: unknown, code: string): string {
+  const wrapped = error instanceof Error && error.cause instanceof Error ? codeOf(error.cause) : '';
+  const isCode = (word: string) => word === code || word === wrapped;
+  const text = textOf(error).replace(/^error: |(?<=^|: )\[[a-z_]+\] /gm, '');
+  const parts = text.split(': ').filter((part) => !isCode(part));
+  if (parts.length === 0) return 'the command ended before it had a result';
+  return parts.join(': ').replace(/\n(?=\S)/g, '\n  ');
+}
+
+/** Gives the number of the request if the "error" only says that a second person is needed. */
+function waitingRequestOf(error: unknown): number | undefined {
+  if (codeOf(error) !== 'approval_needed') return undefined;
+  const number = /request (\d+)/.exec(textOf(error))?.[1];
+  return number === undefined ? undefined : Number(number);
+}
+
+function waitingText(request: number, [command]: readonly string[]): string {
+  const needsAdministrator = command === 'access' || command === 'audit';
+  const who = needsAdministrator ? 'Another administrator' : 'Another operator or an administrator';
+  return `Request ${request} is waiting for a second person. Nothing has changed yet.
+${who} must run this within a day:
+  evenkeel access approve ${request}
+'evenkeel access reject ${request}' withdraws the request.`;
 }
 
 /** Describes an error to programs, on one line. */
@@ -45,6 +99,7 @@ export function errorJson(error: unknown): string {
     accountIds: accountIds.length === 0 ? undefined : accountIds.map(formatId),
     transferId,
     pendingId,
+    requestNumber: waitingRequestOf(error),
   };
   return JSON.stringify({ error: described }, jsonReplacer);
 }
@@ -56,9 +111,9 @@ function exitCodeOf(error: unknown): number {
 }
 
 function isMisuse(error: unknown): boolean {
-  return (
-    error instanceof MisuseError || error instanceof PlanError || error instanceof CommanderError
-  );
+  // Known by its name, so that `--help` need not load the simulator's errors.
+  const isOfPlan = error instanceof Error && error.name === 'PlanError';
+  return error instanceof MisuseError || error instanceof CommanderError || isOfPlan;
 }
 
 function factsOf(error: unknown): ErrorFacts {

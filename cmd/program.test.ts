@@ -9,15 +9,15 @@ import { placesOf } from './completion/words.ts';
 import { exitWith } from './exit-with.ts';
 import { commandsFor, createProgram } from './program.ts';
 
-const PROGRAM = await createProgram(false);
+const PROGRAM = await createProgram();
 const PLACES = placesOf(PROGRAM);
 
-it('the list of commands has the usage and summary of each command', async () => {
-  expect(programOf(await commandsFor([]), false).helpInformation()).toBe(PROGRAM.helpInformation());
+it('the list of commands is the same whether or not they are loaded', async () => {
+  expect(programOf(await commandsFor([])).helpInformation()).toBe(PROGRAM.helpInformation());
 });
 
 it('a command is loaded by its name, also after `help`', async () => {
-  const places = async (...args: string[]) => placesOf(programOf(await commandsFor(args), false));
+  const places = async (...args: string[]) => placesOf(programOf(await commandsFor(args)));
   for (const name of PROGRAM.commands.map((command) => command.name())) {
     const own = PLACES.filter(({ path }) => path.split(' ')[1] === name);
     expect(await places(name, 'status')).toEqual(expect.arrayContaining(own));
@@ -41,9 +41,15 @@ it.each([
   const args = [hook, fileURLToPath(MAIN), ...line.split(' ')];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   const modules = stderr.split('\n').filter((url) => url.startsWith('file:'));
-  expect(stdout + stderr).toMatch(/^(\d+\.\d+\.\d+|Usage: evenkeel|\(Did you mean status)/m);
+  expect(stdout + stderr).toMatch(/^(\d+\.\d+\.\d+|Usage: evenkeel| {2}\(Did you mean status)/m);
   expect(modules).toContain(MAIN.href);
   expect(modules.length, modules.join('\n')).toBeLessThanOrEqual(max);
+});
+
+it('a usage error points to the help of the command that was meant', () => {
+  const args = [fileURLToPath(MAIN), 'cert', 'show'];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  expect([status, stderr]).toEqual([2, expect.stringContaining("'evenkeel cert show --help'")]);
 });
 
 it('help marks the options that are required, and no others', () => {
@@ -84,17 +90,15 @@ it.each(['nothing', 'status --nothing', 'account create 1', 'account show', 'tra
       vi.restoreAllMocks();
       process.exitCode = undefined;
     });
-    await (await createProgram(false))
-      .parseAsync(line.split(' '), { from: 'user' })
-      .catch(exitWith);
-    expect(said).toMatch(/^evenkeel: (?!error)/);
+    await (await createProgram()).parseAsync(line.split(' '), { from: 'user' }).catch(exitWith);
+    expect(said).toMatch(/^evenkeel: wrong_usage: (?!error).+\n {2}'evenkeel --help' shows[^\n]+$/);
     expect(process.exitCode).toBe(2);
   },
 );
 
 /** Parses a line, and runs nothing. */
 async function parseOnly(line: string): Promise<unknown> {
-  const program = await createProgram(true);
+  const program = await createProgram();
   const disarm = (command: Command): void => {
     if (command.commands.length === 0) command.action(() => {});
     for (const below of command.commands) disarm(below);

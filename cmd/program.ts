@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { programOf, type Register, runCommandLine } from './command-line.ts';
-import { COMMANDS } from './commands.ts';
+import { COMMAND_GROUPS } from './commands.ts';
 
 /** Runs the `evenkeel` command. */
 export async function main(): Promise<void> {
@@ -8,8 +8,8 @@ export async function main(): Promise<void> {
 }
 
 /** Gives the program with all commands loaded. */
-export async function createProgram(json: boolean): Promise<Command> {
-  return programOf(await commandsFor(['completion']), json);
+export async function createProgram(): Promise<Command> {
+  return programOf(await commandsFor(['completion']));
 }
 
 /**
@@ -17,12 +17,18 @@ export async function createProgram(json: boolean): Promise<Command> {
  * only listed, for help and suggestions. `completion` needs the options of all.
  */
 export function commandsFor(args: readonly string[]): Promise<Register[]> {
-  const names = COMMANDS.map(([usage]) => usage.split(' ')[0]);
-  const named = args.find((arg) => names.includes(arg));
+  const all = Object.entries(COMMAND_GROUPS).flatMap(([heading, group]) =>
+    Object.entries(group).map(([name, load]) => ({ heading, name, load })),
+  );
+  const named = args.find((arg) => all.some(({ name }) => name === arg));
   return Promise.all(
-    COMMANDS.map(async ([usage, summary, load], i): Promise<Register> => {
-      if (named === names[i] || named === 'completion') return (await load()).register;
-      return (program) => program.command(usage).description(summary);
+    all.map(async ({ heading, name, load }): Promise<Register> => {
+      const loaded = named === name || named === 'completion' ? await load() : null;
+      return (program) => {
+        if (loaded === null) program.command(name);
+        else loaded.register(program);
+        program.commands.at(-1)!.helpGroup(heading);
+      };
     }),
   );
 }

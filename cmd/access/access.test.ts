@@ -22,7 +22,7 @@ async function as(name: string, line: string): Promise<string> {
     .split(' ')
     .map((word) => (word.startsWith('@') ? cluster.path(word.slice(1)) : word));
   try {
-    await (await createProgram(true)).parseAsync(words, { from: 'user' });
+    await (await createProgram()).parseAsync(words, { from: 'user' });
     return printed.join('\n');
   } catch (error) {
     return errorJson(error);
@@ -136,7 +136,7 @@ it('gives one administrator neither the books nor the right to book under four e
 
 it('waits for an approved change as the command that asked would have', async () => {
   expect(await as('olga', 'survive zone')).toContain(failed('approval_needed'));
-  expect(await as('guest', 'access approve 6')).toContain('all units have gone over');
+  expect(await as('guest', 'access approve 6')).toContain('all units have switched');
   await as(
     'olga',
     'member add 2 --zone z1 --address 127.0.0.1:1 --peer-address 127.0.0.1:2 --cert-name b',
@@ -147,6 +147,6 @@ it('waits for an approved change as the command that asked would have', async ()
   );
   expect(await as('olga', 'member remove 2')).toContain(failed('approval_needed'));
   expect(await as('guest', 'access approve 8')).toContain(
-    'server 2 is a member no more: stop it, and',
+    'server 2 has been removed: stop it, and',
   );
 });

@@ -15,22 +15,21 @@ interface EnableFlags extends ConnectionFlags {
 }
 
 export function register(program: Command): void {
-  const access = program.command('access').description('who may do what, and who did');
+  const access = program.command('access');
   grantAndRevoke(access);
-  withConnection(
-    asList(access.command('list')).description('all grants, and requests that wait'),
-  ).action((flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)));
-  withConnection(access.command('whoami').description('your name and your grants')).action(
-    (flags: ConnectionFlags) => withClient(flags, (client) => whoami(client, flags)),
+  withConnection(asList(access.command('list'))).action((flags: ConnectionFlags) =>
+    withClient(flags, (client) => list(client, flags)),
+  );
+  withConnection(access.command('whoami')).action((flags: ConnectionFlags) =>
+    withClient(flags, (client) => whoami(client, flags)),
   );
   withConnection(
     access
       .command('enable')
-      .description('put rights in force, for good')
-      .option('--keep-local', "grant all roles to plaintext callers on the servers' machines")
+      .option('--keep-local', "grant all roles to plaintext callers on the servers' own machines")
       .option(
         '--four-eyes',
-        'changes of rights, servers, copies and audit keys need two people, for good',
+        'require a second person for changes of grants, servers, replicas and audit keys; cannot be undone',
       ),
   ).action((flags: EnableFlags) => withClient(flags, (client) => enable(client, flags)));
   approveAndReject(access);

@@ -12,13 +12,11 @@ import { U32_MAX } from './grant-flags.ts';
 /** Adds the commands of the second person under four eyes. */
 export function register(access: Command): void {
   withChange(
-    access.command('approve <number>').description("carry out somebody else's request"),
-    'a change of servers or units is through',
+    access.command('approve <number>'),
+    'a change of servers or units has finished',
     COPY_TIMEOUT_SECONDS,
   ).action(approve);
-  withConnection(access.command('reject <number>').description('drop a request that waits')).action(
-    reject,
-  );
+  withConnection(access.command('reject <number>')).action(reject);
 }
 
 function approve(given: string, flags: ChangeFlags): Promise<void> {
@@ -48,12 +46,12 @@ async function follow(
   if (survives !== '') {
     const look = await followRule(client, survives, flags);
     return look === null
-      ? "'evenkeel survive' shows how many units have gone over"
-      : 'all units have gone over';
+      ? "'evenkeel survive' shows how many units have switched"
+      : 'all units have switched';
   }
   const unitIds = moves.map(({ unitId }) => unitId);
   const look = await watchCluster(client, flags, 'units move', movesLeft(change, unitIds));
-  return look === null ? "'evenkeel status' shows the moves" : 'the copies are in place';
+  return look === null ? "'evenkeel status' shows the moves" : 'the replicas are in place';
 }
 
 function reject(given: string, flags: ConnectionFlags): Promise<void> {

@@ -17,9 +17,11 @@ export function holderOf(name: string, roleText: string, flags: GrantFlags): New
   if (problem !== null) throw new MisuseError(problem);
   const role = ROLES.find((known) => known === roleText);
   if (role === undefined)
-    throw new MisuseError(`'${roleText}' is no role: take one of ${ROLES.join(', ')}`);
+    throw new MisuseError(`'${roleText}' is not a role: use one of ${ROLES.join(', ')}`);
   if ((flags.ledger ?? flags.codes) !== undefined && role !== 'reader' && role !== 'writer') {
-    throw new MisuseError(`--ledger and --codes limit readers and writers, and no ${role}`);
+    throw new MisuseError(
+      `--ledger and --codes apply only to readers and writers, not to the role ${role}`,
+    );
   }
   return { name, role };
 }

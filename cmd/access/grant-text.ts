@@ -4,7 +4,7 @@ import { timeText } from '../../server/node/tls/certificate.ts';
 import { table } from '../../tools/terminal/show.ts';
 
 const NOT_IN_FORCE =
-  "rights are not in force: whoever is let in may do everything until 'evenkeel access enable'";
+  "rights are not in force: every caller may do everything until 'evenkeel access enable'";
 
 /** Gives what `whoami` would tell that name. */
 export function identityIn(all: Grants, name: string): Identity {
@@ -44,7 +44,7 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
 export function gapLines({ fourEyes, fourEyesStrict }: Grants): string[] {
   if (!fourEyes || fourEyesStrict === true) return [];
   return [
-    'until all servers are up and know rules 19, one person can still grant reader, writer and auditor, move units and change what commits survive',
+    'until all servers are up and support cluster version 19, one person can still grant reader, writer and auditor, move units and change what commits survive',
   ];
 }
 

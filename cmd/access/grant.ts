@@ -6,29 +6,34 @@ import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
 import { identityIn, identityText } from './grant-text.ts';
+import { rolesText } from './roles-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
 
 const repeated = (value: string, values: readonly string[] = []) => [...values, value];
 
 export function register(access: Command): void {
-  const change = (name: string, description: string) =>
+  const change = (name: string) =>
     access
       .command(name)
-      .description(description)
       .argument(
         '<name>',
         "as 'access whoami' shows it: cert:cards, uri:spiffe://…, token:ann, local",
       )
       .argument('<role>', ROLES.join(', '))
-      .option('--ledger <ledger>', 'only in this one, such as 978 or EUR; repeatable', repeated);
+      .option('--ledger <ledger>', 'only in this ledger, such as 978 or EUR; repeatable', repeated);
   withConnection(
-    change('grant', 'give a name a role, in place of its grant with the same role and ledger')
-      .option('--codes <ranges>', 'only for accounts with these, such as 1000-1999,4000', repeated)
-      .option('--transfers-per-second <n>', 'at most so many on each server')
-      .option('--connections <n>', 'at most so many to each server'),
+    change('grant')
+      .addHelpText('after', rolesText())
+      .option(
+        '--codes <ranges>',
+        'only for accounts with these codes, such as 1000-1999,4000',
+        repeated,
+      )
+      .option('--transfers-per-second <n>', 'rate limit, on each server')
+      .option('--connections <n>', 'connection limit, on each server'),
   ).action(grant);
-  withConnection(change('revoke', 'take a role away, from open streams too')).action(revoke);
+  withConnection(change('revoke')).action(revoke);
 }
 
 function grant(name: string, role: string, flags: Flags): Promise<void> {
@@ -53,10 +58,13 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
     const { changed } = await client.revoke({ ...holder, ledgers });
     if (changed || had) return reportRights(client, name, true, known, flags);
     const where = flags.ledger === undefined ? '' : ` in ${flags.ledger.join(', ')}`;
-    throw new FailedError(`${name} is no ${role}${where}, so nothing was revoked`, {
-      code: 'grant_not_found',
-      hint: "names are compared exactly: 'evenkeel access list' shows them",
-    });
+    throw new FailedError(
+      `${name} does not have the role ${role}${where}, so nothing was revoked`,
+      {
+        code: 'grant_not_found',
+        hint: "names are compared exactly: 'evenkeel access list' shows them",
+      },
+    );
   });
 }
 

@@ -32,7 +32,9 @@ function folderSources(folders: readonly string[]): Source[] {
   for (const folder of folders) {
     const identity = identityOf(folder);
     if (identity === null)
-      throw new MisuseError(`--data: ${folder} is no data folder; give the one with identity.json`);
+      throw new MisuseError(
+        `--data: ${folder} is not a data folder; give the one with identity.json`,
+      );
     clusterId ??= identity.clusterId;
     if (identity.clusterId !== clusterId)
       throw new MisuseError(`--data: ${folders[0]} and ${folder} belong to different clusters`);

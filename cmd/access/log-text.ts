@@ -65,6 +65,7 @@ function chainRow({
 }
 
 function conclusion(findings: number, unread: number): string {
-  if (findings > 0) return 'The access logs do not hold. Keep copies of those of all servers.';
-  return unread > 0 ? 'Not all access logs could be checked.' : 'The access logs hold.';
+  if (findings > 0)
+    return 'The access logs fail the check. Preserve the logs of all servers as evidence.';
+  return unread > 0 ? 'Not all access logs could be checked.' : 'The access logs are intact.';
 }

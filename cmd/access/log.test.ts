@@ -93,7 +93,7 @@ it('verifies, and fails on damage', async () => {
     '2       calls     no lines      -',
     '2       refusals  line 1        line 1, since 2020-03-02T00:00:00.000Z',
     '',
-    'The access logs hold.',
+    'The access logs are intact.',
   ]);
   editLines(firstFile(folders[0]), (lines) => lines.with(1, 'x'));
   expect(await run(...folders, '--verify')).toContain(
@@ -105,7 +105,7 @@ it('verifies, and fails on damage', async () => {
 
 it('refuses folders that do not belong together, and times the wrong way round', async () => {
   const { folder } = serverLog(1);
-  await expect(run(newFolder())).rejects.toThrow('is no data folder');
+  await expect(run(newFolder())).rejects.toThrow('is not a data folder');
   await expect(run(folder, folder)).rejects.toThrow('server 1 is given twice');
   await expect(run(folder, serverLog(2, 'b'.repeat(32)).folder)).rejects.toThrow(
     'different clusters',

@@ -25,22 +25,19 @@ interface Flags extends SourceFlags {
 const EXIT_UNREAD = 3;
 
 export function register(access: Command): void {
-  const log = access
-    .command('log')
-    .description(
-      "list all servers' refused calls, and those of operators, auditors and administrators",
-    );
+  const log = access.command('log');
   withTimes(asList(withServers(log)))
-    .option('--who <names...>', 'only of these callers, such as cert:cards')
+    .option('--who <names...>', 'only calls by these callers, such as cert:cards')
     .addOption(
-      new Option('--data <folders...>', 'read these data folders, and ask no server').conflicts(
-        'servers',
-      ),
+      new Option(
+        '--data <folders...>',
+        'read these data folders instead of asking servers',
+      ).conflicts('servers'),
     )
     .addOption(
       new Option(
         '--verify',
-        'check each log against itself and the notes of the other servers',
+        "verify each log's hash chain, and compare it with what the other servers recorded of it",
       ).conflicts(['from', 'to', 'who']),
     )
     .action((flags: Flags) => {

@@ -8,11 +8,7 @@ import { register as verify } from './verify.ts';
 
 /** Adds `audit` and its subcommands. */
 export function register(program: Command): void {
-  const audit = program
-    .command('audit')
-    .description(
-      'what auditors take away: bundles, and what their own tools read; and the keys behind it',
-    );
+  const audit = program.command('audit');
   exports(audit);
   prove(audit);
   verify(audit);

@@ -29,11 +29,9 @@ export interface Policy {
 const ZONES_MIN = 2;
 
 export function register(audit: Command): void {
-  withConnection(
-    audit
-      .command('policy')
-      .description('print whose signatures make the audit log valid, for auditors to keep'),
-  ).action((flags: ConnectionFlags) => withClient(flags, (client) => print(client, flags)));
+  withConnection(audit.command('policy')).action((flags: ConnectionFlags) =>
+    withClient(flags, (client) => print(client, flags)),
+  );
 }
 
 async function print(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {

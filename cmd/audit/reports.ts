@@ -38,7 +38,7 @@ interface Report {
  * auditors' own tools.
  */
 export function register(audit: Command): void {
-  report(audit, 'hledger', 'a journal for hledger, which proves that it adds up')
+  report(audit, 'hledger')
     .option('--running', 'assert balances after each transfer, not only at the end', false)
     .action((folder: string, flags: Flags & { running: boolean }) =>
       write(folder, flags, async (bundle, begin) => {
@@ -46,29 +46,28 @@ export function register(audit: Command): void {
         return { pieces: journal(bundle, found, flags.running), count: found.transfers };
       }),
     );
-  report(audit, 'csv', 'all transfers as CSV, a row each').action((folder: string, flags: Flags) =>
+  report(audit, 'csv').action((folder: string, flags: Flags) =>
     write(folder, flags, async (bundle, begin) => {
       const found = await survey(bundle, begin('looking for transfers between units'));
       return { pieces: csv(bundle, found), count: found.transfers };
     }),
   );
-  report(audit, 'camt053', 'account statements of ISO 20022, camt.053.001.08')
-    .option('--account <id>', 'of this account alone')
-    .option('--ledger <ledger>', 'of the accounts in this ledger, a number or a currency')
+  report(audit, 'camt053')
+    .option('--account <id>', 'only this account')
+    .option('--ledger <ledger>', 'only the accounts of this ledger, by number or currency')
     .option(
       '--currency <code>',
-      'the currency of a ledger whose name does not tell it, such as CNY',
+      'the currency, such as CNY, of a ledger that is not named after one',
     )
     .action((folder: string, flags: CamtFlags) =>
       write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
     );
 }
 
-function report(audit: Command, name: string, description: string): Command {
+function report(audit: Command, name: string): Command {
   return audit
     .command(`${name} <bundle>`)
-    .description(`write the bundle in a folder as ${description}`)
-    .option('-o, --output <file>', 'where to (default: stdout)');
+    .option('-o, --output <file>', 'the file to write (default: stdout)');
 }
 
 async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promise<Report> {

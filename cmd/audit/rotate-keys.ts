@@ -11,11 +11,7 @@ import { credentialsOf } from '../cluster/credentials.ts';
 const ROTATION_MS_MAX = 60_000;
 
 export function register(audit: Command): void {
-  withServers(
-    audit
-      .command('rotate-keys')
-      .description('sign audit logs by the keys of the next line of the secret file from now on'),
-  ).action(rotateKeys);
+  withServers(audit.command('rotate-keys')).action(rotateKeys);
 }
 
 /** Asks one server, which brings in the others. */

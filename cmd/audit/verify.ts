@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { main } from '../../ledger/audit/bundle/verify.mjs';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
-import { EXIT_MISUSE, MisuseError } from '../../tools/terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 
 interface Flags {
@@ -16,20 +16,22 @@ interface Flags {
 export function register(audit: Command): void {
   audit
     .command('verify <folder>')
-    .description('check a bundle; exit 0: verified, 1: failed, 3: it only agrees with itself')
-    .option('--policy <file>', 'whose signatures count, from elsewhere than the bundle')
+    .option(
+      '--policy <file>',
+      "the keys to trust, as 'audit policy' printed them; must be outside the bundle",
+    )
     .option(
       '--since <checkpoint>',
-      'an older checkpoint that the books must go on from; may be given again',
+      'an older checkpoint that the books must extend; repeatable',
       addValue,
       [],
     )
     .option(
       '--former-policy <file>',
-      'after a restore: take checkpoints of the former cluster by these keys',
+      'after a restore: the keys to trust for checkpoints of the former cluster',
     )
-    .option('--explain', 'tell more of what failed')
-    .option('--json', 'JSON on stdout')
+    .option('--explain', 'show details of what failed')
+    .option('--json', 'print JSON')
     .action(async (folder: string, { policy, formerPolicy, since, explain, json }: Flags) => {
       const args = [
         folder,
@@ -41,20 +43,19 @@ export function register(audit: Command): void {
       ];
       process.exitCode = json
         ? await verifyAsJson(main, args)
-        : await main(args, (line: string) => console.log(colouredVerdicts(line)));
+        : await main(args, (line: string) => console.log(colouredVerdicts(line)), refuse);
     });
 }
 
 /** Prints the verifier's report with `ok` added, and gives its exit code. */
 export async function verifyAsJson(verify: typeof main, args: string[]): Promise<number> {
   const lines: string[] = [];
-  const code = await verify(args, (line: string) => lines.push(line));
+  const code = await verify(args, (line: string) => lines.push(line), refuse);
   // The verifier stands alone, and tells of wrong usage in words only.
-  if (code === EXIT_MISUSE) {
-    throw new MisuseError(
-      "the bundle, the policy or a checkpoint can't be used: the line before says why",
-    );
-  }
   console.log(JSON.stringify({ ...JSON.parse(lines.join('\n')), ok: code === 0 }, null, 2));
   return code;
+}
+
+function refuse(why: string): never {
+  throw new MisuseError(why);
 }

@@ -40,9 +40,6 @@ interface Flags extends BackupFlags, RecipientFlags, ConnectionFlags {
 export function register(program: Command): void {
   const command = program
     .command('backup <place>')
-    .description(
-      'add a consistent cut of all units to a backup, while all serve; only what is new is copied',
-    )
     .addOption(policyOption())
     .option(
       '--max-rate <n>',
@@ -50,9 +47,9 @@ export function register(program: Command): void {
       '40000',
     )
     .addOption(
-      new Option('--list', 'add nothing, and list the cuts').conflicts(['verify', 'policy']),
+      new Option('--list', 'only list the cuts of the backup').conflicts(['verify', 'policy']),
     )
-    .option('--verify', 'add nothing, and check every file against the signed hashes')
+    .option('--verify', 'only check every file of the backup against the signed hashes')
     .addOption(identityOption())
     .addHelpText('after', PLACE_HELP);
   for (const option of recipientOptions()) command.addOption(option.conflicts(['list', 'verify']));
@@ -60,7 +57,7 @@ export function register(program: Command): void {
     (place: string, flags: Flags) => {
       if (flags.verify) return verify(place, flags);
       if (flags.to !== undefined)
-        throw new MisuseError('--to goes with --verify: a new cut is always of now');
+        throw new MisuseError('--to goes with --verify: a new cut always has the current state');
       if (flags.identity !== undefined)
         throw new MisuseError(
           '--identity goes with --verify: a new cut is encrypted to --recipient',

@@ -21,8 +21,8 @@ export interface IdentityFlags {
 
 /** Gathers the values of an option that may be given several times, or not at all. */
 const repeated = (flags: string, description: string): Option =>
-  new Option(flags, `${description}; may be given again`).argParser<readonly string[]>(
-    (value, values) => addValue(value, values ?? []),
+  new Option(flags, `${description}; repeatable`).argParser<readonly string[]>((value, values) =>
+    addValue(value, values ?? []),
   );
 
 export const identityOption = (): Option =>

@@ -23,15 +23,8 @@ import {
 import { localFounding, machinesFounding } from './foundings.ts';
 import { identitiesIn, identityOption } from './key-flags.ts';
 
-const EXAMPLE = `
-
-Examples:
-  evenkeel restore /backups/retail --into rehearsal
-  evenkeel restore s3://backups/retail --to 2026-01-31T12:00:00Z --policy policy.txt --into retail-2 \\
-    --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1`;
-
 const NO_POLICY =
-  'only the keys that the backup names itself have checked it, which shows damage but no forgery: give --policy';
+  'the backup was checked only against its own keys, which detects corruption but not forgery: give --policy';
 
 interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'server'>> {
   readonly into: string;
@@ -40,9 +33,7 @@ interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'server
 
 /** Adds `restore`, which writes into a new folder, and asks no server. */
 export function register(program: Command): void {
-  const command = program
-    .command('restore <place>')
-    .description('found a new cluster from a cut of a backup');
+  const command = program.command('restore <place>');
   withTo(command, 'restore')
     .option('--into <dir>', 'a new or empty folder for the cluster', 'evenkeel-data')
     .addOption(policyOption())
@@ -60,10 +51,7 @@ export function register(program: Command): void {
     )
     .option('--config-dir <dir>', `as for 'init' (default: ${CONFIG_DIR})`)
     .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`);
-  withServices(command)
-    .option('--json', 'JSON on stdout')
-    .addHelpText('after', PLACE_HELP + EXAMPLE)
-    .action(run);
+  withServices(command).option('--json', 'print JSON').addHelpText('after', PLACE_HELP).action(run);
 }
 
 async function run(place: string, flags: Flags): Promise<void> {

@@ -18,14 +18,8 @@ import { register as demo } from './demo.ts';
 import { counted, namesOf } from './institutions.ts';
 
 export function register(program: Command): void {
-  const bank = program.command('bank').description("open an institution, or see a bank's year");
-  withConnection(
-    bank
-      .command('open <file>')
-      .description(
-        'make an institution with its accounts and products from a file of JSON, add terms to it, or correct it',
-      ),
-  ).action((file: string, flags: ConnectionFlags) => {
+  const bank = program.command('bank');
+  withConnection(bank.command('open <file>')).action((file: string, flags: ConnectionFlags) => {
     const charter = readCharter(file);
     return withClient(flags, (client) => open(client, charter, flags));
   });

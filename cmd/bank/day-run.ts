@@ -49,7 +49,7 @@ async function run(
     refused.count += refusals.count;
     refused.first ||= refusals.first;
   }
-  if (days === 0 && !json) console.log(`${name}: no closed day lacks its work`);
+  if (days === 0 && !json) console.log(`${name}: all closed days have their interest and charges`);
   if (refused.count === 0) return;
   throw new BankError(
     'refused',

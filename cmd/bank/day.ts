@@ -37,17 +37,12 @@ interface CloseFlags extends InstitutionsFlags, RateFlags {
 }
 
 export function register(program: Command): void {
-  const day = program
-    .command('day')
-    .description("close business days, book their interest, check an institution's books");
+  const day = program.command('day');
   withInstitutions(
     withRates(day.command('close [date]'))
       .usage('[options]\n       evenkeel day close [options] <date>')
-      .description(
-        "close a business day, then book its interest and charges (default: every date that has ended in the institution's zone)",
-      )
       .option('--with-missed', 'with a date: close earlier dates that are still open too')
-      .option('--cut-only', "leave interest and charges to 'evenkeel day run'"),
+      .option('--cut-only', "only close the day; leave interest and charges to 'evenkeel day run'"),
   ).action((date: string | undefined, flags: CloseFlags) => {
     const asked = date === undefined ? undefined : parseDay('date', date);
     const rates = parseRates(flags);
@@ -56,30 +51,24 @@ export function register(program: Command): void {
       if (!flags.cutOnly) await runDays(all, rates, flags);
     });
   });
-  withInstitutions(
-    withRates(day.command('run')).description(
-      'book the interest and charges of all closed days that lack them',
-    ),
-  ).action((flags: InstitutionsFlags & RateFlags) => {
+  withInstitutions(withRates(day.command('run'))).action((flags: InstitutionsFlags & RateFlags) => {
     const rates = parseRates(flags);
     return forInstitutions(flags, (all) => runDays(all, rates, flags));
   });
-  withInstitutions(
-    asList(day.command('status')).description('show the open day, and how far the work has come'),
-  ).action((flags: InstitutionsFlags) => forInstitutions(flags, (all) => status(all, flags)));
-  withInstitutions(
-    day
-      .command('check [date]')
-      .description("compare a closed day's balances with its single accounts (default: the last)"),
-  ).action((date: string | undefined, flags: InstitutionsFlags) => {
-    const asked = date === undefined ? undefined : parseDay('date', date);
-    return forInstitutions(flags, (all) => {
-      giveWayToServers();
-      const progress = new Progress({ plain: true });
-      progress.step('checking the books');
-      return forEach(all, flags, (institution) => check(institution, asked, flags, progress));
-    });
-  });
+  withInstitutions(asList(day.command('status'))).action((flags: InstitutionsFlags) =>
+    forInstitutions(flags, (all) => status(all, flags)),
+  );
+  withInstitutions(day.command('check [date]')).action(
+    (date: string | undefined, flags: InstitutionsFlags) => {
+      const asked = date === undefined ? undefined : parseDay('date', date);
+      return forInstitutions(flags, (all) => {
+        giveWayToServers();
+        const progress = new Progress({ plain: true });
+        progress.step('checking the books');
+        return forEach(all, flags, (institution) => check(institution, asked, flags, progress));
+      });
+    },
+  );
 }
 
 function forInstitutions(
@@ -109,7 +98,7 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
             'time zone',
             'open day',
             'last closed',
-            'days that lack work',
+            'days without interest',
             'days overdue',
           ],
           ...rows.map(({ institution, timeZone, today, lastClosed, unworkedDays, overdueDays }) => [

@@ -19,11 +19,13 @@ export function register(bank: Command): void {
   withFolder(
     bank
       .command('demo')
-      .description("a bank's year on three zones, with all interest checked by a Python program")
       .option('--borrowers <n>', 'how many', '1000')
       .option('--days <n>', 'how many business days', '365')
-      .option('--faults', 'two runners at once, and the leading server is killed three times')
-      .option('--out <dir>', 'where the lists stay (default: a new temporary folder)'),
+      .option('--faults', 'run two day jobs at once, and kill the leading server three times')
+      .option(
+        '--out <dir>',
+        'where to keep the lists of bookings (default: a new temporary folder)',
+      ),
   ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
 }
 

@@ -25,7 +25,10 @@ const JOBS_AT_ONCE = 16;
 
 export function withInstitution(command: Command): Command {
   return withConnection(
-    command.option('--institution <name>', 'its name or ledger (default: the only one)'),
+    command.option(
+      '--institution <name>',
+      "the institution's name or ledger (default: the only one)",
+    ),
   );
 }
 
@@ -34,7 +37,7 @@ export function withInstitutions(command: Command): Command {
     command
       .option(
         '--institution <name>',
-        'its name or ledger; may be given several times (default: the only one)',
+        "the institution's name or ledger; repeatable (default: the only one)",
         (name: string, names?: readonly string[]) => addValue(name, names ?? []),
       )
       .option('--all', 'all institutions of the cluster'),

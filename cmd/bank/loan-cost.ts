@@ -95,8 +95,8 @@ function billsText(used: Bill, share: Bill, loan: Footprint, { years }: Prices):
 
 function methodLines(loan: Footprint, measured: Measured): string[] {
   return [
-    `used: ${loan.accounts} accounts, ${counted(loan.transfers, 'transfer')}, ${counted(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and diary entries`,
-    `  an account or transfer takes ${figure(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} in all copies, a reading ${figure(measured.cpuSecondsPerReading * 1e3)} ms`,
+    `used: ${loan.accounts} accounts, ${counted(loan.transfers, 'transfer')}, ${counted(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and control records`,
+    `  an account or transfer takes ${figure(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} on all replicas, a reading ${figure(measured.cpuSecondsPerReading * 1e3)} ms`,
     '  these include idle time, other work and write-ahead files, so they are high on a small or quiet cluster',
     `share: 1/${loan.clusterLoans} of ${counted(measured.cores, 'core')} and ${bytesText(measured.diskBytes)} of disk, used or not`,
   ];

@@ -53,14 +53,11 @@ type Booking = (loan: Loan, order: Order) => Promise<Record<string, bigint>> | P
 const PAY_IN = "pay the amount in from the institution's cash first";
 
 export function register(program: Command): void {
-  const loan = program.command('loan').description('open a loan, draw, repay, show, correct, cost');
+  const loan = program.command('loan');
   withInstitution(
     loan
       .command('open [borrower]')
-      .description(
-        "make a borrower's accounts; the borrower is a party number (default: a new one)",
-      )
-      .requiredOption('--product <n>', 'the product whose terms hold')
+      .requiredOption('--product <n>', 'the number of the loan product')
       .requiredOption('--limit <amount>', 'how much principal the borrower may owe')
       .option(
         '--margin <rate>',
@@ -69,32 +66,25 @@ export function register(program: Command): void {
       )
       .option(
         '--due-day <n>',
-        'interest is charged on this day of each month, 1 to 31, or on its last',
+        'the day of the month on which interest is charged, 1 to 31; shorter months use their last day',
         '1',
       ),
   ).action(open);
-  const order = (name: string, description: string, what: string, booking: Booking) =>
-    withOrder(loan.command(`${name} <borrower> <amount>`).description(description)).action(
+  const order = (name: string, what: string, booking: Booking) =>
+    withOrder(loan.command(`${name} <borrower> <amount>`)).action(
       (borrower: string, amount: string, flags: OrderFlags) =>
         book(what, { borrower, amount }, flags, booking),
     );
-  order('draw', 'pay credit into the current account', 'draw', draw);
-  order(
-    'repay',
-    'charge the interest of all closed days, then pay debts from the current account',
-    'repayment',
-    repay,
-  ).option('--pay-in', PAY_IN);
-  order('fee', 'charge a fee', 'fee', chargeFee);
-  withInstitution(
-    loan.command('show <borrower>').description("a loan's terms, and what the borrower owes"),
-  ).action((borrower: string, flags: InstitutionFlags) =>
-    withLoan(borrower, flags, (found) => showLoan(found, flags)),
+  order('draw', 'draw', draw);
+  order('repay', 'repayment', repay).option('--pay-in', PAY_IN);
+  order('fee', 'fee', chargeFee);
+  withInstitution(loan.command('show <borrower>')).action(
+    (borrower: string, flags: InstitutionFlags) =>
+      withLoan(borrower, flags, (found) => showLoan(found, flags)),
   );
   withOrder(
     loan
       .command('correct <borrower>')
-      .description('book a draw or a repayment that counts from an earlier day')
       .addOption(
         new Option('--draw <amount>', 'the amount that was drawn').conflicts(['repay', 'payIn']),
       )
@@ -102,21 +92,20 @@ export function register(program: Command): void {
       .requiredOption('--day <date>', 'the business day from which it counts')
       .option('--pay-in', `with --repay: ${PAY_IN}`),
   ).action(bookCorrection);
-  withInstitution(
-    withPrices(
-      loan
-        .command('cost <borrower>')
-        .description('what a loan has used of CPU and disk, and its share of the whole cluster'),
-    ),
-  ).action((borrower: string, flags: CostFlags) => {
-    const prices = pricesOf(flags);
-    return withLoan(borrower, flags, (found) => showCost(found, prices, flags));
-  });
+  withInstitution(withPrices(loan.command('cost <borrower>'))).action(
+    (borrower: string, flags: CostFlags) => {
+      const prices = pricesOf(flags);
+      return withLoan(borrower, flags, (found) => showCost(found, prices, flags));
+    },
+  );
 }
 
 function withOrder(command: Command): Command {
   return withInstitution(
-    command.option('--id <id>', 'to repeat an order whose outcome is unknown (default: a new one)'),
+    command.option(
+      '--id <id>',
+      "the order's id; give the same one to retry safely (default: a new one)",
+    ),
   );
 }
 

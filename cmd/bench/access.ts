@@ -6,13 +6,12 @@ import { count, preset } from './preset.ts';
 
 export const access = preset({
   name: 'access',
-  description: 'what TLS, rights and ranges of codes cost, and how soon a revoke counts',
   flags: {
     batch: whole('--batch', 'transfers a request; 1 = single transfers on streams', 1, [
       1,
       BATCH_MAX,
     ]),
-    rounds: whole('--rounds', 'how often all are measured in turn', 10, [2, 1_000]),
+    rounds: whole('--rounds', 'how many times each variant is measured', 10, [2, 1_000]),
     seconds: whole('--seconds', 'how long each measurement takes', 5, [1, 3_600]),
     ...SMALL_LOAD,
   },

@@ -4,11 +4,10 @@ import { count, presetOnOneCore } from './preset.ts';
 
 export const audit = presetOnOneCore({
   name: 'audit',
-  description: 'how fast the audit log hashes and books what a unit has committed, on one core',
   flags: {
     accounts: whole(
       '--accounts',
-      'accounts that the transfers are spread over evenly',
+      'how many accounts share the load evenly',
       100_000,
       [100, 50_000_000],
     ),

@@ -4,13 +4,17 @@ import { latencyText, preset } from './preset.ts';
 
 export const backup = preset({
   name: 'backup',
-  description: 'what a backup costs customers; then all servers are deleted, restored and checked',
   flags: {
-    transfers: whole('--transfers', 'in the books at first', 400_000, [1, 10_000_000]),
+    transfers: whole(
+      '--transfers',
+      'transfers in the books at the start',
+      400_000,
+      [1, 10_000_000],
+    ),
     perSecond: whole('--rate', 'transfers a second throughout', 1_000, [1, 100_000]),
     recordsPerSecondMax: whole('--max-rate', "as for 'backup'", null, [10_000, 1_000_000_000]),
-    rounds: whole('--rounds', 'of customers alone, and beside backups', 7, [1, 100]),
-    seconds: whole('--seconds', 'of each half of a round, at least', 18, [1, 600]),
+    rounds: whole('--rounds', 'rounds, each with and without a backup running', 7, [1, 100]),
+    seconds: whole('--seconds', 'the least time that each half of a round takes', 18, [1, 600]),
     ...LOAD,
   },
   run: benchBackup,

@@ -26,7 +26,6 @@ import { versus } from './versus.ts';
 
 const transfers = preset({
   name: 'bench',
-  description: 'durable transfers a second and their latency, on servers that it starts itself',
   flags: {
     zones: flag('--zones <n>', '1 or 3', 3, parseZones),
     batch: whole('--batch', 'transfers a request, up to 8190; 1 = single transfers on streams', 1, [
@@ -94,7 +93,7 @@ function warnOfEarlyOptions(bench: Command, subcommand: Command): void {
   );
   if (early.length === 0) return;
   const names = early.map(({ long }) => long).join(', ');
-  console.error(`evenkeel: options before '${subcommand.name()}' have no effect: ${names}`);
+  console.error(`warning: options before '${subcommand.name()}' have no effect: ${names}`);
 }
 
 function parseZones(name: string, text: string): 1 | 3 {
@@ -112,7 +111,7 @@ function describe(report: BenchReport): string {
   const { p50, p99, p999 } = report.latency_ms;
   return [
     `${count(report.transfers_per_second)} durable transfers/s`,
-    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles || report.batch > 1 ? '' : ' without bundles'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
+    `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles || report.batch > 1 ? '' : ' without client batching'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
     `  latency at ${count(report.latency_at_per_second)}/s: p50 ${p50} ms, p99 ${p99} ms, p99.9 ${p999} ms`,
     `  ${report.cpu_seconds_per_million} CPU seconds of the servers a million transfers`,
     `  ${report.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,

@@ -10,14 +10,13 @@ import { preset } from './preset.ts';
 
 export const calibration = preset({
   name: 'calibrate',
-  description: "what this machine's CPU and disk take for what servers do: the simulator's costs",
   flags: {
     seconds: whole('--seconds', 'how long each of the 12 loads lasts', 5, [1, 600]),
     data: FOLDER.data,
-    out: flag('--out <file>', 'where the costs go', fileURLToPath(COSTS), asGiven),
+    out: flag('--out <file>', 'the file to write the costs to', fileURLToPath(COSTS), asGiven),
     scale: flag(
       '--scale <share>',
-      'multiply all CPU, where others use the machine: what bench tells of CPU a million transfers on the idle machine, over what it tells now',
+      "a factor for all CPU costs, to correct for a busy machine: the CPU time that 'bench' reports when it is idle, divided by what it reports now",
       1,
       parseScale,
     ),

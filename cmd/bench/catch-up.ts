@@ -4,12 +4,16 @@ import { latencyText, preset } from './preset.ts';
 
 export const catchUp = preset({
   name: 'catch-up',
-  description: 'how long a server that comes back needs to have what was booked without it',
   flags: {
-    transfers: whole('--transfers', 'booked while it is down', 1_000_000, [1, 100_000_000]),
+    transfers: whole(
+      '--transfers',
+      'transfers booked while the server is down',
+      1_000_000,
+      [1, 100_000_000],
+    ),
     logKeepMib: whole(
       '--keep-mib',
-      'of the log that the others keep; 1 = it has to copy the books',
+      'MiB of log that the other servers keep; with 1 the server needs a snapshot',
       1_024,
       [1, 1_048_576],
     ),

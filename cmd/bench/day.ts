@@ -14,10 +14,14 @@ const DUE_DEFAULT = 30_000;
 
 export const day = preset({
   name: 'day',
-  description: "what a bank's cut, interest and charges cost customers, and how fast they are",
   flags: {
     rates: { add: withRates, read: (command: Command) => parseRates(command.opts()) },
-    borrowers: whole('--borrowers', 'each has a loan of five accounts', 200_000, [100, 10_000_000]),
+    borrowers: whole(
+      '--borrowers',
+      'number of borrowers, each with a loan of five accounts',
+      200_000,
+      [100, 10_000_000],
+    ),
     dueShare: flag(
       '--due <share>',
       `share of them that each round charges (default: ${DUE_DEFAULT} borrowers, or all that a round can have)`,
@@ -31,10 +35,12 @@ export const day = preset({
       0.1,
       parseShare,
     ),
-    rounds: whole('--rounds', 'of customers alone, and beside reading, charging and cuts', 3, [
-      1,
-      ROUNDS_MAX,
-    ]),
+    rounds: whole(
+      '--rounds',
+      'rounds, each with customers alone and during reading, charging and cuts',
+      3,
+      [1, ROUNDS_MAX],
+    ),
     seconds: whole('--seconds', 'how long customers are alone in a round', 5, [1, 60]),
     units: UNITS,
     checks: toggle('--no-check', "leave out the 'day check' at the end"),

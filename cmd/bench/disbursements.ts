@@ -4,12 +4,10 @@ import { preset } from './preset.ts';
 
 export const disbursements = preset({
   name: 'disbursements',
-  description:
-    'loans paid out as chains over three units while a zone is killed: how long they take, and that none is half booked',
   flags: {
     perSecond: whole('--rate', 'loans a second', 500, [1, 100_000]),
     seconds: whole('--seconds', 'how long; the zone is lost after a third of it', 30, [3, 3_600]),
-    units: whole('--units', 'shards of the books, at least 3', 4, [3, 64]),
+    units: whole('--units', 'number of units (shards), at least 3', 4, [3, 64]),
   },
   run: benchDisbursements,
   describe,

@@ -4,9 +4,8 @@ import { preset } from './preset.ts';
 
 export const exportBooks = preset({
   name: 'export',
-  description: 'how long it takes to export books with their proofs, and to check them',
   flags: {
-    transfers: whole('--transfers', 'in the books', 1_000_000, [1, 100_000_000]),
+    transfers: whole('--transfers', 'transfers in the books', 1_000_000, [1, 100_000_000]),
     units: UNITS,
     accounts: whole(
       '--accounts',

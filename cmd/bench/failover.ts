@@ -34,18 +34,18 @@ export function register(bench: Command): void {
   const kinds = FAULT_KINDS.map((kind) => `  ${kind.padEnd(17)} ${FAULTS[kind]}`).join('\n');
   bench
     .command('failover')
-    .description(
-      'rounds of kill -9, SIGSTOP and cut links on real processes under load: what clients see, and that nothing is lost',
+    .option('--rounds <n>', 'number of rounds, about 4 s each', '22')
+    .option(
+      '--seed <n>',
+      'seed for the faults, their targets and times, and the load (default: a new one)',
     )
-    .option('--rounds <n>', 'how many, some 4 s each', '22')
-    .option('--seed <n>', 'draws faults, victims, times and load (default: another each time)')
-    .option('--from <n>', 'the first round: with --rounds 1 that one alone', '1')
+    .option('--from <n>', 'the first round; with --rounds 1, only that round runs', '1')
     .option('--kinds <list>', `kinds of fault, with commas, or all:\n${kinds}`, 'all')
-    .option('--units <n>', 'shards of the books', '4')
+    .option('--units <n>', 'number of units (shards)', '4')
     .option('--rate <n>', "transfers a second of each of the three zones' clients")
-    .option('--keep <dir>', 'where the zones keep their data and logs; it is left there')
-    .option('--report <file>', 'write a page with pictures to look at')
-    .option('--json', 'one JSON line on stdout')
+    .option('--keep <dir>', "keep the servers' data and logs in this folder")
+    .option('--report <file>', 'write an HTML report with charts')
+    .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => run(flags, signal)));
 }
 

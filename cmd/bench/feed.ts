@@ -5,7 +5,6 @@ import { preset } from './preset.ts';
 
 export const feed = preset({
   name: 'feed',
-  description: "the feed's speed, lag and CPU, and what a stalled target costs the ledger",
   flags: {
     target: {
       add: (command: Command) =>
@@ -15,10 +14,15 @@ export const feed = preset({
         ),
       read: ({ args }: Command) => args,
     },
-    rounds: whole('--rounds', 'of the ledger alone, and beside a stalled target', 4, [1, 100]),
+    rounds: whole(
+      '--rounds',
+      'rounds, each with the ledger alone and beside a stalled target',
+      4,
+      [1, 100],
+    ),
     seconds: whole(
       '--seconds',
-      'of each half of a round, and of the feed under each load',
+      "length of each half of a round, and of the feed's run under each load",
       10,
       [1, 100],
     ),

@@ -56,8 +56,8 @@ export function toggle(name: string, help: string, conflicts: string[] = []): Fl
 export const asGiven = (_: string, text: string): string => text;
 
 export const UNITS_MAX = 64;
-export const UNITS = whole('--units', 'shards of the books', 4, [1, UNITS_MAX]);
-export const MANY_UNITS = whole('--units', 'shards of the books', 4, [1, 256]);
+export const UNITS = whole('--units', 'number of units (shards)', 4, [1, UNITS_MAX]);
+export const MANY_UNITS = whole('--units', 'number of units (shards)', 4, [1, 256]);
 export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
 const accounts = (fallback: number): Flag<number> =>
   whole('--accounts', 'how many accounts share the load evenly', fallback, ACCOUNTS_RANGE);
@@ -74,17 +74,12 @@ export const BUNDLES = toggle(
   '--no-bundles',
   'one message for each single transfer, as generated clients send',
 );
-export const JSON_LINE = toggle('--json', 'one JSON line on stdout');
+export const JSON_LINE = toggle('--json', 'print one line of JSON');
 export const FOLDER = {
-  data: flag('--data <dir>', 'parent of a folder that is removed afterwards', tmpdir(), asGiven),
+  data: flag('--data <dir>', 'where to create the temporary data folder', tmpdir(), asGiven),
   json: JSON_LINE,
 };
-export const PAGE = flag(
-  '--report <file>',
-  'write a page with pictures to look at',
-  null,
-  writable,
-);
+export const PAGE = flag('--report <file>', 'write an HTML report with charts', null, writable);
 
 /** Refuses before the bench runs a file that could not be written after it. */
 function writable(name: string, file: string): string {

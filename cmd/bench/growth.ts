@@ -10,21 +10,19 @@ import { count, preset } from './preset.ts';
 
 export const growth = preset({
   name: 'growth',
-  description:
-    'rate, reads, memory and starts with large books, against empty ones or another checkout',
   flags: {
     transfers: whole(
       '--transfers',
-      'in the large books; a million take some 80 MB, beside the log',
+      'transfers in the large books; a million take about 80 MB, plus the log',
       5_000_000,
       [EMPTY_TRANSFERS, 1_000_000_000],
     ),
     rounds: whole('--turns', 'how often each of the two is measured', 5, [1, 100]),
-    seconds: whole('--seconds', 'how long the rate is measured in a turn', 10, [1, 3_600]),
+    seconds: whole('--seconds', 'how long the rate is measured in each run', 10, [1, 3_600]),
     ...LOAD,
     otherMain: flag(
       '--checkout <dir>',
-      'compare with equally large books of this checkout, which has its packages',
+      'compare with equally large books of this checkout, whose packages must be installed',
       null,
       mainIn,
     ),
@@ -52,7 +50,7 @@ function describe(report: GrowthReport): string {
     figure('a look-up by user data, ms', 'lookup_ms'),
     figure('memory an account, bytes', 'memory_bytes_per_account'),
     figure('a start, ms', 'start_ms'),
-    `  the right rate over the left one, by turn: ${report.rate_ratios.join(', ')}`,
+    `  the right rate over the left one, by run: ${report.rate_ratios.join(', ')}`,
     `  filled in ${report.fill_seconds} s, ${report.books_bytes_per_transfer} bytes of books a transfer, with the accounts`,
   ].join('\n');
 }

@@ -4,7 +4,6 @@ import { preset } from './preset.ts';
 
 export const institutions = preset({
   name: 'institutions',
-  description: 'many institutions on three zones: opens them, closes a day of one, then of all',
   flags: {
     institutions: whole('--institutions', 'how many', 1_000, [2, 4_000]),
   },

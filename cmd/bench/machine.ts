@@ -4,11 +4,10 @@ import { count, presetOnOneCore } from './preset.ts';
 
 export const machine = presetOnOneCore({
   name: 'machine',
-  description: 'how fast the ledger machine applies batches of 8,190 transfers, alone, on one core',
   flags: {
     accounts: whole(
       '--accounts',
-      'accounts that the transfers are spread over evenly',
+      'how many accounts share the load evenly',
       100_000,
       [100, 50_000_000],
     ),

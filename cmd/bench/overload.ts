@@ -6,8 +6,6 @@ import { count, latencyText, preset } from './preset.ts';
 
 export const overload = preset({
   name: 'overload',
-  description:
-    'what is left of the highest rate when much more is asked for, and of a small client beside it',
   flags: {
     times: whole('--times', 'how many times the highest rate is asked for', 3, [1, 100]),
     clients: whole('--clients', 'large clients that ask for it', 24, [2, 1_000]),

@@ -41,7 +41,6 @@ interface PlanFlags
 
 export const peers = preset({
   name: 'peers',
-  description: 'Evenkeel and other ledgers in turns, on the same workloads and this machine',
   flags: {
     tigerbeetle: flag(
       '--tigerbeetle <path>',
@@ -53,7 +52,7 @@ export const peers = preset({
     sqlite: toggle('--sqlite', 'compare with SQLite, which has one replica'),
     workloads: flag(
       '--workloads <list>',
-      'with commas',
+      'the workloads to run, separated by commas',
       WORKLOAD_NAMES.join(),
       choicesOf(WORKLOAD_NAMES),
     ),
@@ -82,7 +81,7 @@ export const peers = preset({
     crossings: CROSSINGS,
     units: flag(
       '--units <n>',
-      'shards of the books; a list such as 4,1 compares both with the same runs of the peers',
+      'number of units (shards); a list such as 4,1 compares both with the same runs of the other systems',
       4,
       parseUnits,
     ),

@@ -8,7 +8,6 @@ import { type Common, printReport, runBench } from './run-bench.ts';
 /** A bench as a command. */
 interface Preset<Values, Given, Report> {
   readonly name: string;
-  readonly description: string;
   /** `--json`, and `--data` if there are servers, come last unless they have a place among these. */
   readonly flags: Flags<Values>;
   readonly run: (options: NoInfer<Values> & Given) => Report | Promise<Report>;
@@ -48,17 +47,13 @@ export function presetOnOneCore<Values, Report>(
 }
 
 function commandOf<Values, More>(
-  {
-    name,
-    description,
-    flags,
-  }: Pick<Preset<Values, never, never>, 'name' | 'description' | 'flags'>,
+  { name, flags }: Pick<Preset<Values, never, never>, 'name' | 'flags'>,
   more: Flags<More>,
   action: (values: Values & More) => Promise<void>,
 ): Register {
   const all = Object.entries<Flag<unknown>>({ ...flags, ...more });
   return (parent) => {
-    const command = parent.command(name).description(description);
+    const command = parent.command(name);
     for (const [, flag] of all) flag.add(command);
     const read = () => Object.fromEntries(all.map(([key, flag]) => [key, flag.read(command)]));
     return command.action(() => action(read() as Values & More));

@@ -11,10 +11,8 @@ import { preset } from './preset.ts';
 
 export const rooms = preset({
   name: 'rooms',
-  description:
-    'real servers go from three rooms to five and back under load: what clients see, and that nothing is lost',
   flags: {
-    units: whole('--units', 'shards of the books', 8, [1, 64]),
+    units: whole('--units', 'number of units (shards)', 8, [1, 64]),
     perSecond: whole('--rate', 'transfers a second', 1_000, [1, 20_000]),
     seconds: whole(
       '--seconds',

@@ -6,7 +6,6 @@ import { count, latencyText, preset } from './preset.ts';
 
 export const shares = preset({
   name: 'shares',
-  description: "a small client's latency alone, and beside one with 24 requests in flight",
   flags: {
     batch: whole('--batch', 'transfers a request of the greedy client', BATCH_MAX, [1, BATCH_MAX]),
     rate: whole(
@@ -15,7 +14,7 @@ export const shares = preset({
       null,
       [100, 10_000_000],
     ),
-    rounds: whole('--rounds', 'how often both are measured in turn', 3, [1, 100]),
+    rounds: whole('--rounds', 'how many times each of the two is measured', 3, [1, 100]),
     seconds: whole('--seconds', 'how long each measurement takes', 10, [1, 3_600]),
     ...SMALL_LOAD,
   },

@@ -7,7 +7,6 @@ import { count, preset } from './preset.ts';
 
 export const versus = preset({
   name: 'versus',
-  description: "transfers a second and the servers' CPU time for each, against another checkout",
   flags: {
     otherMain: flag('--checkout <dir>', 'the other checkout, with its packages', '.', mainIn),
     batch: whole(
@@ -19,7 +18,7 @@ export const versus = preset({
     bundles: BUNDLES,
     ...LOAD,
     crossings: CROSSINGS,
-    rounds: whole('--rounds', 'how often both are measured in turn', 4, [2, 1_000]),
+    rounds: whole('--rounds', 'how many times each of the two is measured', 4, [2, 1_000]),
     seconds: whole('--seconds', 'how long each measurement takes', 30, [1, 3_600]),
   },
   run: (options) => {

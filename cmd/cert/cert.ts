@@ -6,26 +6,21 @@ import { show } from './show.ts';
 
 /** Adds `cert`, which works on files alone and asks no server. */
 export function register(program: Command): void {
-  const cert = program.command('cert').description('make and inspect certificates for TLS');
+  const cert = program.command('cert');
   withFiles(cert.command('ca'), CA_DAYS)
-    .description('make a certificate authority: ca.crt and ca.key')
     .option('--name <text>', 'its common name; by default "Evenkeel CA" and some random digits')
     .action(makeCa);
   withCa(cert.command('server <name>'))
-    .description('make NAME.crt and NAME.key for the server with that certName')
     .option(
       '--host <name>',
-      'a further DNS name or IP address that clients reach it by; repeatable',
+      'another DNS name or IP address by which clients reach it; repeatable',
       addValue,
       [],
     )
     .action(makeServer);
-  withCa(cert.command('client <name>'))
-    .description('make NAME.crt and NAME.key for a program or a person')
-    .action(makeClient);
+  withCa(cert.command('client <name>')).action(makeClient);
   cert
     .command('show <file>')
-    .description('what the certificates of a file say; exits with 1 if one is not valid now')
     .option('--ca <file>', 'also check that the first one leads to a CA of this file')
     .option('--key <file>', 'also check that this is its key')
     .option('--json', 'print JSON')

@@ -87,7 +87,9 @@ async function readCa(folder: string): Promise<Pair> {
     );
   }
   const ca = await readPair(certFile, keyFile).catch(asMisuse);
-  const problem = ca.chain[0].ca ? timeProblem(ca.chain, Date.now()) : 'is no CA: give one that is';
+  const problem = ca.chain[0].ca
+    ? timeProblem(ca.chain, Date.now())
+    : 'is not a CA: give the certificate of one';
   if (problem !== null) throw new MisuseError(`${certFile}: the certificate ${problem}`);
   return ca;
 }

@@ -90,7 +90,8 @@ function describe(facts: ReturnType<typeof factsOf>): string {
   const rows = {
     subject: facts.subject,
     names: facts.names.join(', ') || 'none',
-    'good for': facts.goodFor.join(', ') || 'nothing here: docs/operate/security.md says what it needs',
+    'good for':
+      facts.goodFor.join(', ') || 'nothing here: docs/operate/security.md says what it needs',
     ...(facts.caller !== null && { 'as a client': facts.caller }),
     issuer: facts.issuer,
     valid: `${facts.validFrom} to ${facts.validUntil}`,

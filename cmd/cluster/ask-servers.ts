@@ -1,8 +1,9 @@
 import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { type ServersFlags, withHint } from './connect.ts';
+import type { ServersFlags } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
-import { reaching } from './reach.ts';
+import { withHint } from './hints.ts';
+import { OUTAGE_HINT, reaching } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
 const ANSWER_MS = 2_000;
@@ -23,11 +24,13 @@ export async function askAll(flags: ServersFlags): Promise<Answer[]> {
   const answers = await reaching(addresses, null, () => Promise.all(addresses.map(askOne)));
   const refusal = errors.find(isAboutCredentials);
   if (refusal !== undefined && errors.length === answers.length) throw withHint(refusal);
-  const named = answers.flatMap((answer) =>
-    'topology' in answer ? answer.topology.servers.map((server) => server.address) : [],
-  );
-  const more = [...new Set(named)].filter((address) => !addresses.includes(address));
-  return [...answers, ...(await Promise.all(more.map(askOne)))];
+  return [...answers, ...(await Promise.all(othersIn(answers).map(askOne)))];
+}
+
+/** Gives the addresses of the members that the answers name, and that were not asked. */
+export function othersIn(answers: readonly Answer[]): string[] {
+  const named = topologiesOf(answers).flatMap(({ servers }) => servers.map((one) => one.address));
+  return [...new Set(named)].filter((other) => !answers.some(({ address }) => address === other));
 }
 
 /** Gives the answers of all servers that answer. Fails only if none does. */
@@ -38,12 +41,15 @@ export async function askViews(flags: ServersFlags): Promise<Topology[]> {
 export function viewsOf(answers: readonly Answer[]): Topology[] {
   const views = topologiesOf(answers);
   if (views.length > 0) return views;
-  throw new FailedError(silentTexts(answers).join('\n'), { code: 'unavailable' });
+  const text = ['no server answers', ...silentTexts(answers)].join('\n  ');
+  throw new FailedError(text, { code: 'unavailable', hint: OUTAGE_HINT });
 }
 
 export function silentTexts(answers: readonly Answer[]): string[] {
   return answers.flatMap((answer) =>
-    'error' in answer ? [`${answer.address} does not answer: ${answer.error}`] : [],
+    'error' in answer
+      ? [`${answer.address} does not answer: ${answer.error.replace(/^\[\w+\] /, '')}`]
+      : [],
   );
 }
 

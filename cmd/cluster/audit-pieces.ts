@@ -7,6 +7,7 @@ import { FailedError } from '../../tools/terminal/exit.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
+import { withOutage } from './outage.ts';
 import { reaching } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
@@ -78,7 +79,8 @@ async function* piecesOf(
   } catch (error) {
     interrupt.throwIfAborted();
     if (giver !== null) lost.add(giver);
-    throw error instanceof CallError ? told(error, giver !== null) : error;
+    if (!(error instanceof CallError)) throw error;
+    throw giver === null ? await withOutage(told(error, false), flags) : told(error, true);
   } finally {
     ending.abort();
     calls.close();

@@ -12,7 +12,7 @@ it('tells of a certificate from 30 days before its end, and of files that are re
     { serverId: 5, tls: { ...good, expiresAtMs: 0 } },
   ];
   expect(certificateNotes(servers, 1)).toEqual([
-    'server 3: its certificate expires at 1970-01-31T00:00:00Z: put in new files',
+    'server 3: its certificate expires at 1970-01-31T00:00:00Z: install a new one',
     'server 4: it keeps the certificate that it has: why',
   ]);
   expect(expiredTexts(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);

@@ -8,7 +8,7 @@ type Server = Pick<Topology, 'serverId' | 'tls'>;
 export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): string[] {
   return servers.flatMap(({ serverId, tls }) => {
     if (tls === undefined || tls.expiresAtMs >= nowMs) return [];
-    return `server ${serverId}: its certificate expired at ${timeText(tls.expiresAtMs)}, so new connections fail: put in new files`;
+    return `server ${serverId}: its certificate expired at ${timeText(tls.expiresAtMs)}, so new connections fail: install a new certificate`;
   });
 }
 
@@ -21,11 +21,11 @@ export function certificateNotes(servers: readonly Server[], nowMs = Date.now())
     const endMs = endingSoon(tls, nowMs);
     if (expiresAtMs >= nowMs && endMs !== null) {
       const whose = endMs === (tls.chain?.[0]?.untilMs ?? endMs) ? 'its certificate' : 'its CA';
-      notes.push(`${whose} expires at ${timeText(endMs)}: put in new files`);
+      notes.push(`${whose} expires at ${timeText(endMs)}: install a new one`);
     }
     if (filesProblem !== '') notes.push(`it keeps the certificate that it has: ${filesProblem}`);
     if (plaintext === 'all')
-      notes.push('it takes plaintext from everybody: set tls.plaintext to off once all have TLS');
+      notes.push('it accepts plaintext from everybody: set tls.plaintext to off once all have TLS');
     return notes.map((note) => `server ${serverId}: ${note}`);
   });
 }

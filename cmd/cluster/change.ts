@@ -22,7 +22,7 @@ export function withChange(command: Command, until: string, timeoutSeconds: stri
   return (
     withConnection(command)
       .option('--background', `do not wait until ${until}`)
-      .option('--timeout <seconds>', 'how long to wait for that', timeoutSeconds)
+      .option('--timeout <seconds>', 'how long to wait for the change to finish', timeoutSeconds)
       // A wrong value must be refused before anything is changed.
       .hook('preAction', () => void timeoutMs(command.opts<ChangeFlags>()))
   );

@@ -15,11 +15,14 @@ export interface CredentialFlags {
 
 export function withCredentials(command: Command): Command {
   return command
-    .option('--tls-ca <file>', 'speak TLS, and trust servers that these CAs have signed')
-    .option('--tls-cert <file>', 'your certificate')
-    .option('--tls-key <file>', "its key (default: in the certificate's file)")
-    .option('--tls-server-name <name>', "in servers' certificates (default: the host dialled)")
-    .option('--token-file <file>', 'your JWT, read again when it has expired');
+    .option('--tls-ca <file>', 'use TLS, and trust servers signed by the CAs in this file')
+    .option('--tls-cert <file>', 'your client certificate')
+    .option('--tls-key <file>', 'its private key (default: read from the certificate file)')
+    .option(
+      '--tls-server-name <name>',
+      'the name to expect in server certificates (default: the host of the address)',
+    )
+    .option('--token-file <file>', 'a file with your JWT; it is read again when the token expires');
 }
 
 /**

@@ -56,7 +56,7 @@ export function layoutLines(report: LayoutReport): string[] {
   return [
     '',
     table([['unit', 'servers', 'limited to', 'moving to'], ...rows]),
-    `keepers, which hold every unit: ${keepers.map((id) => `server ${id}`).join(' and ')}`,
+    `keepers (full replicas): ${keepers.map((id) => `server ${id}`).join(' and ')}`,
     ruleText(report),
   ];
 }
@@ -71,12 +71,12 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
   const cities = citiesOf(registry.servers.map(({ id }) => id));
   if (cities.length < 3)
     return [
-      `the servers stand in ${cities.join(' and ')} alone: the loss of one city may stop the bank until operators decide; add a third city`,
+      `the servers are only in ${cities.join(' and ')}: the loss of one city may stop the bank until operators decide; add a third city`,
     ];
   const narrow = places.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
   if (narrow.length === 0) return [];
   return [
-    `unit ${narrow.join(', ')}: the copies lie in two cities, and the loss of one may stop them; see 'evenkeel unit place' and 'evenkeel unit balance'`,
+    `unit ${narrow.join(', ')}: the replicas are in only two cities, and the loss of one may stop them; see 'evenkeel unit place' and 'evenkeel unit balance'`,
   ];
 }
 
@@ -90,6 +90,6 @@ function copyWarnings(views: readonly Topology[], places: readonly UnitPlace[]):
   );
   if (few.length === 0) return [];
   return [
-    `unit ${few.map(({ id }) => id).join(', ')}: fewer than ${copies} copies answer; bring the servers back, or add others and remove these`,
+    `unit ${few.map(({ id }) => id).join(', ')}: fewer than ${copies} replicas answer; bring the servers back, or add others and remove these`,
   ];
 }

@@ -53,7 +53,7 @@ it('operators are warned of too few copies, and of a rule for cities with two of
   const all = views({}, [1, 2, 3]);
   expect(layoutReport(all).warnings).toEqual([]);
   expect(layoutReport(all.slice(0, 3)).warnings).toEqual([]);
-  expect(layoutReport(all.slice(0, 2)).warnings.join()).toContain('unit 1: fewer than 3 copies');
+  expect(layoutReport(all.slice(0, 2)).warnings.join()).toContain('unit 1: fewer than 3 replicas');
   expect(layoutReport(views({}, [1, 2, 3], { survives: 'city' })).warnings.join()).toContain(
     'may stop the bank until operators decide',
   );

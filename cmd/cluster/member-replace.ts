@@ -19,12 +19,6 @@ import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
 import { addressesOf } from './servers.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
-const EXAMPLE = `
-Run it on the server's machine, with the new disk mounted. If it is cut short, run it again.
-
-Example:
-  evenkeel member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'`;
-
 interface Flags extends ChangeFlags {
   readonly config: string;
   readonly start?: string;
@@ -35,15 +29,21 @@ export function register(member: Command): void {
   withChange(
     member
       .command('replace <id>')
-      .description('give the addresses of a server that has lost its disk to a new one')
-      .requiredOption('--config <file>', "the server's configuration, which is rewritten")
-      .option('--start <command>', 'a line of shell that starts the server, run when it may start')
-      .option('--data-deleted', 'the data folder is on another machine, and you have deleted it'),
-    'the new server has all its copies',
+      .requiredOption(
+        '--config <file>',
+        "the server's configuration file, which this command rewrites",
+      )
+      .option(
+        '--start <command>',
+        'a shell command that starts the server; it is run at the right moment',
+      )
+      .option(
+        '--data-deleted',
+        'confirm that you have deleted the data folder, if it is on another machine',
+      ),
+    'the new server has all its replicas',
     COPY_TIMEOUT_SECONDS,
-  )
-    .addHelpText('after', EXAMPLE)
-    .action(run);
+  ).action(run);
 }
 
 async function run(idText: string, given: Flags): Promise<void> {
@@ -54,11 +54,11 @@ async function run(idText: string, given: Flags): Promise<void> {
   const flags = { ...given, servers: othersOf(config, given).join() };
   await withClient(flags, async (client) => {
     const id = await replace(client, formerId, config, flags);
-    const look = await watchCluster(client, flags, `server ${id} gets its copies`, (now) =>
+    const look = await watchCluster(client, flags, `server ${id} gets its replicas`, (now) =>
       copiesLeft(now, formerId, id),
     );
     const { facts, text } = shareOf(look, id);
-    const state = look === null ? 'gets its copies once it runs' : 'has all its copies';
+    const state = look === null ? 'gets its replicas once it runs' : 'has all its replicas';
     report(
       flags,
       { serverId: id, formerServerId: formerId, ...facts },

@@ -16,7 +16,7 @@ import { register as replace } from './member-replace.ts';
 import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
 import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
 
-const THROUGH = 'it is through in every unit';
+const THROUGH = 'every unit has made the change';
 
 interface AddFlags extends ChangeFlags {
   readonly zone: string;
@@ -30,17 +30,16 @@ interface RemoveFlags extends ChangeFlags {
 }
 
 export function register(program: Command): void {
-  const member = program.command('member').description('the servers of the cluster');
+  const member = program.command('member');
   withChange(
     member
       .command('add <id>')
-      .description('bring in a server that was started with `join`: it catches up, then votes')
-      .requiredOption('--zone <name>', 'where it is')
-      .requiredOption('--address <host:port>', 'that users reach it at')
-      .requiredOption('--peer-address <host:port>', 'that the other servers reach it at')
+      .requiredOption('--zone <name>', "the server's zone")
+      .requiredOption('--address <host:port>', 'the address for clients')
+      .requiredOption('--peer-address <host:port>', 'the address for other servers')
       .option(
         '--cert-name <name>',
-        'that its certificate bears; by default the host of --peer-address',
+        'the name in its certificate (default: the host of --peer-address)',
       ),
     THROUGH,
     COPY_TIMEOUT_SECONDS,
@@ -48,17 +47,19 @@ export function register(program: Command): void {
   withChange(
     member
       .command('remove <ids...>')
-      .description('take servers out, for good: ids are never used again')
-      .option('--accept-risk', 'also if the loss of one zone could stop the cluster from then on'),
+      .option(
+        '--accept-risk',
+        'remove them even if the loss of one zone could then stop the cluster',
+      ),
     THROUGH,
     COPY_TIMEOUT_SECONDS,
   ).action((ids: string[], flags: RemoveFlags) =>
     withClient(flags, (client) => remove(client, ids, flags)),
   );
   replace(member);
-  withConnection(
-    asList(member.command('list')).description('servers, and where each votes'),
-  ).action((flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)));
+  withConnection(asList(member.command('list'))).action((flags: ConnectionFlags) =>
+    withClient(flags, (client) => list(client, flags)),
+  );
 }
 
 async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Promise<void> {
@@ -101,7 +102,7 @@ export async function followRemoval(
 ): Promise<string> {
   const who = `server ${ids.join(', ')}`;
   const last = await watchCluster(client, flags, `${who} leaves`, (look) =>
-    unitsLeft(look, 'with it, or without a copy in its place', (unit) => {
+    unitsLeft(look, 'still have it, or lack its replacement', (unit) => {
       const { latest, holders, isPlaced } = unit;
       if (latest === undefined || (isPlaced && !isSettledIn(look, unit))) return true;
       const named = [...latest.voters, ...latest.learners, ...(isPlaced ? holders : [])];
@@ -109,7 +110,7 @@ export async function followRemoval(
     }),
   );
   const when = last === null ? " once 'evenkeel unit list' shows it in no unit" : '';
-  return `${who} is a member no more: stop it${when}, and keep its id unused`;
+  return `${who} has been removed: stop it${when}, and keep its id unused`;
 }
 
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {

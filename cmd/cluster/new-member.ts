@@ -24,12 +24,12 @@ export async function checkAllKnowCertNames(
  */
 export function unitsBehind(look: Look, id: number): string {
   const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
-  if (!knows(look.registry)) return 'the registry has yet to show it';
+  if (!knows(look.registry)) return 'the registry does not list it yet';
   const own = look.views.find(({ serverId }) => serverId === id);
   // A server that gets no unit shows by nothing else that it has arrived.
   const getsNone = look.units.every(({ holders }) => !holders.includes(id));
   if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
-    return 'it has yet to hear of the cluster: see that it runs, at these addresses';
+    return 'it has not heard from the cluster yet: check that it is running at these addresses';
   return unitsLeft(look, 'without it', (unit) => {
     const { latest, holders, level, isPlaced } = unit;
     if (isPlaced) return holders.includes(id) && !(level.includes(id) && isSettledIn(look, unit));

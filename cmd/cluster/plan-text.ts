@@ -19,7 +19,7 @@ export function planText(
 }
 
 function changeText({ fromServerIds: from, toServerIds: to }: UnitMove): string {
-  if (from.length === 0) return 'gets a list, and nothing is copied';
+  if (from.length === 0) return 'is assigned to these servers; no data moves';
   const coming = to.filter((id) => !from.includes(id));
   const going = from.filter((id) => !to.includes(id));
   const changes = [

@@ -6,6 +6,9 @@ import { FailedError } from '../../tools/terminal/exit.ts';
 /** A command that has heard no server for this long says whom it waits for. */
 const SILENT_MS = 1_500;
 
+export const OUTAGE_HINT =
+  'bring the servers back; if you cannot, read docs/operate/troubleshoot.md#most-servers-are-gone';
+
 export interface Wait {
   readonly ms: number;
   /** The user has asked for it: servers may yet have to start. */
@@ -26,14 +29,14 @@ export class NoServerError extends FailedError {
     const why = [...new Set(refusals.map(({ error }) => error))].join(', ');
     super(`no server is running at ${where} (${why})`, {
       code: 'unavailable',
-      hint: "start a cluster with 'evenkeel up', or name the servers of one by EVENKEEL_SERVERS",
+      hint: `start a cluster with 'evenkeel up', or name yours with --servers or EVENKEEL_SERVERS\nif these are its servers, ${OUTAGE_HINT}`,
     });
     this.refusals = refusals;
   }
 }
 
 /**
- * Does `work`, which asks these servers and has a patience of its own. Throws `NoServerError` as
+ * Does `work`, which asks these servers and has a timeout of its own. Throws `NoServerError` as
  * soon as all of them refuse the connection, unless the user has said how long to wait. Tells on
  * stderr whom the work waits for while none of them speaks.
  */

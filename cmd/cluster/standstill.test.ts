@@ -43,7 +43,7 @@ describe('units that can book nothing', () => {
 
   it('are those whose leader has room, and too few that follow', () => {
     expect(standstillTexts(cluster([{}], { 2: FULL, 3: FULL }))).toEqual([
-      'unit 1 books nothing: disk full at server 2 and 3, and the others are no majority',
+      'unit 1 books nothing: disk full at server 2 and 3, and the others are not a majority',
     ]);
   });
 
@@ -58,7 +58,7 @@ describe('units that can book nothing', () => {
   it('are those that nobody leads', () => {
     const leaderless = { leaderServerId: 0, role: 'candidate' as const };
     expect(standstillTexts(cluster([{}, leaderless]))).toEqual([
-      'unit 2 books nothing: nobody leads',
+      'unit 2 books nothing: there is no leader',
     ]);
   });
 

@@ -32,7 +32,7 @@ function replicasByUnit(servers: readonly Topology[]): Map<number, Replica[]> {
 }
 
 function causeOf(replicas: readonly Replica[]): string | null {
-  if (replicas.every(({ leaderServerId }) => leaderServerId === 0)) return 'nobody leads';
+  if (replicas.every(({ leaderServerId }) => leaderServerId === 0)) return 'there is no leader';
   const [leader] = replicas
     .filter(({ role }) => role === 'leader')
     .toSorted((a, b) => b.term - a.term);
@@ -46,5 +46,5 @@ function causeOf(replicas: readonly Replica[]): string | null {
   );
   if (voters.length - stuck.length >= majority(voters.length)) return null;
   const which = stuck.map(({ serverId }) => serverId).join(' and ');
-  return `${stuck[0]!.standstill} at server ${which}, and the others are no majority`;
+  return `${stuck[0]!.standstill} at server ${which}, and the others are not a majority`;
 }

@@ -8,12 +8,13 @@ import type {
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
-import { type Answer, askAll, topologiesOf } from './ask-servers.ts';
+import { type Answer, askAll, silentTexts, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
 import { isAdrift, isHealthy, lastingCopies, lookPastHandovers } from './health.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
-import { NoServerError } from './reach.ts';
+import { outageText } from './outage.ts';
+import { NoServerError, OUTAGE_HINT } from './reach.ts';
 import { standstillTexts } from './standstill.ts';
 
 /** The clock of a healthy server may be behind others by up to this much: docs/operate/troubleshoot.md. */
@@ -21,32 +22,29 @@ const AHEAD_MS_MIN = 1_000;
 
 const EXIT_CODES = `
 Exit codes:
-  0  every server answers, and every unit books
-  1  a server does not answer, is cut off, or refuses another; a unit can't book, for it has no
-     leader, no majority or no room on disks; a replica differs from its leader's; an audit log
-     stands still; or a certificate has expired. What it is stands below the table
+  0  every server answers, and every unit can book
+  1  a server does not answer, is partitioned from others, or refuses another;
+     a unit has no leader, no majority or no free disk space; a replica differs
+     from its leader; an audit log has stopped; or a certificate has expired
   2  wrong usage`;
 
 /** Adds `status`. EXIT_CODES explains its exit codes. */
 export function register(program: Command): void {
-  withServers(
-    program
-      .command('status')
-      .description('zones, units, leaders, and how far each replica is')
-      .addHelpText('after', EXIT_CODES),
-  ).action(async (flags: ServersFlags) => {
-    const answers = await lookPastHandovers(() => askAll(flags)).catch((error: unknown) => {
-      // Scripts read the same JSON whether servers refuse or are silent.
-      if (flags.json && error instanceof NoServerError) return error.refusals;
-      throw error;
-    });
-    const healthy = isHealthy(answers);
-    const views = topologiesOf(answers);
-    const layout = views.length === 0 ? null : layoutReport(views);
-    if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy, layout }));
-    else console.log(describe(answers));
-    if (!healthy) process.exitCode = EXIT_FAILED;
-  });
+  withServers(program.command('status').addHelpText('after', EXIT_CODES)).action(
+    async (flags: ServersFlags) => {
+      const answers = await lookPastHandovers(() => askAll(flags)).catch((error: unknown) => {
+        // Scripts read the same JSON whether servers refuse or are silent.
+        if (flags.json && error instanceof NoServerError) return error.refusals;
+        throw error;
+      });
+      const healthy = isHealthy(answers);
+      const views = topologiesOf(answers);
+      const layout = views.length === 0 ? null : layoutReport(views);
+      if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy, layout }));
+      else console.log(describe(answers));
+      if (!healthy) process.exitCode = EXIT_FAILED;
+    },
+  );
 }
 
 export function describe(answers: readonly Answer[]): string {
@@ -70,7 +68,7 @@ export function describe(answers: readonly Answer[]): string {
   const last = lastCommits(answers);
   for (const answer of answers) {
     if ('error' in answer) {
-      problems.push(`${answer.address}: ${answer.error}`);
+      problems.push(...silentTexts([answer]));
       continue;
     }
     const { serverId, zone, units, ailment, clockErrorMs, refusedPeers, recoveries } =
@@ -83,13 +81,15 @@ export function describe(answers: readonly Answer[]): string {
       );
     if (ailment !== '') {
       const clock = ailment === 'clock off' ? ` by ${clockErrorMs} ms` : '';
-      problems.push(`server ${serverId} gives its units away: ${ailment}${clock}`);
+      problems.push(
+        `server ${serverId} is unhealthy and hands over its leadership: ${ailment}${clock}`,
+      );
     }
     for (const recovery of recoveries)
       problems.push(`server ${serverId} ${recoveryText(recovery)}`);
     if (isAdrift(answer.topology))
       problems.push(
-        `server ${serverId} does not hear the registry: see that it is a member, and look at its network`,
+        `server ${serverId} does not hear the registry: check that it is a member, and check its network`,
       );
     const held = units.filter(({ hasCopy }) => hasCopy);
     if (held.length === 0) rows.push(emptyRow(answer.topology));
@@ -124,7 +124,13 @@ export function describe(answers: readonly Answer[]): string {
       (access?.troubles ?? []).map((text) => `server ${serverId}: ${text}`),
     ),
   ].filter((text) => text !== null);
-  const faults = [...standstillTexts(topologies), ...expiredTexts(topologies), ...problems];
+  const outage = outageText(answers);
+  const faults = [
+    ...standstillTexts(topologies),
+    ...expiredTexts(topologies),
+    ...problems,
+    ...(outage === null ? [] : [outage, `  ${OUTAGE_HINT}`]),
+  ];
   return [
     table(rows),
     ...(layout === null ? [] : layoutLines(layout)),
@@ -154,7 +160,7 @@ function cutOffTexts(servers: readonly Topology[]): string[] {
     );
     if (unheard.length === 0) return [];
     const ids = unheard.map(({ id }) => id).join(', ');
-    return `server ${serverId} does not hear the leader of unit ${ids}: if that lasts, look at its network`;
+    return `server ${serverId} does not hear the leader of unit ${ids}: if that lasts, check its network`;
   });
 }
 
@@ -167,7 +173,7 @@ export function aheadText(servers: readonly Pick<Topology, 'serverId' | 'units'>
     .toSorted((a, b) => b.timeAheadMs - a.timeAheadMs);
   if (most === undefined || most.timeAheadMs < AHEAD_MS_MIN) return null;
   const { serverId, id, timeAheadMs } = most;
-  return `the ledger's time is ahead of the clocks, most in unit ${id}: by ${ageText(timeAheadMs)} of server ${serverId}'s; until that is over bookings bear times to come, and holds expire late`;
+  return `the ledger's time is ahead of the clocks, most in unit ${id}: by ${ageText(timeAheadMs)} of server ${serverId}'s; until the clocks catch up, transfers get timestamps in the future, and holds expire late`;
 }
 
 /**
@@ -185,14 +191,14 @@ export function upgradeText(
     const ids = servers.filter(({ ruleVersion }) => ruleVersion === version);
     return `rules ${version}: server ${ids.map(({ serverId }) => serverId).join(', ')}`;
   });
-  return `releases differ in the newest rules that they know (${who.join('; ')}); units go over once all know them`;
+  return `the servers support different cluster versions (${who.join('; ')}); units switch to the newest once all servers support it`;
 }
 
 function differenceText(
   server: number,
   { id, differsIndex, leaderServerId }: TopologyUnit,
 ): string {
-  return `server ${server} and the leader of unit ${id}, server ${leaderServerId} by now, have had different books since entry ${differsIndex}: run 'evenkeel verify-books' on all copies`;
+  return `server ${server} and the leader of unit ${id}, server ${leaderServerId} by now, have had different books since entry ${differsIndex}: run 'evenkeel verify-books' on all replicas`;
 }
 
 export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): string {
@@ -205,7 +211,7 @@ export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): str
 export function recoveryText(recovery: TopologyRecovery): string {
   const { unitId, lastIndex, heldIndex, goalIndex, leaderServerId } = recovery;
   const what = unitId === 0 ? 'the registry' : `unit ${unitId}`;
-  const lacks = `lacks entries of ${what} after ${lastIndex}, for its log is damaged`;
+  const lacks = `lacks entries of ${what} after ${lastIndex}, because its log is corrupt`;
   if (leaderServerId !== 0) {
     const goal = goalIndex === 0 ? '' : ` up to ${goalIndex}`;
     return `${lacks}; gets them from server ${leaderServerId}${goal}`;

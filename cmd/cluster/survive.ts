@@ -13,13 +13,13 @@ import { layoutReport, ruleText } from './layout-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 export function register(program: Command): void {
-  const loss = new Argument('[loss]', 'without it the present rule is shown');
+  const loss = new Argument(
+    '[loss]',
+    'the loss to survive; without it, the current setting is shown',
+  );
   withChange(
-    program
-      .command('survive')
-      .addArgument(loss.choices(['zone', 'city']))
-      .description('what a commit must outlive: the loss of a zone, or of a whole city'),
-    'all units have gone over',
+    program.command('survive').addArgument(loss.choices(['zone', 'city'])),
+    'all units have switched',
     COPY_TIMEOUT_SECONDS,
   ).action(async (survives: Survives | undefined, flags: ChangeFlags) => {
     if (survives === undefined) show(await askViews(flags), flags);
@@ -31,7 +31,8 @@ async function change(client: EvenkeelClient, survives: Survives, flags: ChangeF
   await client.survive(survives);
   const last = await followRule(client, survives, flags);
   if (last !== null) show(last.views, flags);
-  else report(flags, { survives }, `the units go over: 'evenkeel survive' shows how many have`);
+  else
+    report(flags, { survives }, `the units are switching: 'evenkeel survive' shows how many have`);
 }
 
 /** Waits until all units commit by the new rule. Gives null if it was told not to wait. */
@@ -40,7 +41,7 @@ export function followRule(
   survives: string,
   flags: ChangeFlags,
 ): Promise<Look | null> {
-  return watchCluster(client, flags, `units go over to survive ${survives}`, (look) =>
+  return watchCluster(client, flags, `units are switching to survive ${survives}`, (look) =>
     unitsLeft(
       look,
       'are left',

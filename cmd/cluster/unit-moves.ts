@@ -33,38 +33,34 @@ interface BalanceFlags extends ChangeFlags {
 /** Adds the subcommands of `unit` that change where units live. */
 export function registerMoves(unit: Command): void {
   const moving = (command: Command) =>
-    withChange(command, 'the copies are in place', COPY_TIMEOUT_SECONDS);
+    withChange(command, 'the replicas are in place', COPY_TIMEOUT_SECONDS);
   moving(
     unit
       .command('move <unit>')
-      .description('move one copy of a unit to another server, while it books')
-      .requiredOption('--from <server>', 'the server that gives its copy up')
-      .requiredOption('--to <server>', 'the server that takes its place, and its lead'),
+      .requiredOption('--from <server>', 'the server that gives up its replica')
+      .requiredOption(
+        '--to <server>',
+        'the server that takes over the replica, and the leadership if it had that',
+      ),
   ).action(move);
   moving(
     unit
       .command('place <unit>')
-      .description('limit a unit to zones, and move the copies that lie elsewhere')
       .option('--zones <list>', 'the zones that may hold it, separated by commas')
       .addOption(new Option('--anywhere', 'lift the limit').conflicts('zones')),
   ).action(place);
   moving(
     unit
       .command('balance')
-      .description('show how copies and leaders would be spread evenly over the servers')
       .option('--apply', 'carry the plan out')
       .addOption(
-        new Option('--copies <n>', 'of each unit from now on (default: as now)').choices([
+        new Option('--copies <n>', 'replicas of each unit (default: unchanged)').choices([
           '3',
           '5',
         ]),
       ),
   ).action(balance);
-  moving(
-    unit
-      .command('keepers <server> <other-server>')
-      .description('choose the two servers that hold every unit, for auditors and backups'),
-  ).action(keepers);
+  moving(unit.command('keepers <server> <other-server>')).action(keepers);
 }
 
 function move(unitText: string, flags: MoveFlags): Promise<void> {
@@ -107,7 +103,9 @@ function balance(flags: BalanceFlags): Promise<void> {
     const all = before.units.map(({ id }) => id);
     const done = applied && (await follow(client, flags, 'units move', plan, all));
     const shown = isEven ? 'no unit needs another move' : 'nothing was changed: --apply does it';
-    const carriedOut = done ? 'the units are spread evenly' : "'evenkeel status' shows the moves";
+    const carriedOut = done
+      ? 'the units are distributed evenly'
+      : "'evenkeel status' shows the moves";
     report(flags, { applied, ...plan, done }, applied ? carriedOut : shown);
   });
 }

@@ -6,20 +6,16 @@ import { printUnits } from './unit-list.ts';
 import { registerMoves } from './unit-moves.ts';
 
 export function register(program: Command): void {
-  const unit = program
-    .command('unit')
-    .description('the shards of the books: where they live, and the money between them');
-  withServers(
-    asList(unit.command('list')).description(
-      'each unit: its leader, how far its replicas are behind, its load and crossings',
-    ),
-  ).action(printUnits);
+  const unit = program.command('unit');
+  withServers(asList(unit.command('list'))).action(printUnits);
   withConnection(
     asList(unit.command('crossings'))
-      .description('transfers on their way from one unit to another, oldest first')
-      .option('--unit <n>', 'out of this unit only (default: of all)')
-      .option('--older-than <time>', 'open for longer than that, such as 500ms or 5s')
-      .option('--limit <n>', `at most so many, up to ${CROSSINGS_MAX}`, '20'),
+      .option('--unit <n>', 'only crossings out of this unit')
+      .option(
+        '--older-than <time>',
+        'only crossings open for longer than this, such as 500ms or 5s',
+      )
+      .option('--limit <n>', `how many to list, up to ${CROSSINGS_MAX}`, '20'),
   ).action(printCrossings);
   registerMoves(unit);
 }

@@ -53,7 +53,7 @@ export async function watchCluster(
       }
       if (performance.now() >= untilMs) {
         throw new FailedError(
-          `${what}: not through after ${flags.timeout} s, ${waitsFor}; it goes on by itself, 'evenkeel status' shows it`,
+          `${what}: not finished after ${flags.timeout} s, ${waitsFor}; the change continues in the background, and 'evenkeel status' shows its progress`,
           { code: 'timeout' },
         );
       }

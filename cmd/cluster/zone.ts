@@ -20,17 +20,12 @@ interface AddFlags extends ConnectionFlags {
 }
 
 export function register(program: Command): void {
-  const zone = program
-    .command('zone')
-    .description('the data centres: add and remove them, take one out of service, and back');
-  withServers(
-    asList(zone.command('list')).description('zones with their city, weight, servers and units'),
-  ).action(printZones);
+  const zone = program.command('zone');
+  withServers(asList(zone.command('list'))).action(printZones);
   withConnection(
     zone
       .command('add <zone>')
-      .description("add a zone, in which 'member add' may then add servers")
-      .requiredOption('--city <name>', 'zones of one city are near each other')
+      .requiredOption('--city <name>', "the zone's city; zones in one city are close to each other")
       .option('--leader-weight <n>', WEIGHT, parseWeight, 0),
   ).action((name: string, flags: AddFlags) =>
     changingLayout(flags, (client) => add(client, name, flags)),
@@ -38,8 +33,7 @@ export function register(program: Command): void {
   withChange(
     zone
       .command('set <zone>')
-      .description('give a zone another weight, or while it has no servers another city')
-      .option('--city <name>', 'zones of one city are near each other')
+      .option('--city <name>', "the zone's city; zones in one city are close to each other")
       .option('--leader-weight <n>', WEIGHT, parseWeight),
     MOVED,
     TIMEOUT_SECONDS,
@@ -48,31 +42,18 @@ export function register(program: Command): void {
       throw new MisuseError('give --leader-weight, or --city');
     return changingLayout(flags, (client) => set(client, name, flags));
   });
-  withConnection(
-    zone.command('remove <zone>').description('remove a zone that has no servers any more'),
-  ).action((name: string, flags: ConnectionFlags) =>
+  withConnection(zone.command('remove <zone>')).action((name: string, flags: ConnectionFlags) =>
     changingLayout(flags, async (client) => {
       await client.removeZone(name);
       report(flags, { zone: name, removed: true }, `zone ${name} is removed`);
     }),
   );
-  withChange(
-    zone
-      .command('drain <zone>')
-      .description('lead no unit there any more; then its servers may be stopped'),
-    MOVED,
-    TIMEOUT_SECONDS,
-  ).action((name: string, flags: ChangeFlags) =>
-    withClient(flags, (client) => drain(client, name, flags)),
+  withChange(zone.command('drain <zone>'), MOVED, TIMEOUT_SECONDS).action(
+    (name: string, flags: ChangeFlags) => withClient(flags, (client) => drain(client, name, flags)),
   );
-  withChange(
-    zone
-      .command('restore <zone>')
-      .description('lead there again: leaders come home one at a time, once it keeps up'),
-    MOVED,
-    TIMEOUT_SECONDS,
-  ).action((name: string, flags: ChangeFlags) =>
-    withClient(flags, (client) => restore(client, name, flags)),
+  withChange(zone.command('restore <zone>'), MOVED, TIMEOUT_SECONDS).action(
+    (name: string, flags: ChangeFlags) =>
+      withClient(flags, (client) => restore(client, name, flags)),
   );
 }
 
@@ -98,7 +79,7 @@ async function set(
     await watchCluster(client, flags, 'leaders follow the weights', (look) =>
       look.registry.zones.some((one) => one.name === zone && one.leaderWeight === leaderWeight)
         ? handOversLeft(look)
-        : 'the new weight has yet to show',
+        : 'the new weight is not in effect yet',
     );
   }
   const changes = [
@@ -127,7 +108,7 @@ async function drain(client: EvenkeelClient, zone: string, flags: ChangeFlags): 
 
 async function restore(client: EvenkeelClient, zone: string, flags: ChangeFlags): Promise<void> {
   await client.restoreZone(zone);
-  await watchCluster(client, flags, `leaders come home to ${zone}`, (look) => {
+  await watchCluster(client, flags, `leaders move back to ${zone}`, (look) => {
     const here = unitsLedIn(look, zone);
     const due = homeIn(look, zone);
     return here >= due ? '' : `${here} of ${due} units are led there`;

@@ -10,10 +10,6 @@ const EXIT_UNFINISHED = 3;
 const WAIT_SECONDS = 60;
 
 const HELP = `
-Example:
-  evenkeel compare balances.csv --ledger EUR --account-column Konto --day-column Datum --balance-column Saldo \\
-    --number-in user-data-64 --time-zone Europe/Berlin
-
 A column is given by its name. In a file without a header give all columns by their numbers, from 1 on.
 Only posted amounts count. Daily balances show between which days a difference arose. A transfer whose amount fits is
 named as a suspect; that is no proof, and mistakes that cancel within a day stay unseen.
@@ -32,17 +28,18 @@ const half = (flags: string, description: string) =>
 
 export function register(program: Command): void {
   const numberIn = ['id', 'party', 'user-data-128', 'user-data-64', 'user-data-32'];
-  const learnt = '(default: as the files show, if they leave no doubt)';
+  const learnt = '(default: detected, if the files leave no doubt)';
   withConnection(
     program
       .command('compare <file...>')
-      .description("compare an old core's daily balances, in CSV files, with the ledger")
       .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
       .option('--account-column <column>', "the account's number in the old core", 'account')
       .option('--balance-column <column>', 'its balance at the end of the day', 'balance')
       .option('--side-column <column>', "the balance's side, such as C or D")
       .addOption(half('--debit-column <column>', 'debit balances, if the sides have a column each'))
-      .addOption(half('--credit-column <column>', 'credit balances, likewise'))
+      .addOption(
+        half('--credit-column <column>', 'credit balances, if the sides have a column each'),
+      )
       .option('--day-column <column>', 'the day', 'day')
       .addOption(
         new Option('--day <date>', 'the day of all rows, if no column has it').conflicts(
@@ -51,27 +48,47 @@ export function register(program: Command): void {
       )
       .option('--currency-column <column>', 'leave out rows of other currencies')
       .option('--encoding <name>', `such as gbk, big5 or windows-1250 ${learnt}`)
-      .addOption(choice('--decimal <mark>', `before the decimals ${learnt}`, ['point', 'comma']))
-      .addOption(choice('--date-order <order>', `of 01/02/26 ${learnt}`, ['dmy', 'mdy', 'ymd']))
+      .addOption(choice('--decimal <mark>', `the decimal mark ${learnt}`, ['point', 'comma']))
+      .addOption(
+        choice('--date-order <order>', `how to read a date such as 01/02/26 ${learnt}`, [
+          'dmy',
+          'mdy',
+          'ymd',
+        ]),
+      )
       .option('--minor-units', 'balances count minor units, such as cents')
       .addOption(
-        choice('--positive <side>', 'balances without a minus', ['credit', 'debit']).default(
+        choice('--positive <side>', 'the side of balances without a minus sign', [
           'credit',
-        ),
+          'debit',
+        ]).default('credit'),
       )
       .addOption(
-        choice('--number-in <field>', 'where accounts have the old number', numberIn).default('id'),
+        choice(
+          '--number-in <field>',
+          'the field of an account that holds its old number',
+          numberIn,
+        ).default('id'),
       )
       .option('--code <codes>', "only the ledger's accounts of these codes, such as 2010,2020")
       .option('--accounts <ranges>', 'only these old numbers, such as 1000-1999,5000')
       .option('--listed-only', "don't look for accounts with money that the files leave out")
-      .option('--time-zone <zone>', "the old core's, such as Europe/Prague or +08:00", 'UTC')
-      .option('--day-ends <time>', 'such as 18:00, or 02:00+1 for the next morning', '24:00')
+      .option(
+        '--time-zone <zone>',
+        "the old core's time zone, such as Europe/Prague or +08:00",
+        'UTC',
+      )
+      .option(
+        '--day-ends <time>',
+        "when the old core's day ends, such as 18:00, or 02:00+1 for the next morning",
+        '24:00',
+      )
       .addOption(
-        choice('--day-by <field>', "what tells a transfer's day; user data as 20260131", [
-          'time',
-          'user-data-32',
-        ]).default('time'),
+        choice(
+          '--day-by <field>',
+          "the field that gives a transfer's day; in user data it is written as 20260131",
+          ['time', 'user-data-32'],
+        ).default('time'),
       )
       .option('--tolerance <amount>', 'balances this far apart still agree', '0')
       .addHelpText('after', HELP),
@@ -82,7 +99,7 @@ export function register(program: Command): void {
       const { run } = await import('./run.ts');
       await run(files, flags);
     } catch (error) {
-      exitWith(error, flags.json === true);
+      exitWith(error, flags.json === true, ['compare']);
       if (process.exitCode === EXIT_FAILED) process.exitCode = EXIT_UNFINISHED;
     }
   });

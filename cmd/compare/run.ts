@@ -74,7 +74,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
       });
     } catch (error) {
       if (!(error instanceof Error && 'code' in error && error.code === 'SQLITE_FULL')) throw error;
-      const hint = 'name a folder with more room by SQLITE_TMPDIR';
+      const hint = 'set SQLITE_TMPDIR to a folder with more free space';
       const facts = { code: 'disk_full', hint, cause: error };
       throw new FailedError('the disk on which the balances are sorted is full', facts);
     } finally {
@@ -97,7 +97,7 @@ async function fill(
     // Where transfers name their day, the old core may close it before the clock does.
     if (old.day >= today && isByTime) {
       const problem = `the day ${dayText(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
-      const todo = 'compare it afterwards, or see to --day-ends and --time-zone';
+      const todo = 'compare it afterwards, or check --day-ends and --time-zone';
       throw new FileError(files[old.file]!, old.line, `${problem}: ${todo}`);
     }
     if (isWanted(old.account)) sheet.addBalance(old);

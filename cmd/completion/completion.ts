@@ -12,8 +12,9 @@ Add to the file that your shell reads when it starts:
 export function register(program: Command): void {
   program
     .command('completion')
-    .description('print a script by which your shell completes commands and options')
-    .addArgument(new Argument('<shell>', 'which one').choices(Object.keys(SCRIPTS)))
+    .addArgument(
+      new Argument('<shell>', 'the shell to write the script for').choices(Object.keys(SCRIPTS)),
+    )
     .addHelpText('after', HOW)
     .action((shell: keyof typeof SCRIPTS) => console.log(SCRIPTS[shell](placesOf(program))));
 }

@@ -25,7 +25,7 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
 export function placesOf(command: Command, path = command.name()): Place[] {
   const values = VALUES[path] ?? command.registeredArguments[0]?.argChoices ?? [];
   const words = [
-    ...command.commands.map((sub) => ({ text: sub.name(), description: sub.description() })),
+    ...command.commands.map((sub) => ({ text: sub.name(), description: sub.summary() })),
     ...values.map((text) => ({ text, description: '' })),
   ];
   const options = command

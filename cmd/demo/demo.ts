@@ -23,14 +23,18 @@ interface Flags {
 export function register(program: Command): void {
   program
     .command('demo')
-    .description(
-      "book a bank's year over three zones, lose one, get it back, and compare every balance",
+    .option(
+      '--input <file>',
+      "a bank's transactions as CSV, which may be gzipped (default: generated ones)",
     )
-    .option('--input <file>', "a bank's book as CSV, .gz too (default: a generated one)")
-    .option('--encoding <name>', 'of that book, such as gbk (default: as the file shows)')
-    .option('--rate <rows>', 'rows a second, or max; windows under 5 s then show no rate', '2000')
-    .option('--keep <dir>', 'where the zones keep their data; it is left there')
-    .option('--json', 'one JSON line on stdout')
+    .option('--encoding <name>', 'encoding of that file, such as gbk (default: detected)')
+    .option(
+      '--rate <rows>',
+      'rows a second, or max; no rate is reported for a phase under 5 s',
+      '2000',
+    )
+    .option('--keep <dir>', "keep the servers' data in this folder")
+    .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => demo(flags, signal)));
 }
 

@@ -18,9 +18,8 @@ interface Flags extends PlanFlags {
 export function register(drill: Command): void {
   const command = drill
     .command('all')
-    .description('rehearse every drill once; exit 0 only if all that they expect holds')
     .option('--jobs <n>', 'processes at a time', '2')
-    .option('--json', 'one JSON line on stdout');
+    .option('--json', 'print one line of JSON');
   addPlanFlags(command).action((flags: Flags) => interruptible((signal) => all(flags, signal)));
 }
 

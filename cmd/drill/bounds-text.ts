@@ -19,7 +19,9 @@ export function boundsText(bounds: Bounds): string[] {
   if (failed !== undefined)
     texts.push(failed === 0 ? 'no request fails' : `at most ${failed} fail`);
   if (failBackMs !== undefined) {
-    texts.push(`all leaders are home ${failBackMs / 1_000} s after the end of the faults`);
+    texts.push(
+      `all leaders are back in their zones ${failBackMs / 1_000} s after the end of the faults`,
+    );
   }
   return [...texts, ...loadTexts(bounds)];
 }

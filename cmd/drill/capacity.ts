@@ -32,16 +32,19 @@ const LATENCY_LOAD = 0.7;
 export function register(drill: Command): void {
   drill
     .command('capacity')
-    .description('the highest rate of transfers at which simulated servers keep up')
     .option('--cores <n>', 'servers and clients share one machine of so many cores, and its disk')
-    .option('--topology <servers>', 'in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1', '1-1-1')
-    .option('--units <n>', 'shards of the books', '4')
+    .option(
+      '--topology <servers>',
+      'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1',
+      '1-1-1',
+    )
+    .option('--units <n>', 'number of units (shards)', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
     .option('--crossings <share>', 'share of transfers between units, 0 to 1', '0.1')
-    .option('--p99 <time>', '99 % of answers come within this', '500ms')
+    .option('--p99 <time>', 'the limit for the 99th percentile of latency', '500ms')
     .option('--duration <time>', 'how long each rate is tried', '2s')
-    .option('--seed <n>', 'decides everything that is left to chance', '1')
-    .option('--json', 'one JSON line on stdout')
+    .option('--seed <n>', 'seed for all random choices', '1')
+    .option('--json', 'print one line of JSON')
     .action(run);
 }
 

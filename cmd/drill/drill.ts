@@ -11,8 +11,6 @@ import { register as swarm } from './swarm.ts';
 
 /** Adds `drill`. Each subcommand has a file in cmd/drill/. */
 export function register(program: Command): void {
-  const drill = program
-    .command('drill')
-    .description('rehearse failures: simulated from a seed, or on real processes');
+  const drill = program.command('drill');
   for (const add of [list, run, live, all, swarm, replay, shrink, report, capacity]) add(drill);
 }

@@ -6,10 +6,7 @@ import { boundsText } from './bounds-text.ts';
 
 export function register(drill: Command): void {
   asList(drill.command('list'))
-    .description(
-      'what can be rehearsed, what each drill expects to hold, and whether it can run live',
-    )
-    .option('--json', 'machine-readable output', false)
+    .option('--json', 'print JSON', false)
     .action(({ json, jsonl }: ListFlags & { json: boolean }) => {
       if (jsonl) for (const item of items()) console.log(toJson(item));
       else console.log(json ? toJson(items()) : asText());

@@ -22,10 +22,7 @@ const RATE_MAX = 1_000;
 export function register(drill: Command): void {
   const command = drill
     .command('live <name>')
-    .description(
-      `rehearse one drill on real processes of this machine; ${RATE_MAX} requests a second unless --rate says otherwise`,
-    )
-    .option('--keep <dir>', 'where the servers keep their data and logs; it is left there');
+    .option('--keep <dir>', "keep the servers' data and logs in this folder");
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
     interruptible((signal) => run(name, flags, signal)),
   );

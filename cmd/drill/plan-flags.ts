@@ -21,13 +21,13 @@ export interface PlanFlags {
 
 export function addPlanFlags(command: Command): Command {
   return command
-    .option('--seed <n>', 'decides everything that is left to chance', '1')
+    .option('--seed <n>', 'seed for all random choices', '1')
     .option('--rate <n>', 'requests a second, over all zones')
-    .option('--duration <time>', 'of the load, such as 60s, 5m or 24h')
-    .option('--units <n>', 'shards of the books')
-    .option('--topology <servers>', 'in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
-    .option('--weights <shares>', 'of the leaders in hz1, hz2 and sh1: 1:1:0 or 1:1:1')
-    .option('--survive <what>', 'what each commit outlives: zone or city');
+    .option('--duration <time>', 'length of the load, such as 60s, 5m or 24h')
+    .option('--units <n>', 'number of units (shards)')
+    .option('--topology <servers>', 'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
+    .option('--weights <shares>', 'leader weights of hz1, hz2 and sh1: 1:1:0 or 1:1:1')
+    .option('--survive <what>', 'the loss that each commit survives: zone or city');
 }
 
 export function drillOf(name: string): Drill {

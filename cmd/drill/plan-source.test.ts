@@ -27,7 +27,7 @@ describe('where a plan comes from', () => {
   it('may have a name of its own, and is said to have no bounds then', () => {
     const told = vi.spyOn(console, 'error').mockReturnValue();
     expect(planFrom(fileOf({ ...PLAN, drill: 'our-own' })).drill).toBe('our-own');
-    expect(told).toHaveBeenCalledWith(expect.stringContaining('held to safety alone'));
+    expect(told).toHaveBeenCalledWith(expect.stringContaining('only the safety checks apply'));
     told.mockClear();
     planFrom(fileOf(PLAN));
     planFrom(fileOf(planFrom('12')));
@@ -35,7 +35,7 @@ describe('where a plan comes from', () => {
     told.mockRestore();
   });
 
-  it('is a seed that draws it: the same plan each time, held to safety alone', () => {
+  it('is a seed that draws it: the same plan each time, only the safety checks apply', () => {
     const plan = planFrom('12');
     expect(plan).toEqual(planFrom('12'));
     expect(plan.seed).toBe(12);

@@ -43,7 +43,7 @@ function checkDrill(name: string): void {
   const meant = DRILLS.find((drill) => letters(drill.name) === letters(name));
   if (meant !== undefined)
     throw new PlanError([`drill: there is no '${name}'; write '${meant.name}'`]);
-  console.error(`no drill has the name '${name}': this plan is held to safety alone`);
+  console.error(`no drill has the name '${name}': only the safety checks apply to this plan`);
 }
 
 /** The plan of a drill must keep the drill's bounds. Any other plan must only keep safety. */

@@ -14,7 +14,7 @@ export async function rehearse(
   signal: AbortSignal,
 ): Promise<RunRecord> {
   const startMs = performance.now();
-  progress.step(`${plan.drill}, seed ${plan.seed}: leaders go home`);
+  progress.step(`${plan.drill}, seed ${plan.seed}: placing the leaders`);
   const run = stepPlan(plan);
   let phase = '';
   for (let step = run.next(); ; step = run.next()) {

@@ -5,9 +5,7 @@ import { judgedBy, planFrom } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
 
 export function register(drill: Command): void {
-  const command = drill
-    .command('replay <seed-or-file>')
-    .description('run again what a seed of the swarm drew, or what a plan file says');
+  const command = drill.command('replay <seed-or-file>');
   addOutputFlags(command).action((source: string, flags: OutputFlags) =>
     interruptible(async (signal) => {
       const plan = planFrom(source);

@@ -17,9 +17,8 @@ interface Flags {
 export function register(drill: Command): void {
   drill
     .command('report <record...>')
-    .description('judge runs that `drill run --record` has kept, and write a page of each')
-    .option('--output <file>', 'of the page (default: beside the record, as .html)')
-    .option('--json', 'one JSON line a run on stdout')
+    .option('--output <file>', 'the HTML file to write (default: beside the record)')
+    .option('--json', 'print one line of JSON for each run')
     .action(report);
 }
 

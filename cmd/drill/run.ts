@@ -26,9 +26,7 @@ export interface OutputFlags {
 }
 
 export function register(drill: Command): void {
-  const command = drill
-    .command('run <name>')
-    .description('rehearse one drill in the simulator; exit 0 only if all that it expects holds');
+  const command = drill.command('run <name>');
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
     interruptible((signal) => run(name, flags, signal)),
   );
@@ -36,9 +34,9 @@ export function register(drill: Command): void {
 
 export function addOutputFlags(command: Command): Command {
   return command
-    .option('--json', 'one JSON line on stdout')
-    .option('--report <file>', 'write a page with pictures to look at')
-    .option('--record <file>', 'keep all that was seen of the run, for `drill report`');
+    .option('--json', 'print one line of JSON')
+    .option('--report <file>', 'write an HTML report with charts')
+    .option('--record <file>', "save a record of the run, for 'evenkeel drill report'");
 }
 
 async function run(name: string, flags: Flags, signal: AbortSignal): Promise<void> {

@@ -18,7 +18,6 @@ interface Flags {
 export function register(drill: Command): void {
   drill
     .command('shrink <seed-or-file>')
-    .description('look for the smallest plan that still fails the same check')
     .option('--output <file>', 'where the plan goes (default: stdout)')
     .action((source: string, flags: Flags) =>
       interruptible((signal) => shrinkPlan(source, flags, signal)),

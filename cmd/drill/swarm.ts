@@ -26,15 +26,12 @@ const TEXT_MAX = 500;
 export function register(drill: Command): void {
   drill
     .command('swarm')
-    .description(
-      'many short runs under random faults, one a seed; a failure is kept as a plan, with the command that replays it',
-    )
     .option('--seeds <n>', 'how many', '100')
     .option('--from <n>', 'the first seed', '1')
     .option('--jobs <n>', 'processes at a time', '2')
     .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures')
     .option('--contended', 'only small runs in which all clients use the same few accounts')
-    .option('--json', 'one JSON line on stdout')
+    .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => swarm(flags, signal)));
 }
 

@@ -14,17 +14,19 @@ const LINGER_MS = 2_000;
 export function register(program: Command): void {
   const command = program
     .command('feed')
-    .description(
-      "hand on every event once, in each unit's order, and go on where the target stands",
-    )
     .argument('<target>', 'where the events go')
     .allowExcessArguments()
-    .option('--name <name>', 'tells several feeds into one place apart', 'evenkeel')
+    .option(
+      '--name <name>',
+      "the feed's name, which distinguishes feeds into the same target",
+      'evenkeel',
+    )
     .option('--from <time>', "a new target begins at that day or time, or 'now' (default: all)")
     .addOption(
-      new Option('--until <when>', 'end once the target has all that is booked by now').choices([
-        'now',
-      ]),
+      new Option(
+        '--until <when>',
+        'exit once the target has everything that is booked so far',
+      ).choices(['now']),
     )
     .option('--metrics-listen <host:port>', 'serve lag and counts for Prometheus at /metrics');
   withConnection(withTargets(command)).action(async (address: string, flags: Flags) => {
@@ -32,7 +34,7 @@ export function register(program: Command): void {
       checkOneTarget(command.args);
       await feed(address, flags);
     } catch (error) {
-      exitWith(error, flags.json === true);
+      exitWith(error, flags.json === true, ['feed']);
       if (error instanceof FeedError && error.code === 'unknown_target')
         process.exitCode = EXIT_MISUSE;
     }

@@ -62,7 +62,7 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
       const { positions, after, warnings = [] } = event.target;
       const begin = after === 0n ? 'the first event' : timeText(after + 1n);
       if (wasOpen) progress.note('the target is open again');
-      else if (positions.size > 0) progress.note('going on where the target stands');
+      else if (positions.size > 0) progress.note("continuing from the target's position");
       else progress.note(`beginning at ${begin}`);
       if (!wasOpen && display.isFromGiven && after !== asked)
         progress.note(`--from counts for a new target only, and this one began at ${begin}`);
@@ -73,7 +73,8 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
     }
     if (performance.now() - (toldMs.get(event.kind) ?? -Infinity) < REPEAT_MS) return;
     toldMs.set(event.kind, performance.now());
-    const who = event.kind === 'target_failed' ? 'the target has failed' : 'the cluster is away';
+    const who =
+      event.kind === 'target_failed' ? 'the target has failed' : 'the cluster does not answer';
     progress.note(`${who}, and the feed keeps trying: ${reasonOf(event.error)}`);
   };
 }

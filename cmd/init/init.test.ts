@@ -52,7 +52,7 @@ it('draws an id and a private secret for each cluster, and never writes over the
   expect(secret).not.toBe(read('two/a-1/audit-secret.txt'));
   expect(config('one/a-1').clusterId).not.toBe(config('two/a-1').clusterId);
   expect(statSync(join(root, file)).mode & 0o777).toBe(0o600);
-  await expect(init('one', '--server a=[::1]')).rejects.toThrow('is no empty folder');
+  await expect(init('one', '--server a=[::1]')).rejects.toThrow('is not an empty folder');
   expect(read(file)).toBe(secret);
 });
 
@@ -96,7 +96,7 @@ it('adds the files of a server that joins in a new zone, and refuses what could 
   await expect(init('bank', '--join c1=10.0.0.4')).rejects.toThrow('name its city');
   await expect(init('bank', '--join c/c1=10.0.0.4 --id 3')).rejects.toThrow('never used again');
   await expect(init('bank', '--join c/c1=10.0.0.3')).rejects.toThrow(MisuseError);
-  await expect(init('none', '--join c/c1=10.0.0.4')).rejects.toThrow('is no folder');
+  await expect(init('none', '--join c/c1=10.0.0.4')).rejects.toThrow('is not a folder');
   await init('bank', '--join c/c1=10.0.0.4');
   const { clusterId, zones } = config('bank/a1-1');
   expect(config('bank/c1-4')).toMatchObject({

@@ -20,17 +20,6 @@ import { initJoiner, type JoinFlags } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { addFounder, withServices } from './service-flags.ts';
 
-const EXAMPLE = `
-Users reach a server at PORT (7401), Prometheus 30 above it, and other servers 100 above it.
-The zones of the first server's city lead.
-
-Example:
-  evenkeel init retail --administrator ann --server hangzhou/hz1=10.0.0.1 \\
-    --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1
-  evenkeel init treasury --server a=10.0.0.2 --console --token-issuer https://id.bank.example \\
-    --token-audience evenkeel --token-keys-url https://id.bank.example/jwks.json
-  evenkeel init retail --join shanghai/sh2=10.1.1.1`;
-
 interface Flags extends LayoutFlags {
   readonly json?: true;
 }
@@ -42,21 +31,22 @@ type GivenFlags = Omit<Flags, Asked> & Partial<Pick<Flags, Asked>>;
 export function register(program: Command): void {
   const command = program
     .command('init <folder>')
-    .description(
-      "write a new cluster's id, secret, certificates, configurations and systemd units, a folder for each machine",
-    )
     .option(
       '--server <place>',
-      '[CITY/]ZONE=HOST[:PORT], once for each server; without it a terminal is asked',
+      '[CITY/]ZONE=HOST[:PORT], once for each server; without it, the command asks for them',
       (place, places?: string[]) => [...(places ?? []), place],
     )
-    .option('--units <n>', `shards of the books, for good. ${ONE_UNIT_ADVICE}`, DEFAULT_UNITS)
-    .addOption(new Option('--copies <n>', 'of each unit (default: 3)').choices(['3', '5']))
+    .option(
+      '--units <n>',
+      `number of units (shards), which cannot be changed later. ${ONE_UNIT_ADVICE}`,
+      DEFAULT_UNITS,
+    )
+    .addOption(new Option('--copies <n>', 'replicas of each unit (default: 3)').choices(['3', '5']))
     .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
     .option(
       '--administrator <name>',
-      `who gets a certificate that may grant, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
+      `an administrator, who gets a certificate, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
       addFounder,
     )
     .addOption(
@@ -65,10 +55,12 @@ export function register(program: Command): void {
         "[CITY/]ZONE=HOST[:PORT]: add one more server's files to a folder that init wrote",
       ).conflicts(['server', 'units', 'copies', 'configDir', 'dataDir', 'administrator']),
     )
-    .option('--id <n>', 'of the server that joins (default: the next in the folder)');
+    .option(
+      '--id <n>',
+      'the id of the server that joins (default: the next free one in the folder)',
+    );
   withServices(command)
-    .option('--json', 'JSON on stdout')
-    .addHelpText('after', EXAMPLE)
+    .option('--json', 'print JSON')
     .action(async (folder: string, given: GivenFlags & Partial<JoinFlags>) => {
       if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
       if (given.id !== undefined) throw new MisuseError('--id goes with --join');
@@ -129,7 +121,7 @@ ${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${consoles.join('')}
 1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
    to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}
 2. Run there: ${start}
-3. Look from anywhere: EVENKEEL_CLIENT=${clientFile} evenkeel status
+3. Check the cluster from any machine: EVENKEEL_CLIENT=${clientFile} evenkeel status
 4. That file makes you cert:${flags.administrator.find(isIssued)}, who may grant. Let a program in:
    evenkeel cert client cards --dir ${certsFolder}
    evenkeel access grant cert:cards writer
@@ -138,6 +130,6 @@ Keep ${join(certsFolder, 'ca.key')} and a copy of ${SECRET_FILE} where no server
 
 function checkEmpty(root: string): void {
   if (existsSync(root) && (!statSync(root).isDirectory() || readdirSync(root).length > 0)) {
-    throw new MisuseError(`${root} is no empty folder; nothing was changed: name a new one`);
+    throw new MisuseError(`${root} is not an empty folder; nothing was changed: name a new one`);
   }
 }

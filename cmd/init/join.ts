@@ -77,7 +77,7 @@ function newestIn(root: string): { folder: string; config: ConfigInput } {
     .map((folder) => ({ folder, config: readConfig(join(folder, CONFIG_FILE)) }));
   const [newest] = found.toSorted((a, b) => b.config.server - a.config.server);
   if (newest !== undefined) return newest;
-  throw new MisuseError(`--join: ${root} is no folder that 'evenkeel init' has written`);
+  throw new MisuseError(`--join: ${root} is not a folder that 'evenkeel init' has written`);
 }
 
 function readConfig(file: string): ConfigInput {

@@ -53,7 +53,7 @@ it('says what is wrong with an answer, and asks again', async () => {
     'two servers',
     'three zones',
     'taken',
-    'Take 1 if',
+    'Choose 1 if',
     'the number of units',
   ];
   expect(said).toMatch(new RegExp(reasons.join('.*'), 's'));

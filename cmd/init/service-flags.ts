@@ -6,13 +6,13 @@ import { addAdministrator } from '../access/administrators.ts';
 export function withServices(command: Command): Command {
   return command
     .option('--console', `serve the console, ${CONSOLE_PORT_OFFSET} above each server's PORT`)
-    .option('--token-issuer <iss>', 'take tokens of this identity provider')
-    .option('--token-audience <aud>', 'that tokens must be meant for')
-    .option('--token-keys-url <url>', "of the provider's JWK set: its jwks_uri")
+    .option('--token-issuer <iss>', 'accept tokens from this identity provider')
+    .option('--token-audience <aud>', 'the audience that tokens must have')
+    .option('--token-keys-url <url>', "the URL of the provider's JWK set (its jwks_uri)")
     .option('--token-keys-ca-file <file>', 'the CAs of that URL; copied for each machine')
     .option('--token-keys-file <file>', 'the JWK set, in place of a URL; copied for each machine')
-    .option('--token-name-claim <claim>', "that holds the caller's name (default: sub)")
-    .option('--token-type <typ>', 'that tokens must have, such as at+jwt')
+    .option('--token-name-claim <claim>', "the claim that holds the caller's name (default: sub)")
+    .option('--token-type <typ>', 'the type that tokens must have, such as at+jwt')
     .option('--allow-id-tokens', 'for a provider whose access tokens look like ID tokens');
 }
 

@@ -17,20 +17,25 @@ import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 
 export function register(program: Command): void {
-  const account = program.command('account').description('create accounts, show their balances');
+  const account = program.command('account');
   const creating = account
     .command('create <id>')
-    .description('create an account; an id is decimal, or hex with 0x')
     .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
     .requiredOption('--code <code>', 'kind of account by your chart of accounts, 1 to 65535')
     .option('--debits-must-not-exceed-credits', 'refuse transfers that would overdraw it')
-    .option('--credits-must-not-exceed-debits', 'the mirror image')
+    .option(
+      '--credits-must-not-exceed-debits',
+      'refuse transfers that would take its credits above its debits',
+    )
     .option('--history', 'keep the balances after each transfer for fast reading')
-    .option('--closed', 'closed from the start, for good')
-    .option('--spread', "the bank's own, with a part in every unit: no transfer crosses for it")
+    .option('--closed', 'create it permanently closed')
+    .option(
+      '--spread',
+      'create a spread account, which has a part in every unit, so that its transfers never cross units',
+    )
     .option(
       '--imported-at <time>',
-      'an account of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
+      'import an account that was opened at this day or time, such as 2020-02-15T12:00:00+08:00',
     );
   withConnection(withUserData(creating, 'a number of your own')).action(
     (id: string, flags: CreateFlags) => {
@@ -38,10 +43,9 @@ export function register(program: Command): void {
       return withClient(flags, (client) => create(client, account, id, flags));
     },
   );
-  withConnection(
-    asList(account.command('show <id...>')).description('show accounts as of now'),
-  ).action((ids: string[], flags: ConnectionFlags) =>
-    withClient(flags, (client) => show(client, ids, flags)),
+  withConnection(asList(account.command('show <id...>'))).action(
+    (ids: string[], flags: ConnectionFlags) =>
+      withClient(flags, (client) => show(client, ids, flags)),
   );
 }
 

@@ -12,7 +12,7 @@ const TOGETHER_MAX = 8_190;
 /** A consistent read may need a unit that is down, and the accounts should be shown even then. */
 const CONSISTENT_MS_MAX = 3_000;
 const NOTE =
-  'evenkeel: not all units answer, so these balances may have only one side of a transfer';
+  'warning: not all units answer, so these balances may have only one side of a transfer';
 
 /** Looks accounts up so that their balances have whole transfers and chains, if the cluster can. */
 export async function lookUpTogether(client: Reader, ids: readonly bigint[]): Promise<Account[]> {

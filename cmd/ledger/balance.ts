@@ -17,7 +17,6 @@ export function register(program: Command): void {
   withConnection(
     program
       .command('balance <account>')
-      .description("an account's balances, as of now or of any time since it was created")
       .option(
         '--at <time>',
         'at the end of that day, second or nanosecond, such as 2026-01-31 or 2026-01-31T12:00:00+08:00',

@@ -21,16 +21,16 @@ export function withTimes(command: Command): Command {
   return command
     .option(
       '--from <time>',
-      'from that day or time on, such as 2026-01-31 or 2026-01-31T12:00:00+08:00',
+      'from this day or time, such as 2026-01-31 or 2026-01-31T12:00:00+08:00',
     )
-    .option('--to <time>', 'up to then, that day, second or nanosecond included');
+    .option('--to <time>', 'up to and including this day or time');
 }
 
 /** Adds the options that queries of transfers and of accounts share. */
 export function withFilter(command: Command): Command {
   return withUserData(withTimes(command), 'with this user data')
-    .option('--ledger <ledger>', 'of this ledger, by number or currency')
-    .option('--code <code>', 'of this code')
+    .option('--ledger <ledger>', 'only in this ledger, by number or currency')
+    .option('--code <code>', 'only with this code')
     .option('--reversed', 'newest first')
     .option('--limit <n>', 'how many at most', '100');
 }

@@ -14,7 +14,7 @@ describe('a ledger on the command line', () => {
   });
 
   it.each([
-    ['7', 'ERU', undefined, "'ERU' is no code of ISO 4217: a name of your own needs --scale"],
+    ['7', 'ERU', undefined, "'ERU' is not an ISO 4217 code: a name of your own needs --scale"],
     ['978', 'EUR', '3', 'EUR has 2 decimal places by ISO 4217'],
     ['0', 'EUR', undefined, 'number takes a whole number from 1'],
     ['x', 'EUR', undefined, 'number takes a whole number from 1'],

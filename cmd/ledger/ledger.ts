@@ -13,20 +13,17 @@ interface AddFlags extends ConnectionFlags {
 }
 
 export function register(program: Command): void {
-  const ledger = program.command('ledger').description('add ledgers, list them');
+  const ledger = program.command('ledger');
   withConnection(
     ledger
       .command('add <number> <code>')
-      .description(
-        'add a ledger, for good: its number, and an ISO 4217 code such as EUR or a name of your own',
-      )
       .option('--scale <n>', 'decimal places, 0 to 18 (default: what ISO 4217 gives the code)'),
   ).action((number: string, code: string, flags: AddFlags) => {
     const definition = definitionOf(number, code, flags.scale);
     return withClient(flags, (client) => add(client, definition, flags));
   });
-  withConnection(asList(ledger.command('list')).description('list all ledgers')).action(
-    (flags: ConnectionFlags) => withClient(flags, (client) => list(client, flags)),
+  withConnection(asList(ledger.command('list'))).action((flags: ConnectionFlags) =>
+    withClient(flags, (client) => list(client, flags)),
   );
 }
 
@@ -37,7 +34,7 @@ export function register(program: Command): void {
 export function definitionOf(number: string, code: string, scaleText?: string): Ledger {
   const scale = scaleText === undefined ? isoScale(code) : parseWhole('--scale', scaleText, 18);
   if (scale === undefined) {
-    throw new MisuseError(`'${code}' is no code of ISO 4217: a name of your own needs --scale`);
+    throw new MisuseError(`'${code}' is not an ISO 4217 code: a name of your own needs --scale`);
   }
   const currency = isoScale(code) === undefined ? code : code.toUpperCase();
   const ledger = { number: parseWhole('number', number, 0xffff_ffff, 1), currency, scale };

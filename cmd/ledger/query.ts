@@ -32,20 +32,18 @@ interface TransferFlags extends ConnectionFlags, FilterFlags {
 const STATES = ['pending', 'posted', 'voided', 'expired'] as const;
 
 export function register(program: Command): void {
-  const query = program
-    .command('query')
-    .description('transfers or accounts that meet every condition, over all units, by time');
+  const query = program.command('query');
   withConnection(
-    withFilter(asList(query.command('transfers')).description('transfers in order of booking'))
-      .option('--amount-min <amount>', "at least so much, in the ledger's form; needs --ledger")
-      .option('--amount-max <amount>', 'at most so much')
+    withFilter(asList(query.command('transfers')))
+      .option('--amount-min <amount>', 'the smallest amount, such as 12.34; needs --ledger')
+      .option('--amount-max <amount>', 'the largest amount; needs --ledger')
       .option('--pending-state <state>', `pending transfers that are ${STATES.join(', ')}`),
   ).action((flags: TransferFlags) =>
     withClient(flags, (client) => printing((signal) => printTransfers(client, flags, signal))),
   );
   withConnection(
-    withFilter(asList(query.command('accounts')).description('accounts in order of creation'))
-      .option('--unit <unit>', 'of this unit alone, with its own part of each spread account')
+    withFilter(asList(query.command('accounts')))
+      .option('--unit <unit>', "only this unit's accounts, with its part of each spread account")
       .option(
         '--at <time>',
         'accounts and balances as of the end of that day or time; needs --unit',
@@ -92,7 +90,9 @@ export function transferFilterOf(
     return state === undefined ? {} : { pendingState: state };
   }
   if (ledger === undefined) {
-    throw new MisuseError('--amount-min and --amount-max need --ledger: amounts are in its form');
+    throw new MisuseError(
+      '--amount-min and --amount-max need --ledger, which gives the currency of the amounts',
+    );
   }
   const of = parseLedger(ledgers, ledger);
   return {

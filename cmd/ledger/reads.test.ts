@@ -59,8 +59,8 @@ describe('a filter on the command line', () => {
     [{ limit: '0' }, '--limit takes a whole number from 1'],
     [{ code: '0' }, '--code takes a whole number from 1'],
     [{ userData64: '18446744073709551616' }, '--user-data-64: '],
-    [{ userData32: '4294967296' }, 'is no whole number below 2^32'],
-    [{ from: 'yesterday' }, "--from: 'yesterday' is no time"],
+    [{ userData32: '4294967296' }, 'is not a whole number below 2^32'],
+    [{ from: 'yesterday' }, "--from: 'yesterday' is not a time"],
     [{ ledger: 'XXX' }, 'there is no ledger XXX'],
   ])('is a misuse with %o', (flags, message) => {
     const act = () => filterOf({ limit: '1', ...flags }, LEDGERS);

@@ -29,21 +29,15 @@ interface Flags extends ConnectionFlags, TimeFlags {
 
 export function register(program: Command): void {
   withConnection(
-    withTimes(
-      asList(program.command('statement <account>')).description(
-        "an account's latest transfers, each with the balance after it, oldest first",
-      ),
-    )
+    withTimes(asList(program.command('statement <account>')))
       .option('--limit <n>', 'how many', '20')
-      .option('--all', 'all of them, instead of the latest')
+      .option('--all', 'list all transfers, not only the latest')
       .addOption(
-        new Option('--day <date>', "all those of an institution's business day").conflicts([
-          'from',
-          'to',
-          'limit',
-        ]),
+        new Option('--day <date>', "list all transfers of an institution's business day").conflicts(
+          ['from', 'to', 'limit'],
+        ),
       )
-      .option('--code <code>', 'of this code only')
+      .option('--code <code>', 'only transfers with this code')
       .option('--debits', 'only those that debit the account')
       .option('--credits', 'only those that credit it'),
   ).action((account: string, flags: Flags) =>

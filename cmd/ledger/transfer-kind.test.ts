@@ -50,7 +50,7 @@ describe('the kind of a transfer', () => {
     [{ void: '1', importedAt: '5' }, '--void and --imported-at exclude each other'],
     [{ post: '1', ledger: 'EUR' }, '--post and --ledger exclude each other'],
     [{ void: '1', code: '7' }, '--void and --code exclude each other'],
-    [{ post: 'x' }, "--post: 'x' is no whole number"],
+    [{ post: 'x' }, "--post: 'x' is not a whole number"],
   ])('is refused as a misuse with %j', (options, message) => {
     expect(() => kindOf(options)).toThrow(MisuseError);
     expect(() => kindOf(options)).toThrow(message);

@@ -45,23 +45,26 @@ type Args = readonly [debit?: string, credit?: string, amount?: string];
 export function register(program: Command): void {
   const command = program
     .command('transfer [debit] [credit] [amount]')
-    .description(
-      "book a transfer; the amount is in the currency's form, such as 12.34. Or post or void a pending one",
-    )
     .option(
       '--ledger <ledger>',
-      '(required, except with --post and --void) its number or currency, such as 978 or EUR',
+      "(required, except with --post and --void) the ledger's number or currency, such as 978 or EUR",
     )
     .option('--code <code>', 'kind of transfer, 1 to 65535 (default: 1)')
-    .option('--id <id>', 'to repeat a transfer whose outcome is unknown (default: a new one)')
+    .option(
+      '--id <id>',
+      "the transfer's id; give the same one to retry safely (default: a new one)",
+    )
     .option('--pending', 'only reserve the amount, to be posted or voided later')
-    .option('--timeout <seconds>', 'with --pending: release it by itself after so long')
+    .option(
+      '--timeout <seconds>',
+      'with --pending: release the amount automatically after this time',
+    )
     .option('--post <id>', 'post the pending transfer with this id')
     .option('--amount <amount>', 'with --post: how much of it (default: all)')
     .option('--void <id>', 'release the pending transfer with this id')
     .option(
       '--accounts <debit,credit>',
-      'with --post or --void, and --ledger: for a writer who may not look the transfer up',
+      "with --post or --void, and --ledger: the pending transfer's accounts, for a writer who may not read it",
     )
     .option('--balancing-debit', 'book at most what the debit account has')
     .option('--balancing-credit', 'book at most what the credit account owes')
@@ -69,7 +72,7 @@ export function register(program: Command): void {
     .option('--closing-credit', 'with --pending: close the credit account')
     .option(
       '--imported-at <time>',
-      'a transfer of the past: its day or time, such as 2020-02-15T12:00:00+08:00',
+      'import a transfer that was made at this day or time, such as 2020-02-15T12:00:00+08:00',
     );
   withConnection(withUserData(command, 'a number of your own')).action(
     (debit, credit, amount, flags: Flags) => run([debit, credit, amount], flags),
@@ -100,7 +103,8 @@ async function run(args: Args, flags: Flags): Promise<void> {
     throw new MisuseError('transfer takes a debit account, a credit account and an amount');
   }
   const { ledger } = flags;
-  if (ledger === undefined) throw new MisuseError("--ledger is missing: such as '--ledger EUR'");
+  if (ledger === undefined)
+    throw new MisuseError("--ledger is missing: add, for example, '--ledger EUR'");
   const accounts = {
     id: transferId,
     ...userData,

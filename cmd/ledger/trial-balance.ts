@@ -24,9 +24,8 @@ export function register(program: Command): void {
   withConnection(
     program
       .command('trial-balance')
-      .description('sums over all accounts of all units, as of one consistent moment')
       .option('--ledger <ledger>', 'number or currency (default: all ledgers)')
-      .option('--at <epoch>', 'the same again that an earlier one has printed (default: now)'),
+      .option('--at <epoch>', 'repeat the trial balance of an earlier epoch (default: now)'),
   ).action((flags: Flags) => withClient(flags, (client) => print(client, flags)));
 }
 

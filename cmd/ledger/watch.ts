@@ -17,10 +17,9 @@ interface Flags extends ConnectionFlags {
 export function register(program: Command): void {
   withConnection(
     asList(program.command('watch'))
-      .description('what happens, as it happens, until Ctrl-C; each unit in its own order')
-      .option('--unit <n>', 'of this unit only (default: of all)')
+      .option('--unit <n>', 'only events of this unit')
       .option('--from <time>', 'begin at that day or time, or 0 for all (default: now)')
-      .option('--count <n>', 'end after so many events'),
+      .option('--count <n>', 'exit after this many events'),
   ).action((flags: Flags) =>
     withClient(flags, (client) => printing((closed) => watch(client, flags, closed))),
   );

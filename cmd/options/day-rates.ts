@@ -15,12 +15,12 @@ export function withRates(command: Command): Command {
   return command
     .option(
       '--max-read-rate <n>',
-      'loans read a second; more keeps customers waiting longer',
+      'loans read a second; a higher rate slows other requests',
       `${DEFAULT_RATES.readsPerSecondMax}`,
     )
     .option(
       '--max-charge-rate <n>',
-      'loans charged a second, likewise',
+      'loans charged a second; a higher rate slows other requests',
       `${DEFAULT_RATES.chargesPerSecondMax}`,
     );
 }

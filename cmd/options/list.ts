@@ -10,6 +10,6 @@ export interface ListFlags {
  */
 export function asList(command: Command): Command {
   return command.addOption(
-    new Option('--jsonl', 'a line of JSON for each item on stdout').implies({ json: true }),
+    new Option('--jsonl', 'print one line of JSON for each item').implies({ json: true }),
   );
 }

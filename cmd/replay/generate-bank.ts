@@ -22,8 +22,7 @@ interface Flags {
 export function register(program: Command): void {
   program
     .command('generate-bank')
-    .description("write a made-up bank's book as CSV: the same seed gives the same bytes")
-    .requiredOption('--seed <n>', 'a whole number')
+    .requiredOption('--seed <n>', 'seed for all random choices, a whole number')
     .option('--rows <n>', `transactions (default ${ROWS_DEFAULT})`)
     .option('--accounts <n>', `customers' accounts (default ${ACCOUNTS_DEFAULT}, at most the rows)`)
     .option('--output <file>', 'where to write, gzipped if it ends in .gz (default: stdout)')

@@ -10,6 +10,7 @@ import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
+import { withOutage } from '../cluster/outage.ts';
 import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
 
@@ -27,7 +28,7 @@ Each transaction_id is booked once, in whatever file or line it stands: files ma
 than what is booked under its id is refused by its line, and then nothing of the file is booked. After Ctrl-C, a lost
 cluster or a row that the ledger refuses, run the same command again: it books the rest.
 
-A verdict comes in any case. It compares the balance after each row with recorded_balance_haler, and begins from what the
+The result is always printed. It compares the balance after each row with recorded_balance_haler, and begins from what the
 customers had before the file; so nothing else should be booked on their accounts meanwhile.
 
 Exit codes:
@@ -48,9 +49,11 @@ export function register(program: Command): void {
   withConnection(
     program
       .command('replay <file>')
-      .description("book a bank's book into a running cluster and compare every balance")
       .option('--rate <rows>', 'rows a second, or max', '2000')
-      .option('--encoding <name>', 'such as gbk or windows-1250 (default: as the file shows)')
+      .option(
+        '--encoding <name>',
+        'encoding of the file, such as gbk or windows-1250 (default: detected)',
+      )
       .addHelpText('after', HELP),
     WAIT_SECONDS,
   ).action(replay);
@@ -82,7 +85,7 @@ async function replay(file: string, flags: Flags): Promise<void> {
     });
     console.log(flags.json ? reportJson(run) : colouredVerdicts(reportText(run)));
     if (!run.ok) process.exitCode = EXIT_FAILED;
-    if (run.failure !== null) throw run.failure;
+    if (run.failure !== null) throw await withOutage(run.failure, flags);
   } finally {
     clearTimeout(closing);
     close();

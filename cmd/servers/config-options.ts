@@ -1,5 +1,8 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { configFields, unwrapped } from '../../server/node/config/config.ts';
+
+/** The heading in help of the options that override the configuration file. */
+export const SETTINGS = 'Settings:';
 
 export interface ConfigFlags {
   readonly config: string;
@@ -9,11 +12,20 @@ export interface ConfigFlags {
 
 /** Adds the options that give a server's configuration: its file, and a flag for each setting. */
 export function withConfig(command: Command): Command {
-  command.requiredOption('--config <file>', 'JSON; docs/reference/configuration.md lists what it holds');
+  command.requiredOption(
+    '--config <file>',
+    'the configuration, in JSON; see docs/reference/configuration.md',
+  );
   for (const { flag, schema, env } of configFields()) {
     const { type } = unwrapped(schema);
     const value = type === 'boolean' ? '' : type === 'array' ? ' <json>' : ' <value>';
-    command.option(`${flag}${value}`, `${schema.description ?? ''} (${env})`);
+    const text = `${withoutMarkdown(schema.description ?? '')} (${env})`;
+    command.addOption(new Option(`${flag}${value}`, text).helpGroup(SETTINGS));
   }
   return command;
+}
+
+/** The descriptions of settings are written for the manual too. */
+function withoutMarkdown(text: string): string {
+  return text.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replace(/`|\*\*/g, '');
 }

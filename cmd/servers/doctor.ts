@@ -14,12 +14,7 @@ interface Flags extends ConfigFlags {
 
 /** Adds `doctor`, which changes nothing and asks only the addresses of the configuration. */
 export function register(program: Command): void {
-  const command = program
-    .command('doctor')
-    .description(
-      "check this machine for a server, before or while it runs; run it as the server's user",
-    )
-    .option('--json', 'JSON on stdout');
+  const command = program.command('doctor').option('--json', 'print JSON');
   withConfig(command).action(async ({ config, json, ...settings }: Flags) => {
     const findings = await examine(config, settings);
     const ok = findings.every(({ status }) => status !== 'fail');

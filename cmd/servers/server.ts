@@ -16,8 +16,10 @@ interface Flags extends ConfigFlags {
 export function register(program: Command): void {
   const command = program
     .command('server')
-    .description('run one server; a flag overrides the environment, which overrides the file')
-    .option('--supervised', 'stop when stdin closes: the parent has gone');
+    .option(
+      '--supervised',
+      'stop when stdin closes, so that the server ends with its parent process',
+    );
   withConfig(command).action(run);
 }
 

@@ -31,24 +31,30 @@ interface Flags {
 export function register(program: Command): void {
   program
     .command('up')
-    .description('run three zones on this machine until Ctrl-C; gRPC on 7401, 7402 and 7403')
     .option('--data <dir>', 'where the zones keep their data', 'evenkeel-data')
     .option(
       '--units <n>',
-      `shards of the books, fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
+      `number of units (shards), fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
       DEFAULT_UNITS,
     )
-    .option('--port <n>', 'the first gRPC port; others lie up to 32 above it', `${DEFAULT_PORT}`)
-    .option('--drill', 'open control sockets, so that links can be cut and slowed')
+    .option(
+      '--port <n>',
+      'the first gRPC port; the next 32 ports must be free too',
+      `${DEFAULT_PORT}`,
+    )
+    .option(
+      '--drill',
+      'open control sockets, so that the network between servers can be partitioned and slowed',
+    )
     .option(
       '--administrator <name>',
-      'make a certificate that may grant; a new cluster then has rights in force; repeatable',
+      "create an administrator's certificate; a new cluster then enforces grants; repeatable",
       addAdministrator,
     )
     .addOption(
       new Option(
         '--no-tls',
-        'plaintext between servers, so that some without certificates can join',
+        'use plaintext between servers, so that servers without certificates can join',
       ).conflicts('administrator'),
     )
     .action(up);

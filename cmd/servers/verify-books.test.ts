@@ -40,7 +40,9 @@ function run(...args: string[]): void {
 
 test('sound books exit 0 and say what they hold', () => {
   run(file);
-  expect(out).toBe('The books of unit 1 hold at entry 1: 4 accounts, 30 transfer rows.\n');
+  expect(out).toBe(
+    'The books of unit 1 are consistent at entry 1: 4 accounts, 30 transfer rows.\n',
+  );
   expect(process.exitCode).toBe(undefined);
 });
 
@@ -95,7 +97,9 @@ test('a copy of books in use holds all commits if made as docs/operate/monitor.m
   const reader = new Sqlite(file, { readonly: true });
   reader.exec(`VACUUM INTO '${copy('vacuum')}'`);
   run(copy('vacuum'));
-  expect(out).toBe('The books of unit 1 hold at entry 1: 4 accounts, 30 transfer rows.\n');
+  expect(out).toBe(
+    'The books of unit 1 are consistent at entry 1: 4 accounts, 30 transfer rows.\n',
+  );
   reader.close();
   writer.close();
 });

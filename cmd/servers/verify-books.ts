@@ -32,18 +32,14 @@ export const EXIT_UNREAD = 3;
  * is no such books, and otherwise with EXIT_UNREAD.
  */
 export function register(program: Command): void {
-  program
-    .command('verify-books <file>')
-    .description(
-      "work out a unit's books anew from its transfers alone, and name the first difference (reads only, also under a running server)",
-    )
-    .option('--json', 'machine-readable output', false)
-    .action(run);
+  program.command('verify-books <file>').option('--json', 'print JSON', false).action(run);
 }
 
 function run(file: string, { json }: Flags): void {
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) {
-    throw new MisuseError(`${file} is no file; the books of unit 1 are DATA/books/unit-1.sqlite`);
+    throw new MisuseError(
+      `${file} is not a file; the books of unit 1 are DATA/books/unit-1.sqlite`,
+    );
   }
   const progress = new Progress();
   const verified = verifying(file, progress, json);
@@ -82,12 +78,14 @@ function linesOf(verified: Verified): string[] {
   const { unit, index, accounts, rows, difference } = verified;
   if (difference !== null) return differenceLines(verified.file, difference);
   const held = `${accounts} accounts, ${rows} transfer rows`;
-  return [`The books of unit ${unit} ${coloured('green', 'hold')} at entry ${index}: ${held}.`];
+  return [
+    `The books of unit ${unit} ${coloured('green', 'are consistent')} at entry ${index}: ${held}.`,
+  ];
 }
 
 function differenceLines(file: string, { table, row, expected, found }: Difference): string[] {
   return [
-    `The books ${coloured('red', 'do not hold')}: ${file}`,
+    `The books ${coloured('red', 'are inconsistent')}: ${file}`,
     `  table     ${table}`,
     ...(row === '' ? [] : [`  row       ${row}`]),
     `  expected  ${expected}`,

@@ -114,7 +114,7 @@ test('an auditor takes a bundle away, from a running cluster or a stopped one, a
   const none = join(folder, 'none');
   const refused = await evenkeel('export', none, '--account', '4711', ...fromServers);
   expect(refused).toMatchObject({ code: 1, stdout: '' });
-  expect(refused.stderr).toMatch(/\nevenkeel: account_not_found: [^\n]+\n$/);
+  expect(refused.stderr).toMatch(/\nevenkeel: account_not_found: [^\n]+\n {2}[^\n]+\n$/);
   expect(existsSync(none)).toBe(false);
 
   const printed = await evenkeel('policy', ...fromServers);

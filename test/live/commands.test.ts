@@ -64,9 +64,9 @@ test('the command line adds a ledger and books every kind of transfer in it, and
   await refused(1, 'ledger_differs', 'ledger', 'add', '7', GOLD, '--scale', '2');
   await refused(1, 'ledger_name_taken', 'ledger', 'add', '11', 'eur');
   await refused(1, 'ledger_name_taken', 'ledger', 'add', '11', '8', '--scale', '2');
-  await refused(2, 'is no code of ISO 4217', 'ledger', 'add', '8', 'ERU');
+  await refused(2, 'is not an ISO 4217 code', 'ledger', 'add', '8', 'ERU');
   await refused(2, 'either 1.250', 'transfer', to, from, '1,250', ...inGold);
-  await refused(2, 'is no time', 'statement', from, '--to', '1766454000');
+  await refused(2, 'is not a time', 'statement', from, '--to', '1766454000');
 
   await ok('transfer', to, from, '10', ...inGold);
   const [first, second] = [hex(id()), hex(id())];

@@ -305,8 +305,10 @@ test('a scheduler can tell a bad file and a lost cluster from a difference', asy
     refusal('early.csv', '1,22000101,1\n'),
     evenkeel(`${CLOSE} --servers 127.0.0.1:${await freePortRange(1)}`),
   ]);
-  expect(empty).toBe('2 evenkeel: empty.csv: has no balance in CHF');
-  expect(twice).toMatch(/^2 evenkeel: twice.csv:3: account 1 has another balance .* twice.csv:2/);
-  expect(early).toMatch(/^2 evenkeel: early.csv:2: the day 2200-01-01 lasts until/);
+  expect(empty).toBe('2 evenkeel: wrong_usage: empty.csv: has no balance in CHF');
+  expect(twice).toMatch(
+    /^2 evenkeel: wrong_usage: twice.csv:3: account 1 has another balance .* twice.csv:2/,
+  );
+  expect(early).toMatch(/^2 evenkeel: wrong_usage: early.csv:2: the day 2200-01-01 lasts until/);
   expect(lost).toMatchObject({ code: 3, stdout: '' });
 }, 120_000);

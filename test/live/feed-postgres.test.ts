@@ -251,7 +251,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       const own = await FeedLedger.start(onTestFinished, cluster);
       const feed = await feedFrom(cluster.addresses[0]!, 'wide');
       await cluster.stop();
-      await feed.says('stderr', /the cluster is away/, WITHIN_MS);
+      await feed.says('stderr', /the cluster does not answer/, WITHIN_MS);
       cpSync(dataDir, older, { recursive: true });
       cluster = await start(layout);
       await own.book();

@@ -57,11 +57,11 @@ test('an approved move and an approved removal wait for their copies', async () 
   await ann.enableRights({ fourEyes: true });
 
   await expect(ann.moveUnit(1, { from, to })).rejects.toThrow('request 1 waits');
-  expect(await approve(1)).toContain('the copies are in place');
+  expect(await approve(1)).toContain('the replicas are in place');
   expect(await voters()).toEqual([to]);
 
   await expect(ann.removeServers([to])).rejects.toThrow('request 2 waits');
-  expect(await approve(2)).toContain(`server ${to} is a member no more: stop it, and keep`);
+  expect(await approve(2)).toContain(`server ${to} has been removed: stop it, and keep`);
   expect(await voters()).toEqual([from]);
   expect((await ann.grants()).waiting).toEqual([]);
 });

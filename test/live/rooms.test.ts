@@ -51,7 +51,7 @@ async function start() {
   const refused = async (line: string, reason: string) => {
     const { code, stdout, stderr } = await evenkeel(line);
     expect([code, stdout], line).toEqual([1, '']);
-    expect(stderr).toMatch(new RegExp(`^evenkeel: .*${reason}: .*\n$`));
+    expect(stderr).toMatch(new RegExp(`^evenkeel: ${reason}: .*\n$`));
   };
   return { cluster, client: clients[0]!, accounts, load, evenkeel, done, refused };
 }
@@ -64,7 +64,7 @@ test(
     const views = new Views(cluster);
     const placeOf = async (unit: number) => unitPlaces(await views.look())[unit - 1]!;
 
-    expect(await done('unit balance --apply')).toContain('gets a list');
+    expect(await done('unit balance --apply')).toContain('is assigned to these servers');
     // A server that is unwell for a moment is passed over as a keeper, so the test names its own.
     await done('unit keepers 1 3');
     for (const { member } of joiners) {

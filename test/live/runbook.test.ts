@@ -181,7 +181,7 @@ async function replaceThirdDisk(
   await killed;
   const resumed = third!(`${replace![0]} 2>/run/said`);
   await approve(2);
-  const done = { code: 0, said: 'server 4 has replaced server 3, and has all its copies\n' };
+  const done = { code: 0, said: 'server 4 has replaced server 3, and has all its replicas\n' };
   expect(await resumed).toEqual(done);
   await type(third!, ['kill -9 "$(cat /run/server.pid)"', 'systemctl stop evenkeel', ...replace!]);
   await type(office, check!);

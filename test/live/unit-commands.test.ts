@@ -79,8 +79,15 @@ test(
     expect(await evenkeel('trial-balance', '--wait', '2')).toMatchObject({
       code: 1,
       stdout: '',
-      stderr: expect.stringContaining("'evenkeel unit list' shows"),
+      stderr: expect.stringContaining('most servers are gone: only 1 of 3 answers'),
     });
+    const lines = ['status', 'account show 1 --wait 2', 'transfer 1 2 1 --ledger EUR --wait 2'];
+    for (const end of await Promise.all(lines.map((line) => evenkeel(...line.split(' '))))) {
+      expect(end.code).toBe(1);
+      expect(end.stdout + end.stderr).toMatch(
+        /most servers are gone: only 1 of 3 answers.*\n.*troubleshoot.md#most-servers-are-gone/,
+      );
+    }
   },
   BUDGET_MS,
 );

@@ -22,7 +22,7 @@ export function parseId(what: string, text: string, max = U128_MAX): bigint {
   const limit = `2^${max.toString(2).length}`;
   const why = /^\d[\d.,]*E\+?\d+$/i.test(text) ? ': a spreadsheet has rounded it' : '';
   throw new MisuseError(
-    `${what}: '${text}' is no whole number below ${limit}, decimal or 0x...${why}`,
+    `${what}: '${text}' is not a whole number below ${limit}, decimal or 0x...${why}`,
   );
 }
 

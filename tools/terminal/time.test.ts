@@ -58,7 +58,7 @@ describe('a time', () => {
     '2026-01-01T00:00:00.0000000001Z',
   ])('is not %j, and the form that is wanted is said', (text) => {
     expect(() => parseTimestamp('--at', text)).toThrow(
-      /^--at: '.*' is no time: write a day such as/,
+      /^--at: '.*' is not a time: write a day such as/,
     );
   });
 

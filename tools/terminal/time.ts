@@ -30,7 +30,8 @@ export function parseTimestamp(
   edge: 'start' | 'end' = 'start',
 ): bigint {
   const span = isDay(text) ? spanOf(text.replace(DAY_WITHOUT_HYPHENS, '$1-$2-$3')) : spanOf(text);
-  if (span === null) throw new MisuseError(`${what}: '${text}' is no time: ${hintOf(text)}${FORM}`);
+  if (span === null)
+    throw new MisuseError(`${what}: '${text}' is not a time: ${hintOf(text)}${FORM}`);
   const ns = edge === 'start' ? span.startNs : span.startNs + span.lengthNs - 1n;
   if (ns >= 1n && ns <= TIMESTAMP_MAX) return ns;
   throw new MisuseError(`${what}: '${text}' is not between 1970 and 2262`);

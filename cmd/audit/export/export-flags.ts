@@ -41,10 +41,13 @@ export interface PeriodFlags extends ExportFlags {
 export function withExport(command: Command): Command {
   return withConnection(
     command
-      .option('--data <dir>', "instead of --servers: the folder of a stopped 'up' or 'demo --keep'")
+      .option(
+        '--data <dir>',
+        "read the folder of a stopped 'up' or 'demo --keep' instead of asking servers",
+      )
       .option(
         '--since <checkpoint>',
-        'prove too that nothing before this older one was changed; may be given again',
+        'also prove that nothing before this older checkpoint has changed; repeatable',
         addValue,
         [],
       ),
@@ -56,7 +59,7 @@ export function withPeriod(command: Command): Command {
   return withExport(
     command
       .option('--from <point>', 'after this epoch, or from this time on (default: the beginning)')
-      .option('--to <point>', 'up to and with this epoch or time (default: now)'),
+      .option('--to <point>', 'up to and including this epoch or time (default: now)'),
   );
 }
 

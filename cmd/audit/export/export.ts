@@ -15,7 +15,6 @@ export function register(audit: Command): void {
   withPeriod(
     audit
       .command('export <folder>')
-      .description('write books with what proves them into a new folder, for an auditor to check')
       .option('--all', 'everything (the default)')
       .option('--account <id>', 'one account with all its postings')
       .option('--ledger <ledger>', 'one ledger, a number or a currency'),

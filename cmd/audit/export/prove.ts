@@ -18,40 +18,27 @@ interface AtFlags extends ExportFlags {
 
 /** Adds `audit prove`, which makes a small bundle for one claim. */
 export function register(audit: Command): void {
-  const prove = audit
-    .command('prove')
-    .description('write the proof of one claim into a new folder, for anyone to check');
-  withExport(
-    prove
-      .command('transfer <id> <folder>')
-      .description('that a transfer is in the books, as it was booked'),
-  ).action((id: string, folder: string, flags: ExportFlags) =>
-    write(folder, flags, { kind: 'transfer', transfer: parseId('id', id) }),
+  const prove = audit.command('prove');
+  withExport(prove.command('transfer <id> <folder>')).action(
+    (id: string, folder: string, flags: ExportFlags) =>
+      write(folder, flags, { kind: 'transfer', transfer: parseId('id', id) }),
   );
-  withAt(
-    prove.command('balance <account> <folder>').description('what the balance of an account was'),
-  ).action((account: string, folder: string, flags: AtFlags) =>
-    write(folder, flags, { kind: 'balance', account: parseId('account', account) }),
+  withAt(prove.command('balance <account> <folder>')).action(
+    (account: string, folder: string, flags: AtFlags) =>
+      write(folder, flags, { kind: 'balance', account: parseId('account', account) }),
   );
-  withPeriod(
-    prove
-      .command('statement <account> <folder>')
-      .description('that these are all postings of an account, and what they came to'),
-  ).action((account: string, folder: string, flags: PeriodFlags) => {
-    const scope = { kind: 'account', account: parseId('account', account) } as const;
-    return makeBundle(folder, flags, periodOf(flags), () => scope);
-  });
-  withAt(
-    prove
-      .command('trial-balance <folder>')
-      .description('that debits are credits over all accounts of all units'),
-  ).action((folder: string, flags: AtFlags) => write(folder, flags, { kind: 'trial-balance' }));
-  withExport(
-    prove
-      .command('consistency <folder>')
-      .description('that nothing before the checkpoints of --since was changed'),
-  ).action((folder: string, flags: ExportFlags) => {
-    if (flags.since.length === 0) throw new MisuseError('--since names the older checkpoint');
+  withPeriod(prove.command('statement <account> <folder>')).action(
+    (account: string, folder: string, flags: PeriodFlags) => {
+      const scope = { kind: 'account', account: parseId('account', account) } as const;
+      return makeBundle(folder, flags, periodOf(flags), () => scope);
+    },
+  );
+  withAt(prove.command('trial-balance <folder>')).action((folder: string, flags: AtFlags) =>
+    write(folder, flags, { kind: 'trial-balance' }),
+  );
+  withExport(prove.command('consistency <folder>')).action((folder: string, flags: ExportFlags) => {
+    if (flags.since.length === 0)
+      throw new MisuseError('--since is missing: give the file of an older checkpoint');
     return write(folder, flags, { kind: 'consistency' });
   });
 }

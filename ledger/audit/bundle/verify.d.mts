@@ -46,8 +46,12 @@ export interface SignedNote {
 
 export function verifyBundle(files: BundleFiles, options?: VerifyOptions): Promise<Verdict>;
 export function openFolder(root: string): Promise<BundleFiles>;
-/** Prints by `print`, and gives the exit code. */
-export function main(args: readonly string[], print?: (line: string) => void): Promise<number>;
+/** Prints by `print`, or by `refuse` if the arguments are wrong, and gives the exit code. */
+export function main(
+  args: readonly string[],
+  print?: (line: string) => void,
+  refuse?: (why: string) => void,
+): Promise<number>;
 
 /** What does not hold; `code` says why. */
 export class Failure extends Error {

@@ -1676,14 +1676,18 @@ async function parseArguments(args) {
 }
 
 /** Prints what holds and what does not. Gives the exit code. */
-export async function main(args, printLine = console.log) {
+export async function main(
+  args,
+  printLine = console.log,
+  refuse = (why) => console.error(`verify: ${why}`),
+) {
   // A hostile bundle must not write to a terminal what the terminal would obey, nor lines of its own.
   const print = (line) => printLine(line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?'));
   let options;
   try {
     options = await parseArguments(args);
   } catch (error) {
-    console.error(`verify: ${error.message}`);
+    refuse(error.message);
     return 2;
   }
   const { verdict, claims } = await verifyBundle(options.files, options);

@@ -104,6 +104,11 @@ export function ruleOf(path: string): Rule {
   return RULES.get(path) ?? { call: path, who: [] };
 }
 
+/** Lists the methods that a role opens, by the names that people know them by. */
+export function callsOf(role: Role): string[] {
+  return [...RULES.values()].filter(({ who }) => who.includes(role)).map(({ call }) => call);
+}
+
 function rows<Service extends DescService>(
   service: Service,
   table: Readonly<Record<keyof Service['method'], readonly Who[]>>,

@@ -62,7 +62,7 @@ writeFileSync('checkpoint', `log\n1\n${base64(32)}\n\n— log ${base64(68)}\n`);
 await run('generate-bank --seed 1 --rows 10 --output book.csv'.split(' '));
 
 const ends: Record<string, string> = {};
-await inParallel(linesOf(await createProgram(true), []), AT_ONCE, async ([name, args]) => {
+await inParallel(linesOf(await createProgram(), []), AT_ONCE, async ([name, args]) => {
   ends[name] = await (APART.includes(name)
     ? runApart(args)
     : run(args).then(() => 'ok', errorJson));
@@ -71,7 +71,7 @@ console.log(`\n${JSON.stringify(ends)}`);
 process.exitCode = 0;
 
 async function run(args: readonly string[]): Promise<void> {
-  await (await createProgram(true)).parseAsync(args, { from: 'user' });
+  await (await createProgram()).parseAsync(args, { from: 'user' });
 }
 
 function runApart(args: readonly string[]): Promise<string> {

@@ -27,7 +27,7 @@ export const KILLS = process.env.EVENKEEL_EXHAUSTIVE === '1' ? 50 : 3;
 /** A test of `KILLS` kills may take this long on a busy machine. */
 export const KILLS_MS_MAX = 90_000 + KILLS * 15_000;
 /** The feed says this on stderr once it has opened its target. */
-export const OPENED = /beginning at|going on where/;
+export const OPENED = /beginning at|continuing from/;
 
 const LEDGERS = [978, 840];
 const ROUND_MS = 40;

@@ -1,0 +1,23 @@
+import { Help } from 'commander';
+import { ROLES, type Role } from '../../server/core/access/grant.ts';
+import { callsOf } from '../../server/node/access/rules.ts';
+
+const PURPOSES: Readonly<Record<Role, string>> = {
+  reader: 'look up, query and watch accounts and transfers',
+  writer: 'create accounts and transfers; reading them needs the role reader',
+  operator: 'change servers, zones, units and ledgers; cannot book',
+  auditor: 'export and back up all books, and read the access log',
+  administrator: 'grant and revoke roles, and change the audit keys; cannot book',
+};
+
+const CALLS_CHARS_MAX = 74;
+
+/** Describes each role, with the calls that the servers' own table allows it. */
+export function rolesText(): string {
+  const lines = ROLES.flatMap((role) => {
+    const calls = callsOf(role).map((call) => call.split('/')[1]);
+    const wrapped = new Help().boxWrap(calls.join(', '), CALLS_CHARS_MAX).split('\n');
+    return [`  ${role}: ${PURPOSES[role]}`, ...wrapped.map((line) => `      ${line}`)];
+  });
+  return ['\nRoles, and the calls of the API that each may make:', ...lines].join('\n');
+}

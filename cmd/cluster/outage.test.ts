@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import type { Topology } from '../../client/index.ts';
+import type { Answer } from './ask-servers.ts';
+import { outageText } from './outage.ts';
+
+function answersOf(members: number, answering: readonly number[]): Answer[] {
+  const servers = Array.from({ length: members }, (_, i) => ({ id: i + 1 }));
+  const views = answering.map((serverId) => ({ serverId, servers }) as unknown as Topology);
+  return [
+    { address: 'a:1', error: 'silent' },
+    ...views.map((topology) => ({ address: 'b:1', topology })),
+  ];
+}
+
+test.each([
+  [3, [], /^no server answers at a:1$/],
+  [3, [2], /^most servers are gone: only 1 of 3 answers.*server 1, 3/],
+  [3, [2, 2], /only 1 of 3 answers/],
+  [4, [1, 2], /^half of the servers are gone: only 2 of 4 answer,/],
+])('of %i members, answers of %j are an outage', (members, answering, text) => {
+  expect(outageText(answersOf(members, answering))).toMatch(text);
+});
+
+test('a majority is no outage', () => {
+  expect(outageText(answersOf(3, [1, 3]))).toBeNull();
+  expect(outageText(answersOf(1, [1]))).toBeNull();
+});

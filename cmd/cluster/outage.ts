@@ -1,0 +1,49 @@
+import { ClientError } from '../../client/index.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { type Answer, ask, othersIn, topologiesOf } from './ask-servers.ts';
+import type { ServersFlags } from './connect.ts';
+import { NoServerError, OUTAGE_HINT } from './reach.ts';
+import { addressesOf } from './servers.ts';
+
+/** Says how many servers answer if they are no majority of the members. Otherwise gives null. */
+export function outageText(answers: readonly Answer[]): string | null {
+  const views = topologiesOf(answers);
+  if (views.length === 0)
+    return `no server answers at ${answers.map(({ address }) => address).join(', ')}`;
+  // Counted by id, because one server may have been asked under two addresses.
+  const members = new Set(views.flatMap(({ servers }) => servers.map(({ id }) => id)));
+  const gone = [...members].filter((id) => !views.some(({ serverId }) => serverId === id));
+  const left = members.size - gone.length;
+  if (left > gone.length || gone.length === 0) return null;
+  const share = left === gone.length ? 'half of the' : 'most';
+  const count = `only ${left} of ${members.size} ${left === 1 ? 'answers' : 'answer'}`;
+  return `${share} servers are gone: ${count}, and a unit needs a majority of its replicas (no answer from server ${gone.join(', ')})`;
+}
+
+/**
+ * The client can tell only that its request got no answer. This asks each server who is left, and
+ * names that as the cause if they are too few. The error's code and facts stay.
+ */
+export async function withOutage(error: unknown, flags: ServersFlags): Promise<unknown> {
+  const code = clientCodeOf(error);
+  if (error instanceof NoServerError || (code !== 'unavailable' && code !== 'outcome_unknown'))
+    return error;
+  const askEach = (addresses: readonly string[]) =>
+    Promise.all(addresses.map((address) => ask(address, flags)));
+  const first = await askEach(addressesOf(flags));
+  const outage = outageText([...first, ...(await askEach(othersIn(first)))]);
+  if (outage === null) return error;
+  const facts = error instanceof FailedError ? error.facts : {};
+  const cause = code === 'unavailable' ? outage : `the request may still take effect; ${outage}`;
+  // The client's own text only lists its failed tries, but that of a command says more.
+  const isOwn =
+    error instanceof FailedError && error.message !== (error.cause as Error | undefined)?.message;
+  const text = isOwn ? [cause, ...error.message.split('\n')].join('\n  ') : cause;
+  const hint = [OUTAGE_HINT, ...(facts.hint === undefined ? [] : [facts.hint])].join('\n');
+  return new FailedError(text, { ...facts, code, hint, cause: error });
+}
+
+function clientCodeOf(error: unknown): string | undefined {
+  if (error instanceof ClientError) return error.code;
+  return error instanceof FailedError ? (error.facts.code ?? clientCodeOf(error.cause)) : undefined;
+}

@@ -1,0 +1,162 @@
+import type { HelpText } from './help.ts';
+
+/** Help for the commands that book and read, and for those of the bank. */
+export const BOOKS: Readonly<Record<string, HelpText>> = {
+  ledger: [
+    'add and list ledgers',
+    'A ledger holds one currency or other asset. Each account belongs to one ledger, and a transfer stays within it.',
+    'ledger list',
+  ],
+  'ledger add': [
+    'add a ledger',
+    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale. A ledger cannot be removed.',
+    'ledger add 756 CHF',
+    'ledger add 9001 POINTS --scale 0',
+  ],
+  'ledger list': [
+    'list all ledgers',
+    'List all ledgers with their number, currency and decimal places.',
+    'ledger list',
+  ],
+  account: [
+    'create accounts and show their balances',
+    'An account sums the debits and credits of its transfers, posted and pending, in one ledger.',
+    'account create 1 --ledger EUR --code 1000',
+    'account show 1',
+  ],
+  'account create': [
+    'create an account',
+    'Create an account. The id is a 128-bit number, in decimal or in hex with 0x. Repeating the command with the same values changes nothing.',
+    'account create 1 --ledger EUR --code 1000',
+    'account create 2 --ledger EUR --code 2000 --debits-must-not-exceed-credits',
+  ],
+  'account show': [
+    'show accounts and their balances',
+    'Show the current balances, flags and user data of one or more accounts.',
+    'account show 1 2',
+  ],
+  transfer: [
+    'book a transfer, or post or void a pending one',
+    'Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id.',
+    'transfer 1 2 12.34 --ledger EUR',
+    'transfer 2 1 5.00 --ledger EUR --pending --timeout 600 --id 100',
+    'transfer --post 100 --amount 4.50',
+  ],
+  statement: [
+    "list an account's transfers",
+    'List the latest transfers of an account, oldest first, each with the balance after it.',
+    'statement 2',
+    'statement 2 --all --from 2026-01-01 --to 2026-01-31',
+  ],
+  balance: [
+    "show an account's balance at any time",
+    'Show the balances of an account, now or at any time since it was created.',
+    'balance 2 --at 2026-01-31',
+  ],
+  'trial-balance': [
+    'check that debits equal credits',
+    'Sum all accounts of all units at one consistent cut, by ledger and account code. Exits with 1 if the books do not balance.',
+    'trial-balance --ledger EUR',
+  ],
+  query: [
+    'search transfers or accounts',
+    'Search all units for the transfers or accounts that meet every given condition.',
+    'query transfers --ledger EUR --amount-min 1000',
+  ],
+  'query transfers': [
+    'search transfers',
+    'List the transfers that meet every given condition, in the order in which they were booked.',
+    'query transfers --pending-state pending',
+    'query transfers --user-data-64 4711',
+  ],
+  'query accounts': [
+    'search accounts',
+    'List the accounts that meet every given condition, in the order in which they were created.',
+    'query accounts --ledger EUR --code 2000',
+  ],
+  watch: [
+    'print events as they are booked',
+    'Print new accounts, transfers and expiries until Ctrl-C. The events of one unit are in order; there is no order between units.',
+    'watch',
+    'watch --from 0 --count 10 --json',
+  ],
+  bank: [
+    'open an institution, or run the bank demo',
+    'An institution is a lender with its own ledger, loan products and business days.',
+    'bank open institution.json',
+  ],
+  'bank open': [
+    'create or update an institution',
+    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms or to correct the institution. docs/develop/bank.md describes the file.',
+    'bank open institution.json',
+  ],
+  'bank demo': [
+    'run a year of lending on a temporary cluster',
+    'Start three zones, run a year of loans and business days on them, and check all interest with an independent Python program.',
+    'bank demo --borrowers 100 --days 30',
+  ],
+  loan: [
+    'open, draw, repay and inspect loans',
+    'Manage the loans of an institution. A loan is a set of accounts, and is named by the party number of its borrower.',
+    'loan open 7 --product 1 --limit 5000',
+    'loan draw 7 1000',
+  ],
+  'loan open': [
+    'open a loan',
+    'Create the accounts of a borrower. The borrower is a party number; without one, a new number is chosen and printed.',
+    'loan open 7 --product 1 --limit 5000 --margin 1.5%',
+  ],
+  'loan draw': [
+    'draw on a loan',
+    "Pay an amount out of the credit line into the borrower's current account.",
+    'loan draw 7 1000',
+  ],
+  'loan repay': [
+    'repay a loan',
+    "Charge the interest of all closed days, then pay the borrower's debts from the current account.",
+    'loan repay 7 250 --pay-in',
+  ],
+  'loan fee': ['charge a fee', 'Add a fee to what the borrower owes.', 'loan fee 7 15'],
+  'loan show': [
+    'show a loan',
+    'Show the terms of a loan, its accounts, and what the borrower owes.',
+    'loan show 7',
+  ],
+  'loan correct': [
+    'book a backdated draw or repayment',
+    'Book a draw or a repayment that counts for interest from an earlier business day.',
+    'loan correct 7 --repay 250 --day 2026-01-15',
+  ],
+  'loan cost': [
+    'estimate what a loan costs to run',
+    'Estimate, at your prices, the CPU and disk that one loan has used, and its share of the whole cluster.',
+    'loan cost 7 --core-hour 0.04 --gb-month 0.08 --years 10',
+  ],
+  day: [
+    'close business days and book interest',
+    'Close the business days of an institution, book their interest and charges, and check the result.',
+    'day close',
+    'day status',
+  ],
+  'day close': [
+    'close business days and book their interest',
+    "Close a business day, then book its interest and charges. Without a date, close every day that has ended in the institution's time zone.",
+    'day close --all',
+    'day close 2026-01-31',
+  ],
+  'day run': [
+    'book outstanding interest and charges',
+    'Book the interest and charges of all closed days that do not have them yet. It is safe to run again after an interruption.',
+    'day run --all',
+  ],
+  'day status': [
+    'show the open day and outstanding work',
+    'Show the open business day, the last closed one, and how many days still need their interest or are overdue.',
+    'day status --all',
+  ],
+  'day check': [
+    'check the balances of a closed day',
+    'Compare the balances recorded for a closed day with the individual accounts. Without a date, check the last closed day.',
+    'day check 2026-01-31',
+  ],
+};

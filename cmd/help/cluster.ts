@@ -1,0 +1,147 @@
+import type { HelpText } from './help.ts';
+
+/** Help for the commands that set up, run and change a cluster. */
+export const CLUSTER: Readonly<Record<string, HelpText>> = {
+  demo: [
+    'watch a cluster survive the loss of a zone',
+    "Start three zones on this machine and book a year of a bank's transactions. Meanwhile kill one zone and start it again, then compare every balance. Nothing is left behind, unless --keep is given.",
+    'demo',
+  ],
+  up: [
+    'run a three-zone cluster on this machine',
+    'Run three servers, one for each zone, on this machine until Ctrl-C. They listen on ports 7401 to 7403, where the other commands look by default. The data is kept for the next start.',
+    'up',
+    'up --port 7601 --data second',
+  ],
+  status: [
+    'show whether the cluster is healthy',
+    "Show each replica of each unit: its role, its leader, and how far it lags behind. The column 'rules' is the cluster version. Problems are listed below the table.",
+    'status',
+    'status --servers 10.0.0.1:7401 --json',
+  ],
+  init: [
+    'write the files for a new cluster',
+    'Write the id, secret, certificates, configurations and systemd units of a new cluster, in a folder for each machine. Clients reach a server at PORT (default 7401), Prometheus at PORT + 30, and other servers at PORT + 100. Leaders are placed in the city of the first server.',
+    'init retail --administrator ann --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1',
+    'init treasury --server a=10.0.0.2 --console --token-issuer https://id.bank.example --token-audience evenkeel --token-keys-url https://id.bank.example/jwks.json',
+    'init retail --join shanghai/sh2=10.1.1.1',
+  ],
+  doctor: [
+    'check that this machine can run a server',
+    "Check this machine and a server's configuration, before the server starts or while it runs. Run it as the user that runs the server. Exits with 1 if a check fails.",
+    'doctor --config /etc/evenkeel/config.json',
+  ],
+  server: [
+    'run one server',
+    'Run one server of a cluster until it gets SIGTERM or Ctrl-C. A flag overrides its environment variable, which overrides the configuration file.',
+    'server --config /etc/evenkeel/config.json',
+  ],
+  member: [
+    'add, remove and replace servers',
+    'Change the servers of a running cluster. Transfers are booked throughout.',
+    'member list',
+  ],
+  'member add': [
+    'add a server',
+    "Add a server that was started with the setting 'join'. It catches up before it votes. 'evenkeel init --join' writes its files and prints this command.",
+    'member add 4 --zone sh2 --address 10.1.1.1:7401 --peer-address 10.1.1.1:7501',
+  ],
+  'member remove': [
+    'remove servers',
+    'Remove servers from the cluster permanently. Their ids can never be used again.',
+    'member remove 4',
+  ],
+  'member replace': [
+    'replace a server that has lost its disk',
+    'Give the addresses of a server that has lost its disk to a new server. Run it on that machine, with the new disk mounted. If it is interrupted, run it again.',
+    "member replace 3 --config /etc/evenkeel/config.json --start 'systemctl start evenkeel'",
+  ],
+  'member list': [
+    'list the servers',
+    'List the servers with their zone and addresses, and the number of units in which each votes, stands by or is still catching up.',
+    'member list',
+  ],
+  zone: [
+    'add, remove and drain zones',
+    'A zone is a group of servers that can fail together, usually one data centre.',
+    'zone list',
+  ],
+  'zone list': [
+    'list the zones',
+    'List the zones with their city, leader weight and servers, and the number of units that each holds and leads.',
+    'zone list',
+  ],
+  'zone add': [
+    'add a zone',
+    "Add an empty zone. 'evenkeel member add' then adds servers to it.",
+    'zone add sh2 --city shanghai',
+  ],
+  'zone set': [
+    "change a zone's leader weight or city",
+    'Change the leader weight of a zone. Its city can be changed only while it has no servers.',
+    'zone set sh1 --leader-weight 1',
+  ],
+  'zone remove': [
+    'remove an empty zone',
+    'Remove a zone. Its servers must have been removed first.',
+    'zone remove sh2',
+  ],
+  'zone drain': [
+    'move all leaders out of a zone',
+    'Move all leaders out of a zone, so that its servers can be stopped for maintenance.',
+    'zone drain hz1',
+  ],
+  'zone restore': [
+    'let a drained zone lead again',
+    'End the drain of a zone. Once it has caught up, its leaders move back one at a time.',
+    'zone restore hz1',
+  ],
+  unit: [
+    'inspect and move units (shards)',
+    'A unit is a shard of the books, with its own log and leader. A crossing is a transfer between accounts of different units.',
+    'unit list',
+  ],
+  'unit list': [
+    'list the units',
+    'List each unit with its leader, the lag of its replicas, its load and its open crossings.',
+    'unit list',
+  ],
+  'unit crossings': [
+    'list unfinished transfers between units',
+    'List the transfers between units that are not yet complete, oldest first.',
+    'unit crossings --older-than 5s',
+  ],
+  'unit move': [
+    'move a replica to another server',
+    'Move one replica of a unit to another server. The unit keeps booking meanwhile.',
+    'unit move 2 --from 1 --to 4',
+  ],
+  'unit place': [
+    'limit a unit to certain zones',
+    'Limit a unit to certain zones, and move the replicas that are elsewhere.',
+    'unit place 2 --zones hz1,hz2,sh1',
+    'unit place 2 --anywhere',
+  ],
+  'unit balance': [
+    'distribute replicas and leaders evenly',
+    'Show a plan that distributes replicas and leaders evenly over the servers. Nothing moves without --apply.',
+    'unit balance',
+    'unit balance --apply',
+  ],
+  'unit keepers': [
+    'choose the two full replicas',
+    'Choose the keepers: two servers that are full replicas. They hold every unit, and serve audit exports and backups.',
+    'unit keepers 1 3',
+  ],
+  survive: [
+    'choose to survive the loss of a zone or a city',
+    "Show or set the loss that every commit must survive. With 'zone' a commit needs servers in two zones. With 'city' it needs servers in two cities, which adds their round trip to every transfer.",
+    'survive',
+    'survive city',
+  ],
+  completion: [
+    'print a completion script for your shell',
+    'Print a script with which your shell completes commands, options and the names of drills.',
+    'completion bash',
+  ],
+};
