@@ -69,12 +69,12 @@ test.each(drawn(TOOLS))('a lean checkout on Node $node runs, and stays lean', as
   expect(megabytes).toBeLessThan(80);
 });
 
-test("the README's first screen works as it is written", async () => {
-  const screen = README.slice(0, README.indexOf('\n## '));
-  const blocks = screen.match(/(^ {4}.*\n)+/gm)!.map((block) => block.trim().split('\n'));
+test("the README's commands work as they are written", async () => {
+  const prose = README.replace(/^```.*?^```/gms, '');
+  const blocks = prose.match(/(^ {4}.*\n)+/gm)!.map((block) => block.trim().split('\n'));
   const commands = blocks.map((lines) => lines.map((line) => line.replace(/#.*/, '').trim()));
-  expect(commands).toHaveLength(4);
-  const [first, up, uses, installs] = commands;
+  expect(commands.map((lines) => lines.length)).toEqual([2, 2]);
+  const [first, [up, pack]] = commands as [string[], [string, string]];
   const user = new User();
   await user.gets({ node: '20', npm: '10' });
   await user.runs(`git clone ${released.repository} .`);
@@ -84,15 +84,17 @@ test("the README's first screen works as it is written", async () => {
   // The tests have a suite of their own, and so has the whole demo.
   expect(first).toEqual(['npm start', 'npm test']);
   await user.runs(IS_EXHAUSTIVE ? 'npm start' : 'npm start -- --help');
-  await user.hasCluster(up![0]!, async () => {
-    for (const command of uses!) {
-      const isShortened = command.includes('drill run') && !IS_EXHAUSTIVE;
-      await user.runs(isShortened ? `${command} ${SHORT_DRILL}` : command);
-    }
+  await user.hasCluster(up, async () => {
+    await booksAndAudits(user, 'node scripts/evenkeel.mjs');
+    await user.runs(
+      `npm run -s evenkeel -- drill run zone-loss ${IS_EXHAUSTIVE ? '' : SHORT_DRILL}`,
+    );
     await booksInCommonJs(programmer);
   });
 
-  for (const command of installs!) await user.runs(command);
+  await user.runs(pack);
+  await user.runs(`ls ${/evenkeel-client-\S+\.tgz/.exec(README)![0]}`);
+  await user.runs('npm install -g ./evenkeel-[0-9]*.tgz');
   await expect(user.runs('evenkeel up')).rejects.toThrow(
     'ended with 1:\nevenkeel: needs Node 22 (from 22.19), 24 or later, and this is Node 20.',
   );

@@ -39,7 +39,7 @@ export async function booksInCommonJs(user: User): Promise<void> {
   expect(await user.runs('node --no-experimental-require-module plain.cjs')).toBe(PRINTED);
 }
 
-/** The README's commands, against a cluster that runs. */
+/** Books a transfer and verifies an audit bundle, in a cluster that runs. */
 export async function booksAndAudits(user: User, evenkeel: string): Promise<void> {
   for (const id of [1, 2])
     await user.runs(`${evenkeel} account create ${id} --ledger EUR --code 1`);

@@ -17,7 +17,7 @@ test(
     const servers = ['--servers', cluster.addresses.join()];
     const evenkeel = (...args: string[]) => run(onTestFinished, [...args, ...servers]);
 
-    // The README's first transfer, which goes from one unit to another.
+    // This transfer goes from one unit to another.
     for (const account of ['1', '2'])
       await evenkeel('account', 'create', account, '--ledger', 'USD', '--code', '1');
     await evenkeel('transfer', '1', '2', '12.50', '--ledger', 'USD');
