@@ -39,7 +39,7 @@ export function register(program: Command): void {
     )
     .option(
       '--port <n>',
-      'the first gRPC port; the next 32 ports must be free too',
+      'the first gRPC port; the other ports are up to 32 above it',
       `${DEFAULT_PORT}`,
     )
     .option(
