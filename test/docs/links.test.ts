@@ -70,7 +70,7 @@ describe('links', () => {
 });
 
 const PARSED = new Error('parsed');
-const PROGRAM = await createProgram(false);
+const PROGRAM = await createProgram();
 // Commander calls this hook when it has accepted a line, so no command is ever run.
 PROGRAM.hook('preAction', () => {
   throw PARSED;
