@@ -13,7 +13,13 @@ export const calibration = preset({
   flags: {
     seconds: whole('--seconds', 'how long each of the 12 loads lasts', 5, [1, 600]),
     data: FOLDER.data,
-    out: flag('--out <file>', 'the file to write the costs to', fileURLToPath(COSTS), asGiven),
+    out: flag(
+      '--out <file>',
+      'the file to write the costs to',
+      fileURLToPath(COSTS),
+      asGiven,
+      "the simulator's own costs.json",
+    ),
     scale: flag(
       '--scale <share>',
       "a factor for all CPU costs, to correct for a busy machine: the CPU time that 'bench' reports when it is idle, divided by what it reports now",

@@ -18,14 +18,16 @@ export type Flags<Values> = { readonly [Name in keyof Values]: Flag<Values[Name]
 type Default = string | number | null;
 type Value<T, D extends Default> = D extends null ? T | null : T;
 
+/** Help names a default that depends on the machine by the words of `shown`. */
 export function flag<T, D extends Default>(
   usage: string,
   help: string,
   fallback: D,
   parse: (name: string, text: string) => T,
+  shown?: string,
 ): Flag<Value<T, D>> {
   const option = new Option(usage, help);
-  if (fallback !== null) option.default(`${fallback}`);
+  if (fallback !== null) option.default(`${fallback}`, shown);
   return {
     add: (command) => command.addOption(option),
     read: (command) => {
@@ -76,7 +78,13 @@ export const BUNDLES = toggle(
 );
 export const JSON_LINE = toggle('--json', 'print one line of JSON');
 export const FOLDER = {
-  data: flag('--data <dir>', 'where to create the temporary data folder', tmpdir(), asGiven),
+  data: flag(
+    '--data <dir>',
+    'where to create the temporary data folder',
+    tmpdir(),
+    asGiven,
+    "the system's temporary folder",
+  ),
   json: JSON_LINE,
 };
 export const PAGE = flag('--report <file>', 'write an HTML report with charts', null, writable);
