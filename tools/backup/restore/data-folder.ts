@@ -1,11 +1,11 @@
 import { constants, copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EntryKind, type Membership } from '../../../consensus/types.ts';
+import type { Membership } from '../../../consensus/types.ts';
 import { RESTORED_TERM } from '../../../ledger/backup/rebuild.ts';
 import { LOG_FORMAT_VERSION, Log } from '../../../server/core/log/log.ts';
-import { encodeRegistryEntry, type RegistryEntry } from '../../../server/core/registry/entry.ts';
-import { REGISTRY_UNIT } from '../../../server/core/topology.ts';
+import { beginLog } from '../../../server/core/registry/begin-log.ts';
+import type { RegistryEntry } from '../../../server/core/registry/entry.ts';
 import { booksFile } from '../../../server/node/books/file/connection.ts';
 import type { ServerConfig } from '../../../server/node/config/config.ts';
 import { openDataFolder } from '../../../server/node/files/data-folder.ts';
@@ -41,7 +41,9 @@ export async function writeDataFolder(
     try {
       const { segmentBytes, logCacheBytes: cacheBytes } = limits;
       const log = Log.open(disk, identity, { segmentBytes, cacheBytes });
-      beginLog(log, beginning);
+      const { registry, books, membership } = beginning;
+      const marks = books.map(({ index }) => ({ index, term: RESTORED_TERM, membership }));
+      beginLog(log, registry, marks);
       await new Promise<void>((resolve, reject) =>
         log.flush((error) => (error === null ? resolve() : reject(error))),
       );
@@ -62,18 +64,4 @@ function copyBooks(folder: string, books: readonly RestoredBooks[]): void {
     syncPath(booksFile(folder, unit));
   }
   syncPath(folder);
-}
-
-/** All founders get the same entries, so these are committed from the start. */
-function beginLog(log: Log, { books, membership, registry }: Beginning): void {
-  const term = RESTORED_TERM;
-  const entries = registry.map((entry, i) => {
-    return { index: i + 1, term, kind: EntryKind.command, payload: encodeRegistryEntry(entry) };
-  });
-  log.append(REGISTRY_UNIT, entries);
-  log.setHardState(REGISTRY_UNIT, { term, vote: 0, commit: entries.length });
-  for (const { unit, index } of books) {
-    log.reset(unit, { index, term, membership });
-    log.setHardState(unit, { term, vote: 0, commit: index });
-  }
 }

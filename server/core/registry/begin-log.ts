@@ -1,0 +1,30 @@
+import { EntryKind, type SnapshotMark } from '../../../consensus/types.ts';
+import type { Log } from '../log/log.ts';
+import { REGISTRY_UNIT } from '../topology.ts';
+import { encodeRegistryEntry, type RegistryEntry } from './entry.ts';
+
+const FIRST_TERM = 1;
+
+/**
+ * Fills the empty log of a founder whose books come from a former cluster, by a restore or a
+ * promotion. `books` says where those of each unit from 1 on stand. All founders get the same
+ * entries, so these are committed from the start. The caller flushes.
+ */
+export function beginLog(
+  log: Log,
+  registry: readonly RegistryEntry[],
+  books: readonly SnapshotMark[],
+): void {
+  const entries = registry.map((entry, i) => ({
+    index: i + 1,
+    term: FIRST_TERM,
+    kind: EntryKind.command,
+    payload: encodeRegistryEntry(entry),
+  }));
+  log.append(REGISTRY_UNIT, entries);
+  log.setHardState(REGISTRY_UNIT, { term: FIRST_TERM, vote: 0, commit: entries.length });
+  for (const [i, mark] of books.entries()) {
+    log.reset(i + 1, mark);
+    log.setHardState(i + 1, { term: mark.term, vote: 0, commit: mark.index });
+  }
+}
