@@ -450,6 +450,12 @@ export class Raft {
     return this.#core.log.commit;
   }
 
+  /** The entries up to here are committed, and durable on this replica. */
+  get durableCommit(): number {
+    const { log } = this.#core;
+    return Math.min(log.commit, log.durableIndex);
+  }
+
   status(): RaftStatus {
     return statusOf(this.#core);
   }

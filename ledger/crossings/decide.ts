@@ -61,7 +61,10 @@ export function decide(
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
   outcome.crossing(otherUnit, sequence);
   // Nothing is decided yet: the home unit will ask again.
-  if (status === InternalStatus.in_flight) return status;
+  if (status === InternalStatus.in_flight) {
+    state.untracedIndex = state.index;
+    return status;
+  }
   burnIfTransient(state, status, record, at);
   if (isBooked) showOwn(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();

@@ -164,6 +164,7 @@ function createAll(
   state.batchTime.set(time.lo, time.hi);
   state.isImport = (flags & SubBatchFlag.imported) !== 0;
   state.isParts = (flags & SubBatchFlag.parts) !== 0;
+  if (state.isParts) state.untracedIndex = state.index;
   state.wantsBalances = (flags & SubBatchFlag.balances) !== 0;
   for (let i = 0, at = bodyAt; i < count; i += 1, at += RECORD_WORDS) {
     const inBlock = i % LOOK_AHEAD_EVENTS;

@@ -48,9 +48,10 @@ import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
-import { type CrossingRows, finishedThrough } from '../state/channels.ts';
+import { type ChannelsView, type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
+import { peekSeal } from '../state/seals.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
 import type { TurnNews } from '../state/turns.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
@@ -331,6 +332,23 @@ export class Machine {
     return this.#state.timeouts.due(Number(now & 0xffff_ffffn), Number(now >> 32n), max);
   }
 
+  get channels(): ChannelsView {
+    return this.#state.channels;
+  }
+
+  /**
+   * The last entry applied since the start that rests on another unit in a way that the channels
+   * don't show: a part of a spread account, or a Decide that decided nothing. 0 if there is none.
+   */
+  get untracedIndex(): number {
+    return this.#state.untracedIndex;
+  }
+
+  /** The unit has had so many events for feeds. */
+  get eventCount(): number {
+    return this.#state.events.last;
+  }
+
   get openCrossingCount(): number {
     return this.#state.channels.pool.count;
   }
@@ -389,6 +407,11 @@ export class Machine {
    */
   sealOf(epoch: number): Uint32Array | 'gone' | null {
     return this.#state.seals.find(epoch);
+  }
+
+  /** Returns what a seal would show now, without making one. */
+  peekSeal(): Uint32Array {
+    return peekSeal(this.#state);
   }
 
   /** All crossings as of each seal that this machine has made and keeps, by the seal's epoch. */

@@ -79,6 +79,9 @@ export interface CrossingChanges {
 /** All that a unit knows of crossings at one moment, as OPEN, DECISION and CHANNEL rows. */
 export type CrossingRows = Omit<CrossingChanges, 'closed'>;
 
+/** Whoever compares the channels of several units reads them through this, and changes nothing. */
+export type ChannelsView = Pick<Channels, 'find' | 'findOpen' | 'pool'>;
+
 /** A unit has its open crossings, decisions and channels here. */
 export class Channels {
   readonly pool = new OpenPool();

@@ -139,6 +139,11 @@ export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Arra
   return rows.slice(from);
 }
 
+export function peekSeal(state: LedgerState): Uint32Array {
+  const { epoch } = state.seals;
+  return sealOf(state, state.channels.copyOpen(false), epoch + 1, epoch);
+}
+
 function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: number): Uint32Array {
   const totals = state.accounts.totals.copy();
   const opened = transfersOf(open);

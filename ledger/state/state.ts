@@ -99,6 +99,8 @@ export class LedgerState {
   keyGeneration = 0;
   /** The entry that is being applied has this index. */
   index = 0;
+  /** See `Machine.untracedIndex`. */
+  untracedIndex = 0;
 
   // The fields from here on belong to the batch and the event that are being applied.
 

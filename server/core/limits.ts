@@ -36,6 +36,17 @@ export const FOLD_AGE_MS = 500;
  */
 export const FOLD_BUSY_BYTES = 64 << 10;
 export const FOLD_DELAYS_MAX = 3;
+/**
+ * A far server's folds wait for a round of questions to all leaders (promotion/hold.ts). Rounds begin
+ * at least HOLD_ROUND_MS_PER_UNIT apart for each unit, and HOLD_IDLE_ROUND_MS apart while no fold waits.
+ */
+export const HOLD_ROUND_MS_PER_UNIT = 5;
+export const HOLD_IDLE_ROUND_MS = 250;
+/**
+ * If no round has ended for this long, a fold goes on without one once UNFOLDED_BYTES_SLOW are
+ * unfolded.
+ */
+export const HOLD_STALL_MS = 5_000;
 /** A gateway holds this much of unanswered requests; beyond that it reads no more. */
 export const GATEWAY_BYTES_MAX = 64 << 20;
 export const GATEWAY_REQUESTS_MAX = 65_536;

@@ -531,7 +531,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'events-of-some-commits',
       fault: 'Only every other commit of the books keeps what leaves no transfer row.',
-      in: 'AppliedState.fold',
+      in: 'AppliedState.#commit',
       find: '...fold, membership:',
       replace:
         '...fold, ...(fold.afterIndex % 2 === 0 ? {} : { events: fold.events.slice(0, 0) }), membership:',

@@ -347,7 +347,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'goes-on-without-books',
       fault: 'A server goes on though its books could not be written.',
-      in: 'AppliedState.fold',
+      in: 'AppliedState.#commit',
       find: 'this.#env.fatal(error)',
       test: 'a server whose books cannot be written asks for its end',
     },

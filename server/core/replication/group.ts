@@ -108,6 +108,9 @@ export class Group {
   /** Committed entries for which the machine was not ready. */
   #committed: Entry[] = [];
   #reads: { context: number; index: number }[] = [];
+  #lastContext = 0;
+  /** Who waits for `askCommit`, by the context of its read. */
+  readonly #commitAskers = new Map<number, (index: number | null) => void>();
   #serving = false;
   /**
    * 'yes' while a state is being announced in the log or installed. An Output here brought a state
@@ -185,6 +188,32 @@ export class Group {
     return this.raft.propose(payload);
   }
 
+  /** Begins a read. The result is the context that `GroupEvents` will name; null without a leader. */
+  requestRead(): number | null {
+    this.#lastContext += 1;
+    return this.raft.requestRead(this.#lastContext) === undefined ? this.#lastContext : null;
+  }
+
+  /**
+   * Asks the leader for an index that covers all that is committed by now. Unlike a read this does
+   * not wait for the machine. The answer is null if no leader is reached.
+   */
+  askCommit(answered: (index: number | null) => void): void {
+    const context = this.requestRead();
+    if (context === null) answered(null);
+    else this.#commitAskers.set(context, answered);
+  }
+
+  /** True from the moment that consensus takes another replica's state until that is durable. */
+  get isInstalling(): boolean {
+    return this.#installing !== 'no' || this.raft.restoring;
+  }
+
+  /** A process that started now would find the committed entries up to here on this server's disk. */
+  get loggedCommit(): number {
+    return this.isInstalling ? 0 : this.raft.durableCommit;
+  }
+
   /** True if nothing waits for the disk, for the machine or for `collect`. */
   get isAtRest(): boolean {
     return this.#unflushed === 0 && this.#installing === 'no' && !this.raft.hasOutput();
@@ -214,8 +243,12 @@ export class Group {
       mustSync ||= output.mustSync;
       this.#runOrDefer(output.mustSync, output.durable, output.sendAfterDurable, defer);
       for (const entry of output.committed) this.#committed.push(entry);
-      for (const context of output.readsDropped) this.#events.onReadDropped(context);
-      for (const read of output.reads) this.#reads.push(read);
+      for (const context of output.readsDropped) {
+        if (!this.#tellCommit(context, null)) this.#events.onReadDropped(context);
+      }
+      for (const read of output.reads) {
+        if (!this.#tellCommit(read.context, read.index)) this.#reads.push(read);
+      }
       this.#roleChange();
       this.advance();
     }
@@ -246,6 +279,12 @@ export class Group {
     this.#unflushed += 1;
     defer({ group: this, durable: null, messages: [], install: output });
     return null;
+  }
+
+  /** The result is false if the read is not one of `askCommit`. */
+  #tellCommit(context: number, index: number | null): boolean {
+    this.#commitAskers.get(context)?.(index);
+    return this.#commitAskers.delete(context);
   }
 
   #install(output: Output): void {

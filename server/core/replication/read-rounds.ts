@@ -8,7 +8,6 @@ export class ReadRounds<Read> {
   readonly #drop: (read: Read) => void;
   #waiting: Read[] = [];
   readonly #asked = new Map<number, readonly Read[]>();
-  #nextContext = 1;
 
   /** `drop` gets each read that this server can't serve because it no longer leads the unit. */
   constructor(drop: (read: Read) => void) {
@@ -32,10 +31,9 @@ export class ReadRounds<Read> {
   }
 
   /** Begins a round for these reads alone. Those that wait go on waiting. */
-  askFor({ raft }: Group, reads: readonly Read[]): void {
-    const context = this.#nextContext;
-    this.#nextContext += 1;
-    if (raft.requestRead(context) === undefined) this.#asked.set(context, reads);
+  askFor(group: Group, reads: readonly Read[]): void {
+    const context = group.requestRead();
+    if (context !== null) this.#asked.set(context, reads);
     else reads.forEach(this.#drop);
   }
 

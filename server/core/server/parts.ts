@@ -18,6 +18,7 @@ import type { DiskRoom } from '../log/disk-room.ts';
 import { LOG_FORMAT_VERSION, Log } from '../log/log.ts';
 import { PeerPort } from '../peers/port.ts';
 import type { Router } from '../peers/router.ts';
+import type { FoldHold } from '../promotion/hold.ts';
 import type { Cluster } from '../registry/cluster.ts';
 import type { RegistryState } from '../registry/state.ts';
 import { RegistryUnit } from '../registry/unit.ts';
@@ -110,6 +111,7 @@ export interface SharedParts {
   readonly copies: Copies;
   readonly rounds: Rounds;
   readonly flushes: Flushes;
+  readonly hold: FoldHold;
   readonly isInside: IsInside;
   /** Units apply one entry at a time, so they share the memory for it. */
   readonly unpacker: EntryUnpacker;
@@ -177,6 +179,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       isRegistered: () => registry.topology !== null,
       isInside: shared.isInside,
       unpacker: shared.unpacker,
+      gate: shared.hold,
       isFlushing: () => shared.flushes.isWorthWaitingFor,
       onWork: () => rounds.mark(unit),
       sendRaft: (message) => peers.sendRaft(unit, message),

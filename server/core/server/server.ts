@@ -47,6 +47,7 @@ import type {
 } from '../peers/messages.ts';
 import type { PeerHandlers, PeerPort } from '../peers/port.ts';
 import { Router } from '../peers/router.ts';
+import { FoldHold, type Promotability } from '../promotion/hold.ts';
 import { Cluster } from '../registry/cluster.ts';
 import { RegistryState } from '../registry/state.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
@@ -111,6 +112,7 @@ export class Server implements PeerHandlers {
   readonly #replicas: Replicas;
   readonly #directions: Directions;
   readonly #holdings: Holdings;
+  readonly #hold: FoldHold;
   readonly #recoveries: Recoveries;
   readonly #rounds: Rounds;
   #ticks = 0;
@@ -164,10 +166,20 @@ export class Server implements PeerHandlers {
     });
     this.#copies = openCopies(options, env, replicas, this.#room);
     this.#members = openMembers(options, replicas, this.#peers, cluster, health);
+    this.#hold = new FoldHold({
+      self,
+      units: replicas.units,
+      groups: replicas.groups,
+      // At a start the registry's log is applied anew, and passes through what held long ago.
+      topology: () =>
+        (this.registry.isReplaying ? this.registry.topologyAtStart : null) ?? cluster.topology,
+      siteOf: cluster.siteOf,
+      nowMs: () => clock.monotonicMs(),
+    });
     const shared = {
       ...{ options, env, cluster, health, log: this.#log, members: this.#members },
       ...{ peers: this.#peers, router: this.#router, copies: this.#copies, rounds: this.#rounds },
-      ...{ flushes: this.#flushes, room: this.#room, replicas },
+      ...{ flushes: this.#flushes, room: this.#room, hold: this.#hold, replicas },
       isInside: this.isInside,
       unpacker: new EntryUnpacker(),
     };
@@ -224,6 +236,7 @@ export class Server implements PeerHandlers {
       this.#setCandidacy();
       this.#open.step();
     }
+    this.#hold.step(nowMs);
     this.registry.tick(nowMs);
     this.#rounds.mark(REGISTRY_UNIT);
     for (const unit of this.units) if (unit.tick(nowMs)) this.#rounds.mark(unit.unit);
@@ -281,12 +294,14 @@ export class Server implements PeerHandlers {
 
   /**
    * Gives the books everything that is applied. Before an orderly end, call this until it is true,
-   * which says that the books hold everything.
+   * which says that the books hold everything that they may: a far server leaves out folds that would
+   * keep it from being promoted.
    */
   foldAll(): boolean {
     let folded = true;
-    for (const unit of this.units) if (unit.foldNow()) folded = false;
-    return folded;
+    for (const unit of this.units)
+      if (unit.foldNow() && !this.#hold.holds(unit.unit)) folded = false;
+    return !this.#hold.releaseIfFitting() && folded;
   }
 
   /** Ends this server for good: nothing is sent or answered any more, and no record is written. */
@@ -311,6 +326,10 @@ export class Server implements PeerHandlers {
   /** True if this server takes no entries because its disk is nearly full. */
   get isDiskSpent(): boolean {
     return this.#room.isSpent;
+  }
+
+  get promotability(): Promotability {
+    return this.#hold.view;
   }
 
   get health(): HealthView {

@@ -5,7 +5,7 @@ import {
   type Membership,
   type SnapshotMark,
 } from '../../../consensus/types.ts';
-import type { BooksImage } from '../../../ledger/fold.ts';
+import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import { Machine, type MachineOptions, type Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
@@ -21,6 +21,14 @@ import type { UnitEnvironment } from './environment.ts';
 import { FoldTimer } from './fold-timer.ts';
 import { assertKnownRules } from './known-rules.ts';
 
+/** Decides when a fold that was taken may go into the books (promotion/hold.ts). */
+export interface FoldGate {
+  /** Calls `commit` now or later. */
+  admit(unit: number, commit: () => void): void;
+  /** The unit's books change without waiting. A fold of it that waits is committed now. */
+  bypass(unit: number): void;
+}
+
 export interface AppliedStateOptions {
   readonly machine: MachineOptions;
   /** A random u32 sets this replica's folds apart from those of others. */
@@ -31,6 +39,7 @@ export interface AppliedStateOptions {
   readonly ruleVersion: number;
   readonly unpacker: EntryUnpacker;
   readonly journal: CrossingJournal;
+  readonly gate: FoldGate;
   /** The machine has applied a command. */
   applied(entry: Entry, results: Results): void;
   /** The books have caught up with a part of what is applied, so the machine may take more. */
@@ -39,6 +48,19 @@ export interface AppliedStateOptions {
 
 const NONE_FOUND: readonly LookUpResult[] = [];
 const NO_ROWS: readonly (Uint32Array | null)[] = [];
+
+/** Applies a command, with what the machine must know of its books. `words` are its payload. */
+export function applyToMachine(
+  machine: Machine,
+  books: Books,
+  { index, term }: Entry,
+  words: Uint32Array,
+): Results {
+  const { ids, timestamps } = machine.missing(words);
+  const found = ids.length === 0 ? NONE_FOUND : books.lookUp(ids);
+  const rows = timestamps.length === 0 ? NO_ROWS : books.rowsAt(timestamps);
+  return machine.apply(index, term, words, found, rows);
+}
 
 /**
  * All that a replica has applied: its machine in memory, and its books on disk, which follow in
@@ -113,12 +135,9 @@ export class AppliedState implements StateMachine {
       return;
     }
     const words = this.#options.unpacker.wordsOf(entry.payload);
-    const { ids, timestamps } = this.#machine.missing(words);
-    const found = ids.length === 0 ? NONE_FOUND : this.books.lookUp(ids);
-    const rows = timestamps.length === 0 ? NO_ROWS : this.books.rowsAt(timestamps);
     const isNew = !this.#machine.initialised;
     this.#options.journal.applying(this.#machine, entry.index, words);
-    const results = this.#machine.apply(entry.index, entry.term, words, found, rows);
+    const results = applyToMachine(this.#machine, this.books, entry, words);
     this.#options.journal.applied(this.#machine);
     if (isNew) this.#checkSlots(this.#machine);
     this.#env.applied?.(this.#unit, entry, results);
@@ -139,6 +158,7 @@ export class AppliedState implements StateMachine {
     if (copied?.index !== mark.index) {
       throw new Error(`unit ${this.#unit}: no books are prepared for the state at ${mark.index}`);
     }
+    this.#options.gate.bypass(this.#unit);
     if (this.#isFolding) {
       this.#afterFold = () => this.install(mark, done);
       return;
@@ -155,6 +175,7 @@ export class AppliedState implements StateMachine {
         throw new Error(`unit ${this.#unit}: ${installed}`);
       }
       this.#machine = this.#load(image);
+      this.#options.gate.bypass(this.#unit);
       this.markBooks(mark);
       this.#env.log('info', `unit ${this.#unit}: books installed`, { index: mark.index });
       done();
@@ -205,6 +226,12 @@ export class AppliedState implements StateMachine {
     const fold = machine.takeFold((words) => this.books.roomForRows(words));
     if (fold === null) return false;
     this.#isFolding = true;
+    this.#options.gate.admit(this.#unit, () => this.#commit(fold, membership));
+    return true;
+  }
+
+  #commit(fold: Fold, membership: Membership): void {
+    const machine = this.#machine;
     this.books.commit({ ...fold, membership: encodeMembership(membership) }, (error) => {
       this.#isFolding = false;
       if (error !== null) {
@@ -218,7 +245,6 @@ export class AppliedState implements StateMachine {
       this.#foldTimer.folded(this.#env.clock.monotonicMs());
       this.#options.folded();
     });
-    return true;
   }
 
   #load(image: BooksImage): Machine {

@@ -44,7 +44,7 @@ import { Group, type GroupOptions } from '../replication/group.ts';
 import { reportMembers } from '../replication/members-report.ts';
 import { ReadRounds } from '../replication/read-rounds.ts';
 import { asWords } from '../words.ts';
-import { AppliedState } from './applied-state.ts';
+import { AppliedState, type FoldGate } from './applied-state.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { type ProposalBlockers, UnitLeader, type UnitLeaderOptions } from './leader.ts';
 import { listOpenCrossings, openSummary } from './open-crossings.ts';
@@ -61,6 +61,7 @@ export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   readonly compaction: Pick<CompactionOptions, 'keepBytes' | 'neededBytesMax' | 'pinnedAt'>;
   readonly isInside: IsInside;
   readonly unpacker: EntryUnpacker;
+  readonly gate: FoldGate;
   sendRaft(message: Message): void;
 }
 
@@ -116,6 +117,7 @@ export class LedgerUnit implements ProposalBlockers {
         slots: options.slots,
         ruleVersion: options.ruleVersion,
         unpacker: options.unpacker,
+        gate: options.gate,
         journal: this.#consistent.journal,
         applied: (entry, results) => this.#applied(entry, results),
         folded: () => this.#folded(),

@@ -1,0 +1,231 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { brokenChannels } from '../../../ledger/promotion/halves.ts';
+import {
+  HOLD_IDLE_ROUND_MS,
+  HOLD_ROUND_MS_PER_UNIT,
+  HOLD_STALL_MS,
+  UNFOLDED_BYTES_SLOW,
+} from '../limits.ts';
+import type { Group } from '../replication/group.ts';
+import { holdersOf, isRemote, type SiteOf, type Topology } from '../topology.ts';
+import type { FoldGate } from '../unit/applied-state.ts';
+import type { LedgerUnit } from '../unit/unit.ts';
+import { hasEveryCommit } from './two-cities.ts';
+
+/** Whether this server could be promoted if all others were lost now. */
+export type Promotability =
+  /**
+   * About the last `lossMs` of acknowledged writes would be lost. It is null if this process has not
+   * heard from the leaders of all units yet.
+   */
+  | { readonly state: 'promotable'; readonly lossMs: number | null }
+  /** `near`: the server's city leads units, so its books are not held back. */
+  | { readonly state: 'near' | 'not_all_units' | 'catching_up' | 'log_damaged' };
+
+export interface HoldOptions {
+  readonly self: ServerId;
+  /** Both lists change in place. The groups are the registry's and those of the units. */
+  readonly units: readonly LedgerUnit[];
+  readonly groups: readonly Group[];
+  readonly topology: () => Topology;
+  readonly siteOf: SiteOf;
+  readonly nowMs: () => number;
+}
+
+interface Round {
+  readonly number: number;
+  readonly beganMs: number;
+  /** Each group's leader has committed up to here; null until it has said so. */
+  readonly commits: Map<Group, number | null>;
+  /** Each unit had applied this much when the round began. */
+  readonly applied: readonly number[];
+  hasFailed: boolean;
+}
+
+interface HeldFold {
+  /** The first round that begins after the fold was taken has this number. */
+  readonly round: number;
+  readonly commit: () => void;
+}
+
+/**
+ * Keeps the books of a far server behind a cut, so that it can be promoted at any moment.
+ *
+ * A fold is taken as on any server, and then waits for a round that begins later. In a round the
+ * server asks the leader of every group how far it has committed, and waits until its own log holds
+ * that much. Whatever an entry rests on was committed before the entry was proposed, so by then the
+ * logs have all that the fold rests on. Clients never wait for the far books.
+ *
+ * While no round ends, as without a quorum, folds go on whenever the machines fit together as they
+ * are. Time alone never lets a fold go. Memory does, and so does a copy of books that is installed;
+ * the server is then not promotable until the next whole round.
+ */
+export class FoldHold implements FoldGate {
+  readonly #options: HoldOptions;
+  /** The map is by unit, and a unit has one fold at a time. */
+  readonly #held = new Map<number, HeldFold>();
+  #place: {
+    readonly topology: Topology;
+    readonly isFar: boolean;
+    readonly isFull: boolean;
+  } | null = null;
+  #round: Round | null = null;
+  #rounds = 0;
+  #beganMs = Number.NEGATIVE_INFINITY;
+  #whole: (Round & { readonly tookMs: number }) | null = null;
+  /** The last round ended at this time, or the hold began. */
+  #progressMs: number;
+  /** Books have gone on unheld, and a round of this number makes up for it; 0 if none is needed. */
+  #neededRound = 1;
+  #fitDueMs = 0;
+
+  constructor(options: HoldOptions) {
+    this.#options = options;
+    this.#progressMs = options.nowMs();
+  }
+
+  get view(): Promotability {
+    const { groups, self, topology, siteOf, nowMs } = this.#options;
+    if (!this.#ownPlace.isFar) return { state: 'near' };
+    if (!this.#isHolding) return { state: 'not_all_units' };
+    if (groups.some(({ raft }) => raft.recovering)) return { state: 'log_damaged' };
+    if (this.#neededRound > 0) return { state: 'catching_up' };
+    const memberships = groups.flatMap((group) => [group.membership, group.raft.membership]);
+    if (hasEveryCommit(self, memberships, topology(), siteOf)) {
+      return { state: 'promotable', lossMs: 0 };
+    }
+    if (this.#whole === null) return { state: 'promotable', lossMs: null };
+    // While rounds follow each other, the length of one bounds how far the logs lag.
+    const { beganMs, tookMs } = this.#whole;
+    const lossMs = this.#isStalled(nowMs()) ? nowMs() - beganMs : tookMs;
+    return { state: 'promotable', lossMs: Math.ceil(lossMs) };
+  }
+
+  /** True if a fold of the unit waits here. */
+  holds(unit: number): boolean {
+    return this.#held.has(unit);
+  }
+
+  admit(unit: number, commit: () => void): void {
+    this.#held.set(unit, { round: this.#rounds + 1, commit });
+    if (!this.#isHolding) this.bypass(unit);
+  }
+
+  bypass(unit: number): void {
+    this.#neededRound = this.#rounds + 1;
+    this.#release(unit);
+  }
+
+  /** Call this every tick, before the groups' ticks. */
+  step(nowMs: number): void {
+    if (!this.#isHolding) {
+      this.#round = null;
+      this.#whole = null;
+      this.#neededRound = this.#rounds + 1;
+      this.#progressMs = nowMs;
+      for (const unit of this.#held.keys()) this.#release(unit);
+      return;
+    }
+    if (this.#round !== null) this.#follow(this.#round, nowMs);
+    if (this.#round === null && nowMs >= this.#roundDueMs) this.#begin(nowMs);
+    if (this.#isStalled(nowMs) && nowMs >= this.#fitDueMs) {
+      this.#fitDueMs = nowMs + HOLD_IDLE_ROUND_MS;
+      this.releaseIfFitting();
+    }
+    const hasWaitedEnough = nowMs - this.#progressMs >= HOLD_STALL_MS;
+    for (const unit of this.#held.keys()) {
+      const { machine, leads } = this.#options.units[unit - 1]!;
+      // A follower that stops applying for a while holds up no client, but a leader would.
+      if (machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW && (leads || hasWaitedEnough)) {
+        this.bypass(unit);
+      }
+    }
+  }
+
+  /**
+   * Lets all folds go if the machines are a cut themselves, which needs no other server. The result
+   * is true if any went.
+   */
+  releaseIfFitting(): boolean {
+    if (!this.#isHolding || (this.#held.size === 0 && this.#neededRound === 0)) return false;
+    const { units, groups } = this.#options;
+    if (groups.some(({ isInstalling }) => isInstalling)) return false;
+    const machines = units.map(({ machine }) => machine);
+    const applied = this.#whole?.applied;
+    const isTraced = machines.every(
+      ({ initialised, untracedIndex }, i) => initialised && untracedIndex <= (applied?.[i] ?? 0),
+    );
+    if (!isTraced || brokenChannels(machines).length > 0) return false;
+    const hadFolds = this.#held.size > 0;
+    this.#neededRound = 0;
+    for (const unit of this.#held.keys()) this.#release(unit);
+    return hadFolds;
+  }
+
+  get #ownPlace(): { readonly isFar: boolean; readonly isFull: boolean } {
+    const { self } = this.#options;
+    const topology = this.#options.topology();
+    if (this.#place?.topology !== topology) {
+      const units = Array.from({ length: topology.units }, (_, i) => i + 1);
+      const isFull = units.every((unit) => holdersOf(topology, unit).includes(self));
+      this.#place = { topology, isFar: isRemote(topology, self), isFull };
+    }
+    return this.#place;
+  }
+
+  get #isHolding(): boolean {
+    const { isFar, isFull } = this.#ownPlace;
+    return isFar && isFull && this.#options.units.length === this.#place!.topology.units;
+  }
+
+  get #roundDueMs(): number {
+    const isWanted = this.#held.size > 0 && this.#whole?.number === this.#rounds;
+    const pauseMs = HOLD_ROUND_MS_PER_UNIT * this.#options.units.length;
+    return this.#beganMs + (isWanted ? pauseMs : Math.max(pauseMs, HOLD_IDLE_ROUND_MS));
+  }
+
+  #isStalled(nowMs: number): boolean {
+    const ended = this.#round === null ? this.#rounds : this.#rounds - 1;
+    if (ended > (this.#whole?.number ?? 0)) return true;
+    return this.#round !== null && nowMs - this.#round.beganMs >= HOLD_IDLE_ROUND_MS;
+  }
+
+  #begin(nowMs: number): void {
+    const { units, groups } = this.#options;
+    this.#rounds += 1;
+    this.#beganMs = nowMs;
+    const round: Round = {
+      number: this.#rounds,
+      beganMs: nowMs,
+      commits: new Map(groups.map((group) => [group, null])),
+      applied: units.map(({ machine }) => machine.index),
+      hasFailed: false,
+    };
+    this.#round = round;
+    for (const group of groups) {
+      group.askCommit((index) => {
+        round.commits.set(group, index);
+        round.hasFailed ||= index === null;
+      });
+    }
+  }
+
+  #follow(round: Round, nowMs: number): void {
+    for (const [group, index] of round.commits) {
+      if (index !== null && group.loggedCommit >= index) round.commits.delete(group);
+    }
+    if (round.hasFailed) this.#round = null;
+    if (round.commits.size > 0) return;
+    this.#round = null;
+    this.#whole = { ...round, tookMs: nowMs - round.beganMs };
+    this.#progressMs = nowMs;
+    if (round.number >= this.#neededRound) this.#neededRound = 0;
+    for (const [unit, held] of this.#held) if (held.round <= round.number) this.#release(unit);
+  }
+
+  #release(unit: number): void {
+    const held = this.#held.get(unit);
+    this.#held.delete(unit);
+    held?.commit();
+  }
+}
