@@ -2,7 +2,9 @@ import { EvenkeelError } from '../error.ts';
 import type { Revision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
+import type { AccessState } from './access-state.ts';
 import type { ClusterChange } from './cluster-change.ts';
+import type { Former } from './former.ts';
 
 /**
  * A command of the registry's log. The first one is a topology; later ones add ledgers, and change
@@ -12,6 +14,13 @@ export type RegistryEntry =
   | { readonly entry: 'topology'; readonly topology: Topology }
   /** A release that knows no rights ends at this kind, where it would pass over a mere field. */
   | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
+  /** The first entry of a cluster that a promotion has founded. `formers` are oldest first. */
+  | {
+      readonly entry: 'succession';
+      readonly topology: Topology;
+      readonly access: AccessState;
+      readonly formers: readonly Former[];
+    }
   | { readonly entry: 'access'; readonly request: AccessRequest }
   /** Only servers that know RuleVersion.strictFourEyes read this. */
   | { readonly entry: 'strictFourEyes' }
@@ -29,6 +38,7 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'topology':
     case 'topologyWithRights':
       return { entry: entry.entry, topology: plainTopology(entry.topology) };
+    case 'succession':
     case 'access':
     case 'strictFourEyes':
     case 'layout':
@@ -61,6 +71,7 @@ function plainChange(change: ClusterChange): ClusterChange {
 const KNOWN: readonly string[] = [
   'topology',
   'topologyWithRights',
+  'succession',
   'ledger',
   'cluster',
   'access',

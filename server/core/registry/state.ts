@@ -25,6 +25,7 @@ import {
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, type RegistryEntry } from './entry.ts';
+import type { Former } from './former.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
 
 /** Possible outcomes when a ledger is to be added. */
@@ -52,6 +53,7 @@ export class RegistryState {
   /** Removed servers stay in this map, because they vote until their groups have let them go. */
   readonly #sites = new Map<ServerId, Site>();
   #access = UNTOUCHED;
+  #formers: readonly Former[] = [];
   /** The last entry that changed the servers, or the commit rule, has this index. */
   #serversIndex = 0;
   /** Each placed unit has the index of the last entry that changed who is to hold it, and how. */
@@ -61,6 +63,11 @@ export class RegistryState {
 
   get access(): AccessState {
     return this.#access;
+  }
+
+  /** The clusters that this one has succeeded, oldest first. */
+  get formers(): readonly Former[] {
+    return this.#formers;
   }
 
   /** Tells what `apply` would make of the request, or has made of it. Nothing changes. */
@@ -168,6 +175,8 @@ export class RegistryState {
       if (this.#topology !== null) return LedgerOutcome.exists;
       this.#topology = entry.topology;
       if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
+      if (entry.entry === 'succession')
+        [this.#access, this.#formers] = [entry.access, entry.formers];
       this.#noteServers(entry.topology, index);
       this.#isSpreadDue =
         entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);

@@ -45,6 +45,7 @@ import { refusalByHealth, refusalByState } from './change-refusal.ts';
 import type { ClusterChange } from './cluster-change.ts';
 import { clusterHealthOf, type KnownMembers } from './cluster-health.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
+import type { Former } from './former.ts';
 import { comparableName } from './ledger-definition.ts';
 import { Mover } from './mover.ts';
 import { RegistryStateMachine, replayCommitted } from './replay.ts';
@@ -152,6 +153,11 @@ export class RegistryUnit {
   /** Rights are as this replica has applied them; another replica may know of more. */
   get access(): AccessState {
     return this.#state.access;
+  }
+
+  /** The clusters that this one has succeeded, oldest first. */
+  get formers(): readonly Former[] {
+    return this.#state.formers;
   }
 
   /** True once this replica has applied its own server's removal. Soon it gets no more entries. */

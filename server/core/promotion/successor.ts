@@ -1,0 +1,48 @@
+import { encodeMembership, votersOnly } from '../../../consensus/membership.ts';
+import type { ServerId } from '../../../consensus/types.ts';
+import type { Fold } from '../../../ledger/fold.ts';
+import type { RegistryEntry } from '../registry/entry.ts';
+import type { Former } from '../registry/former.ts';
+import { type Topology, zoneOfServer } from '../topology.ts';
+import type { StoppedUnit, Survivor } from './survivor.ts';
+
+/**
+ * Takes the last commit of a unit's books, which brings them to the machine's index and one further.
+ * That entry is in no log: it stands for the change to a single member, and has a term of its own.
+ */
+export function successorFold(self: ServerId, { machine, books }: StoppedUnit): Fold {
+  machine.skip(machine.index + 1, machine.term + 1);
+  const fold = machine.takeFold((words) => books.roomForRows(words))!;
+  return { ...fold, membership: encodeMembership(votersOnly([self])) };
+}
+
+/**
+ * The successor has the survivor alone, under its former id. The ids of all other servers are never
+ * used again.
+ */
+export function successorTopology({ self, topology }: Survivor): Topology {
+  const { name, city } = zoneOfServer(topology, self)!;
+  const others = topology.servers.map(({ id }) => id).filter((id) => id !== self);
+  return {
+    zones: [{ name, city, leaderWeight: 1 }],
+    servers: [{ id: self, zone: name }],
+    ledgers: topology.ledgers,
+    units: topology.units,
+    removed: [...(topology.removed ?? []), ...others].sort((a, b) => a - b),
+    ...(topology.copies !== undefined && { copies: topology.copies }),
+  };
+}
+
+/**
+ * The only entry with which the successor's registry begins. Ledgers, grants and four eyes stay.
+ * Requests that waited for a second person were about the former cluster, and are dropped.
+ */
+export function successionEntry(survivor: Survivor, former: Former): RegistryEntry {
+  const { access, formers } = survivor.registry;
+  return {
+    entry: 'succession',
+    topology: successorTopology(survivor),
+    access: { ...access, approvals: [], outcomes: [] },
+    formers: [...formers, former],
+  };
+}
