@@ -23,6 +23,8 @@ const identitySchema = z.strictObject({
   zone: z.string().min(1),
   formatVersion: z.int().min(1),
   disk: z.string().regex(/^[0-9a-f]{32}$/),
+  /** The notice of a promotion. Older releases refuse a folder with a field that they don't know. */
+  superseded: z.string().optional(),
 });
 
 type Identity = z.output<typeof identitySchema>;
@@ -88,6 +90,16 @@ export function clusterIdOf(folder: string): string | null {
 export function identityOf(folder: string): LogIdentity | null {
   const path = resolve(folder);
   return existsSync(join(path, IDENTITY_FILE)) ? readIdentity(path) : null;
+}
+
+/** Gives the notice by which a folder's server has learnt that it is superseded, or null. */
+export function noticeIn(folder: string): string | null {
+  const path = resolve(folder);
+  return existsSync(join(path, IDENTITY_FILE)) ? (readIdentity(path).superseded ?? null) : null;
+}
+
+export function markSuperseded({ path }: DataFolder, notice: string): void {
+  writeWhole(path, IDENTITY_FILE, { ...readIdentity(path), superseded: notice });
 }
 
 export function newClusterId(): string {

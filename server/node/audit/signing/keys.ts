@@ -103,6 +103,11 @@ export class AuditKeys {
     );
   }
 
+  /** Signs the notice by which the servers of this cluster learn that they are superseded. */
+  noticeSignature(notice: string, generation: number): Uint8Array {
+    return this.#derive(generation, `evenkeel notice\n${notice}`);
+  }
+
   #derive(generation: number, text: string): Uint8Array {
     const secret = this.#secrets[generation];
     if (secret === undefined) {
