@@ -20,6 +20,10 @@ it.each([
     { code: 'member_exists', message: 'member_exists: server 1 is a member already' },
   ],
   [
+    new ClientError('permission_denied', 'a:1: own_request: it is yours'),
+    { code: 'permission_denied', message: 'a:1: own_request: it is yours' },
+  ],
+  [
     new ClientError('invalid_argument', 'transfers[0].code: above 65535'),
     { code: 'invalid_argument', message: 'transfers[0].code: above 65535' },
   ],
@@ -67,6 +71,26 @@ it.each([
   [
     new ClientError('permission_denied', 'a:1: permission_denied: no'),
     'permission_denied: a:1: no',
+  ],
+  [
+    new ClientError('permission_denied', 'a:1: own_request: it is yours'),
+    'own_request: a:1: it is yours',
+  ],
+  [
+    new ClientError('unavailable', 'no server (last: a:1: access_log_failed: it is full)'),
+    'access_log_failed: no server (last: a:1: it is full)',
+  ],
+  [
+    new ClientError('unavailable', 'no server (last: a:1: outcome_unknown: no leader)'),
+    'unavailable: no server (last: a:1: no leader)',
+  ],
+  [
+    new ClientError('outcome_unknown', 'late (last: [unauthenticated] a:1: token_expired: old)'),
+    'outcome_unknown: late (last: a:1: old)\n  check whether it took effect before you repeat it',
+  ],
+  [
+    new MisuseError("ENOENT: no such file or directory, open 'a'"),
+    `wrong_usage: no such file or directory, open 'a'${HELP}`,
   ],
   [
     new BankError('refused', 'the draw was refused: too much'),

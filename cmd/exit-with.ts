@@ -35,8 +35,22 @@ export function exitWith(error: unknown, json = false, path: readonly string[] =
 export function errorText(error: unknown, path: readonly string[] = []): string {
   const code = codeOf(error);
   const hint = factsOf(error).hint ?? usualHint(error, code, path);
-  const lines = [`evenkeel: ${code}: ${causeOf(error, code)}`, ...(hint?.split('\n') ?? [])];
-  return lines.join('\n  ');
+  const first = `evenkeel: ${specificCodeOf(error, code)}: ${causeOf(error, code)}`;
+  return [first, ...(hint?.split('\n') ?? [])].join('\n  ');
+}
+
+/** The client quotes some refusals after the server's address, with the server's own codes. */
+const QUOTED_CODES =
+  /(?<=:\d+: )(?:(?:[a-z]+(?:_[a-z]+)+|unauthenticated|unavailable|overloaded): )+/g;
+/** Each of these codes of the client stands for several of a server's. */
+const GENERAL_CODES = ['permission_denied', 'unauthenticated', 'unavailable'];
+
+/** People get the server's code, which the manual explains. JSON keeps the client's, as released. */
+function specificCodeOf(error: unknown, code: string): string {
+  if (!GENERAL_CODES.includes(code)) return code;
+  const quoted = textOf(error).match(QUOTED_CODES)?.[0].split(': ')[0];
+  // The client knows better than one server whether a request may have taken effect.
+  return quoted === undefined || quoted === 'outcome_unknown' ? code : quoted;
 }
 
 function usualHint(error: unknown, code: string, path: readonly string[]): string | undefined {
@@ -62,11 +76,14 @@ const HINTS: Readonly<Record<string, string>> = {
   ENOSPC: 'free some disk space, then try again',
 };
 
-/** Takes out the codes that the client, servers and commander have put into a message. */
+/** Takes out the codes that the client, servers, commander and Node have put into a message. */
 function causeOf(error: unknown, code: string): string {
   const wrapped = error instanceof Error && error.cause instanceof Error ? codeOf(error.cause) : '';
   const isCode = (word: string) => word === code || word === wrapped;
-  const text = textOf(error).replace(/^error: |(?<=^|: )\[[a-z_]+\] /gm, '');
+  const text = textOf(error)
+    .replace(/^error: |(?<=^|: )\[[a-z_]+\] /gm, '')
+    .replace(QUOTED_CODES, '')
+    .replace(/(?<=^ *|: )E[A-Z]{3,}: (?=[a-z])/gm, '');
   const parts = text.split(': ').filter((part) => !isCode(part));
   if (parts.length === 0) return 'the command ended before it had a result';
   return parts.join(': ').replace(/\n(?=\S)/g, '\n  ');
