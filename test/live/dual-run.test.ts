@@ -297,7 +297,7 @@ test('a scheduler can tell a bad file and a lost cluster from a difference', asy
   const refusal = async (name: string, rows: string) => {
     writeFileSync(join(folder, name), `account,day,balance\n${rows}`);
     const { code, stdout, stderr } = await evenkeel(`compare ${name} --ledger CHF`);
-    return `${code} ${stdout}${stderr.trimEnd().split('\n').at(-1)}`;
+    return `${code} ${stdout}${/^evenkeel: .*/m.exec(stderr)?.[0]}`;
   };
   const [empty, twice, early, lost] = await Promise.all([
     refusal('empty.csv', ''),
