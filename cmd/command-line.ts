@@ -53,6 +53,9 @@ function pathOf(command: Command): string[] {
 }
 
 function optionDescription(this: Help, option: Option): string {
-  const text = Help.prototype.optionDescription.call(this, option);
+  // An empty list, or a switch that is off, is no default worth stating.
+  const text = Help.prototype.optionDescription
+    .call(this, option)
+    .replace(/ \(default: (?:\[\]|false)\)$/, '');
   return option.mandatory ? `(required) ${text}` : text;
 }

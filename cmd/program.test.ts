@@ -52,6 +52,13 @@ it('a usage error points to the help of the command that was meant', () => {
   expect([status, stderr]).toEqual([2, expect.stringContaining("'evenkeel cert show --help'")]);
 });
 
+it('help states no default for a list that is empty', () => {
+  const restore = PROGRAM.commands.find((command) => command.name() === 'restore')!;
+  const help = restore.helpInformation().replace(/\s+/g, ' ');
+  expect(help).toContain('(default: "evenkeel-data")');
+  expect(help).not.toContain('[]');
+});
+
 it('help marks the options that are required, and no others', () => {
   const create = PROGRAM.commands.find((one) => one.name() === 'account')!.commands[0]!;
   const marked = create.helpInformation().matchAll(/(--\S+) <\w+> +\(required\)/g);

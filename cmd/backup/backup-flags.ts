@@ -17,8 +17,9 @@ export interface BackupFlags extends IdentityFlags {
 }
 
 export const PLACE_HELP = `
-The place is a folder, or s3://BUCKET/PREFIX. A store other than Amazon's is named by AWS_ENDPOINT_URL;
-credentials are found as by all of AWS's tools, such as in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
+The place is a folder, or s3://BUCKET/PREFIX. For a store other than Amazon's,
+set AWS_ENDPOINT_URL. Credentials come from AWS's usual sources, such as
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
 
 export const policyOption = () =>
   new Option('--policy <file>', "what 'audit policy' printed: the cut must be signed by its keys");

@@ -29,7 +29,7 @@ export class NoServerError extends FailedError {
     const why = [...new Set(refusals.map(({ error }) => error))].join(', ');
     super(`no server is running at ${where} (${why})`, {
       code: 'unavailable',
-      hint: `start a cluster with 'evenkeel up', or name yours with --servers or EVENKEEL_SERVERS\nif these are its servers, ${OUTAGE_HINT}`,
+      hint: `start a cluster with 'evenkeel up', or name yours with --servers or EVENKEEL_SERVERS\nif the addresses are right, ${OUTAGE_HINT}`,
     });
     this.refusals = refusals;
   }

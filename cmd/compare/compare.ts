@@ -10,9 +10,11 @@ const EXIT_UNFINISHED = 3;
 const WAIT_SECONDS = 60;
 
 const HELP = `
-A column is given by its name. In a file without a header give all columns by their numbers, from 1 on.
-Only posted amounts count. Daily balances show between which days a difference arose. A transfer whose amount fits is
-named as a suspect; that is no proof, and mistakes that cancel within a day stay unseen.
+Give columns by name or, if the file has no header, by number, starting at 1.
+
+Only posted amounts count. Daily balances show between which days a difference
+arose. A transfer whose amount fits is named as a suspect, which is no proof.
+Mistakes that cancel out within a day go unnoticed.
 
 Exit codes:
   0  all balances agree

@@ -42,7 +42,7 @@ const KINDS: readonly Kind[] = [
   },
   {
     form: 'kafka[+tls]://[USER@]HOST:PORT[/TOPIC]',
-    what: 'messages by account; ?format=protobuf for that form',
+    what: 'messages keyed by account, as JSON or protobuf',
     matches: /^kafka(\+tls)?:\/\//,
     addFlags: () => {},
     prepare: async (address, { passwordFile }) =>

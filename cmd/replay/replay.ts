@@ -24,12 +24,14 @@ const WAIT_SECONDS = 60;
 const LAST_ANSWERS_MS = 5_000;
 
 const HELP = `
-Each transaction_id is booked once, in whatever file or line it stands: files may overlap. A row that says something else
-than what is booked under its id is refused by its line, and then nothing of the file is booked. After Ctrl-C, a lost
-cluster or a row that the ledger refuses, run the same command again: it books the rest.
+Each transaction_id is booked only once, so files may overlap. If a row
+contradicts what is already booked under its id, the command names its line and
+books nothing from the file. After Ctrl-C, an outage or a refused row, run the
+same command again to book the rest.
 
-The result is always printed. It compares the balance after each row with recorded_balance_haler, and begins from what the
-customers had before the file; so nothing else should be booked on their accounts meanwhile.
+The balance after each row is compared with recorded_balance_haler, starting
+from each customer's balance before the file. Book nothing else on these
+accounts meanwhile. The result is printed even if the command fails.
 
 Exit codes:
   0  all rows are booked, and each balance follows from the one before it
