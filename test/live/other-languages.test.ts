@@ -114,7 +114,10 @@ test.for(LANGUAGES)(
   'the example in %s books each payment once, through a lost answer and a killed leader',
   { timeout: BUDGET_MS },
   async ([language, probe], { skip }) => {
-    skip(!succeeds(probe), `this machine lacks the ${language} that docs/develop/clients.md asks for`);
+    skip(
+      !succeeds(probe),
+      `this machine lacks the ${language} that docs/develop/clients.md asks for`,
+    );
     const { cluster, client } = await start();
     const link = await linkTo(cluster.addresses[0]!);
     const example = runExample(language, [link.address, ...cluster.addresses]);

@@ -60,12 +60,9 @@ const zoneSchema = z.strictObject({
   name: zoneName.meta({
     description: 'The name by which `servers` and `links` refer to the zone.',
   }),
-  city: z
-    .string()
-    .min(1)
-    .meta({
-      description: 'The city of the zone. Zones of one city are assumed to be near each other.',
-    }),
+  city: z.string().min(1).meta({
+    description: 'The city of the zone. Zones of one city are assumed to be near each other.',
+  }),
   leaderWeight: z.int().min(0).max(100).meta({
     description:
       'Zones lead units in proportion to this weight. A zone of weight 0 leads only when no other can.',
@@ -91,14 +88,10 @@ const serverSchema = z.strictObject({
 });
 
 const ledgerSchema = z.strictObject({
-  ledger: z
-    .int()
-    .min(1)
-    .max(0xffff_ffff)
-    .meta({
-      description:
-        'The number that accounts and transfers give as `ledger`. By convention the ISO 4217 number of the currency.',
-    }),
+  ledger: z.int().min(1).max(0xffff_ffff).meta({
+    description:
+      'The number that accounts and transfers give as `ledger`. By convention the ISO 4217 number of the currency.',
+  }),
   currency: z.string().meta({
     description: 'An ISO 4217 code, or your own name of 1 to 32 printable characters.',
   }),
@@ -138,31 +131,25 @@ const consensusSchema = z.strictObject({
   }),
   candidacyCityMs: z
     .strictObject({
-      min: ms()
-        .default(320)
-        .meta({
-          description:
-            'The shortest election timeout of a server in a city that has a zone with a leader weight.',
-          unit: 'ms',
-        }),
-      max: ms()
-        .default(400)
-        .meta({
-          description: 'The longest such timeout. Each timeout is drawn at random between the two.',
-          unit: 'ms',
-        }),
+      min: ms().default(320).meta({
+        description:
+          'The shortest election timeout of a server in a city that has a zone with a leader weight.',
+        unit: 'ms',
+      }),
+      max: ms().default(400).meta({
+        description: 'The longest such timeout. Each timeout is drawn at random between the two.',
+        unit: 'ms',
+      }),
     })
     .prefault({})
     .meta({ description: 'Election timeouts in cities that lead.' }),
   candidacyRemoteMs: z
     .strictObject({
-      min: ms()
-        .default(1_000)
-        .meta({
-          description:
-            'The shortest election timeout of a server in any other city. It is longer so that a nearby server wins.',
-          unit: 'ms',
-        }),
+      min: ms().default(1_000).meta({
+        description:
+          'The shortest election timeout of a server in any other city. It is longer so that a nearby server wins.',
+        unit: 'ms',
+      }),
       max: ms().default(1_300).meta({ description: 'The longest such timeout.', unit: 'ms' }),
     })
     .prefault({})
@@ -227,13 +214,9 @@ const tlsSchema = z.strictObject({
 
 /** The settings of one identity provider. `problemsOf` checks which of them must be there. */
 const issuerFields = {
-  tokenIssuer: z
-    .string()
-    .min(1)
-    .exactOptional()
-    .meta({
-      description: 'The `iss` claim that [tokens](../operate/security.md#tokens) must have.',
-    }),
+  tokenIssuer: z.string().min(1).exactOptional().meta({
+    description: 'The `iss` claim that [tokens](../operate/security.md#tokens) must have.',
+  }),
   tokenAudience: z
     .string()
     .min(1)
@@ -290,12 +273,10 @@ const auditSchema = z.strictObject({
     description:
       'The audit secret: a file with one line of 64 hex digits (`openssl rand -hex 32`) per generation of signing keys. All servers need the same file, and nobody else may read it. Without it there is no audit log.',
   }),
-  checkpointMs: ms()
-    .default(1_000)
-    .meta({
-      description: 'The interval between signed checkpoints while there are new bookings.',
-      unit: 'ms',
-    }),
+  checkpointMs: ms().default(1_000).meta({
+    description: 'The interval between signed checkpoints while there are new bookings.',
+    unit: 'ms',
+  }),
   sealMs: z.int().min(1_000).max(86_400_000).default(600_000).meta({
     description:
       'The interval between seals while there are new bookings. A seal records the state of every account that has changed.',
@@ -318,12 +299,9 @@ export const configSchema = z.strictObject({
   zone: zoneName.exactOptional().meta({
     description: 'The zone of this server. If given, it must match its entry in `servers`.',
   }),
-  dataDir: z
-    .string()
-    .min(1)
-    .meta({
-      description: "The directory for all of this server's data. No other server may use it.",
-    }),
+  dataDir: z.string().min(1).meta({
+    description: "The directory for all of this server's data. No other server may use it.",
+  }),
   listen: address().exactOptional().meta({
     description:
       "The host:port to listen on for clients. Defaults to this server's `address` in `servers`.",
