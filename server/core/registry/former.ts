@@ -5,8 +5,11 @@ export interface Former {
   readonly resendFrom: string;
   /** Nothing that the former cluster acknowledged is lost. */
   readonly isLossless: boolean;
-  /** For each unit from 1 on, the number of its last event that both clusters have. */
-  readonly events: readonly number[];
+  /**
+   * For each unit from 1 on, its machine's `lastTimestamp` at the cut, in decimal digits. Both
+   * clusters have the events up to this time.
+   */
+  readonly events: readonly string[];
   /** Its other servers listened for peers here, and are told there that they are superseded. */
   readonly peerAddresses: readonly string[];
   /** What they are told, signed with the former cluster's secret. */
