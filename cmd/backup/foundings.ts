@@ -92,7 +92,7 @@ export function machinesFounding(
     nextSteps: `${table([['server', 'zone', 'gRPC', 'files', 'data'], ...rows])}
 
 1. Make sure that all servers of the former cluster are stopped.
-2. On each machine put its files into ${flags.configDir} and its data into ${flags.dataDir}, and start it as after 'init'.
+2. On each machine put its files into ${flags.configDir} and the contents of its data folder into ${flags.dataDir}, and start it as after 'init'.
 3. Check the cluster from any machine: EVENKEEL_CLIENT=${clientFile} evenkeel status
 4. The grants are those of the cut: 'evenkeel access list' shows them. Programs need certificates of the new CA.
    The configurations make these names administrators: ${administrators!.join(', ')}`,
