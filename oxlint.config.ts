@@ -20,6 +20,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   sim: ['server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client'],
   'tools/backup': SERVER,
+  'tools/promote': ['tools/terminal', ...SERVER],
   'tools/feed': ['tools/backup', 'server/node', 'client', 'proto'],
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/doctor': SERVER,

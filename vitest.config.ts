@@ -7,6 +7,9 @@ process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
   new URL('node_modules/.cache/node-compile', import.meta.url),
 );
 
+// Test files share a process, and any of them may open its first database (books/file/untouched.ts).
+process.env.SQLITE_USE_URI = '1';
+
 /** These tests start real servers, packages or containers, and have commands of their own. */
 const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
 

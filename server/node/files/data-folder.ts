@@ -10,7 +10,7 @@ import { writeWhole } from './whole-file.ts';
 
 export const IDENTITY_FILE = 'identity.json';
 const IDENTITY_DRAFT = `${IDENTITY_FILE}.tmp`;
-const LOCK_FILE = 'lock';
+export const LOCK_FILE = 'lock';
 /** These files may lie in a folder whose identity was never written completely. */
 const BEFORE_IDENTITY = [IDENTITY_DRAFT, LOCK_FILE, `${LOCK_FILE}-journal`, 'lost+found'];
 /** `member replace` moves what a server has left into a folder whose name begins with this. */
@@ -100,6 +100,12 @@ export function noticeIn(folder: string): string | null {
 
 export function markSuperseded({ path }: DataFolder, notice: string): void {
   writeWhole(path, IDENTITY_FILE, { ...readIdentity(path), superseded: notice });
+}
+
+/** Gives a folder to a new cluster, of which its server is the only founder. */
+export function changeCluster({ path }: DataFolder, clusterId: string): void {
+  const identity = readIdentity(path);
+  writeIdentity(path, { ...identity, clusterId, founders: [identity.server] });
 }
 
 export function newClusterId(): string {

@@ -34,7 +34,7 @@ export class OpenFile {
   #compressed: CompressedSegment | null;
   #changes = 0;
 
-  constructor(path: string, flags: 'r+' | 'wx+') {
+  constructor(path: string, flags: 'r' | 'r+' | 'wx+') {
     this.#path = path;
     this.#fd = openSync(path, flags);
     this.#compressed = CompressedSegment.of(this.#fd);

@@ -7,9 +7,9 @@ export class CheckedFile {
   readonly database: Database;
 
   /** `numbers` adds the table that statements over many rows need. It takes 5 ms. */
-  constructor(file: string, { numbers = true } = {}) {
+  constructor(file: string, { numbers = true, open = openToRead } = {}) {
     this.file = file;
-    this.database = openToRead(file);
+    this.database = open(file);
     if (numbers) addNumbers(this.database);
   }
 

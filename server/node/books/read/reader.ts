@@ -2,6 +2,7 @@ import type { Statement } from 'better-sqlite3';
 import type { BooksImage } from '../../../../ledger/fold.ts';
 import type { HistoryBalances, LookUp, ScanQuery } from '../../../core/books/books.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { openToRead } from '../file/connection.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
@@ -17,8 +18,8 @@ export class BooksReader {
   readonly #index: Statement;
   readonly #ids: IdReader;
 
-  constructor(file: string) {
-    this.#file = new CheckedFile(file);
+  constructor(file: string, open = openToRead) {
+    this.#file = new CheckedFile(file, { open });
     this.#rows = new RowReader(this.#file);
     this.#scans = new ScanReader(this.#file, this.#rows);
     this.#history = new HistoryReader(this.#file, this.#rows.runs);
