@@ -181,3 +181,51 @@ describe('a joint change that its leader holds', () => {
     expect(cluster.status(4).membership).toEqual(votersOnly([2, 3, 4]));
   });
 });
+
+describe('a waiver', () => {
+  it('lets a leader that has committed nothing go on in one city, once for each number', () => {
+    const { cluster, setRule, commits, cutCity } = twoCities();
+    const { raft } = cluster.node(1);
+    setRule(true);
+    cutCity(true);
+    raft.resign();
+    cluster.elect(1);
+    expect(commits()).toBe(false);
+    raft.waive(5);
+    expect(commits()).toBe(true);
+    setRule(true);
+    expect(raft.waive(5)).toMatchObject({ refused: 'membership_invalid' });
+    expect(commits()).toBe(false);
+    raft.waive(6);
+    expect(commits()).toBe(true);
+  });
+
+  it('follows a joint change that waits, and outlasts it', () => {
+    const { cluster, setRule, commits } = twoCities();
+    const { raft } = cluster.node(1);
+    setRule(true);
+    cluster.drop = ({ to }) => to >= 3;
+    cluster.change([1, 2, 4]);
+    expect([commits(), isJoint(raft.membership)]).toEqual([false, true]);
+    raft.waive(1);
+    expect(commits()).toBe(true);
+    cluster.change([1, 2], [4]);
+    const expected = { ...votersOnly([1, 2]), learners: [4], waiver: 1, isWaived: true };
+    expect(cluster.status(2).membership).toEqual(expected);
+  });
+
+  it('is ruled out by a change that names its number, which itself needs both cities', () => {
+    const { cluster, setRule, commits, cutCity } = twoCities();
+    const { raft } = cluster.node(1);
+    setRule(true);
+    cutCity(true);
+    raft.changeMembership({ voters: VOTERS, learners: [], inTwoCities: false, waiver: 7 });
+    expect(raft.waive(7)).toMatchObject({ refused: 'membership_invalid' });
+    expect(commits()).toBe(false);
+  });
+
+  it.each([{}, { inTwoCities: true }, { isWaived: true }] as const)('is stored with %j', (rule) => {
+    const membership = { ...votersOnly(VOTERS), follows: 9, waiver: 2 ** 40 + 3, ...rule };
+    expect(decodeMembership(encodeMembership(membership))).toEqual(membership);
+  });
+});

@@ -17,6 +17,8 @@ export interface MembershipTarget {
   readonly follows?: number;
   /** Without this the commit rule stays as it is. */
   readonly inTwoCities?: boolean;
+  /** Waivers up to this number can't be used after the change. */
+  readonly waiver?: number;
 }
 
 export type MembershipChange =
@@ -111,12 +113,27 @@ export function leaveJoint(current: Membership): MembershipChange {
 /** A leader that has not heard of the registry's latest decision must not undo it. */
 function follow(
   current: Membership,
-  { follows = current.follows, inTwoCities = current.inTwoCities === true }: MembershipTarget,
+  target: MembershipTarget,
   lists: Omit<Membership, 'follows'>,
 ): MembershipChange {
+  const { follows = current.follows, inTwoCities = current.inTwoCities === true } = target;
   if (follows < current.follows)
     return { invalid: `it follows entry ${follows}, and the members follow ${current.follows}` };
-  return checked({ ...lists, follows, ...(inTwoCities && { inTwoCities }) });
+  const waiver = Math.max(current.waiver ?? 0, target.waiver ?? 0);
+  return checked({
+    ...lists,
+    follows,
+    ...(inTwoCities && { inTwoCities }),
+    ...(waiver > 0 && { waiver }),
+    ...(current.isWaived && !inTwoCities && { isWaived: true }),
+  });
+}
+
+/** A waiver changes no members, and each number is used once. */
+export function waived(current: Membership, waiver: number): MembershipChange {
+  const { inTwoCities: _, waiver: last = 0, ...members } = current;
+  if (waiver <= last) return { invalid: `waiver ${waiver} is not above ${last}` };
+  return checked({ ...members, waiver, isWaived: true });
 }
 
 function checked(membership: Membership): MembershipChange {
@@ -148,19 +165,27 @@ export function whyInvalid(membership: Membership): string | null {
 const LISTS_FORMAT = 1;
 const FOLLOWING_FORMAT = 2;
 const TWO_CITIES_FORMAT = 3;
+const WAIVER_FORMAT = 4;
+const RULES = [{}, { inTwoCities: true }, { isWaived: true }] as const;
 const WORD = 2 ** 16;
-/** The format has three words for the number. */
-const FOLLOWS_END = WORD ** 3;
+/** The format has three words for a number. */
+const NUMBER_END = WORD ** 3;
 
 /**
  * A membership is written as a version, in the second version also the entry that it follows as
  * three words with the lowest first, and then each list as a count and its ids. All are u16. The
- * third version is the second one, and says that commits need two cities.
+ * third version is the second one, and says that commits need two cities. The fourth has, before the
+ * lists, the waiver as three words and the place of the commit rule in `RULES`.
  */
 export function encodeMembership(membership: Membership): Uint8Array {
-  const { voters, outgoing, learners, learnersNext, follows } = membership;
+  const { voters, outgoing, learners, learnersNext, follows, waiver } = membership;
   const format = formatOf(membership);
   const words = format === LISTS_FORMAT ? [format] : [format, ...inWords(follows)];
+  if (waiver !== undefined)
+    words.push(
+      ...inWords(waiver),
+      membership.isWaived ? 2 : Number(membership.inTwoCities === true),
+    );
   for (const list of [voters, outgoing, learners, learnersNext]) words.push(list.length, ...list);
   const bytes = new Uint8Array(2 * words.length);
   const view = new DataView(bytes.buffer);
@@ -179,16 +204,21 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   };
   const list = (): ServerId[] => Array.from({ length: word() }, word);
   const format = word();
-  if (format < LISTS_FORMAT || format > TWO_CITIES_FORMAT)
+  if (format < LISTS_FORMAT || format > WAIVER_FORMAT)
     throw new InvariantError(`membership format ${format} is unknown`);
-  const follows = format === LISTS_FORMAT ? 0 : word() + WORD * (word() + WORD * word());
+  const number = (): number => word() + WORD * (word() + WORD * word());
+  const follows = format === LISTS_FORMAT ? 0 : number();
+  const waiver = format === WAIVER_FORMAT ? number() : 0;
+  const rule = RULES[format === WAIVER_FORMAT ? word() : Number(format === TWO_CITIES_FORMAT)];
+  if (rule === undefined) throw new InvariantError('a membership has an unknown commit rule');
   const membership: Membership = {
     voters: list(),
     outgoing: list(),
     learners: list(),
     learnersNext: list(),
     follows,
-    ...(format === TWO_CITIES_FORMAT && { inTwoCities: true }),
+    ...rule,
+    ...(waiver > 0 && { waiver }),
   };
   if (at !== bytes.byteLength) throw new InvariantError('a membership has bytes left over');
   const invalid = membersOf(membership).length === 0 ? null : whyInvalid(membership);
@@ -196,14 +226,15 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   return membership;
 }
 
-function formatOf({ follows, inTwoCities }: Membership): number {
+function formatOf({ follows, inTwoCities, waiver }: Membership): number {
+  if (waiver !== undefined) return WAIVER_FORMAT;
   if (inTwoCities) return TWO_CITIES_FORMAT;
   return follows === 0 ? LISTS_FORMAT : FOLLOWING_FORMAT;
 }
 
-function inWords(follows: number): number[] {
-  invariant(follows < FOLLOWS_END, 'the number of an entry fits three words');
-  return [follows % WORD, Math.floor(follows / WORD) % WORD, Math.floor(follows / WORD ** 2)];
+function inWords(number: number): number[] {
+  invariant(number < NUMBER_END, 'the number of an entry or a waiver fits three words');
+  return [number % WORD, Math.floor(number / WORD) % WORD, Math.floor(number / WORD ** 2)];
 }
 
 function ascending(ids: readonly ServerId[]): ServerId[] {

@@ -27,7 +27,7 @@ import {
   handleReadReply,
   requestRead,
 } from './reads.ts';
-import { changeMembership, dropLeavers, settleMembership } from './reconfigure.ts';
+import { changeMembership, dropLeavers, settleMembership, waive } from './reconfigure.ts';
 import { askToRecover, endRecovery, handleRecover, handleRecoverReply } from './recover.ts';
 import {
   appendOwn,
@@ -298,6 +298,15 @@ export class Raft {
    */
   changeMembership(target: MembershipTarget): { index: number; term: number } | Refusal {
     return changeMembership(this.#core, target);
+  }
+
+  /**
+   * Lets the group commit in one city from now on. The caller must have the permission of that number
+   * from outside the group. It is refused unless the number is above the membership's `waiver`.
+   */
+  waive(waiver: number): { index: number; term: number } | Refusal {
+    assertNatural(waiver, 'waiver');
+    return waive(this.#core, waiver);
   }
 
   /**

@@ -17,6 +17,7 @@ import {
   type MembershipTarget,
   membersOf,
   voterSetsOf,
+  waived,
 } from './membership.ts';
 import { Inflights, Progress } from './progress.ts';
 import { appendOwn, broadcastAppend } from './replication.ts';
@@ -42,6 +43,18 @@ export function changeMembership(
   if ('invalid' in change) return { refused: 'membership_invalid', reason: change.invalid };
   const index = appendMembership(core, change.membership);
   return { index, term: core.term };
+}
+
+/**
+ * Gives up the rule of two cities by an entry that needs no second city. No majority changes by it, so
+ * it may follow any change that is under way, and a leader need not have committed in its term.
+ */
+export function waive(core: Core, waiver: number): { index: number; term: number } | Refusal {
+  if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
+  if (core.transferee !== 0) return { refused: 'transferring' };
+  const change = waived(core.log.membership, waiver);
+  if ('invalid' in change) return { refused: 'membership_invalid', reason: change.invalid };
+  return { index: appendMembership(core, change.membership), term: core.term };
 }
 
 /**

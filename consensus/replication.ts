@@ -263,7 +263,8 @@ function matchOf(core: Core, id: ServerId): number {
 
 function committable({ voterSets, config, log }: Core, match: (id: ServerId) => number): number {
   const reached = quorumReachedInZones(voterSets, match, config.zoneOf);
-  // The entry that gives up the second city must itself reach that city.
+  if (log.membership.isWaived && reached >= log.membershipIndex) return reached;
+  // Any other entry that gives up the second city must itself reach that city.
   if (!log.membership.inTwoCities && !log.committedMembership.inTwoCities) return reached;
   return Math.min(reached, reachedInTwoCities(membersOf(log.membership), match, config.cityOf));
 }

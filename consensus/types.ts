@@ -46,6 +46,13 @@ export interface Membership {
   readonly follows: number;
   /** If this is set, a commit needs members of two cities, and not only of two zones. */
   readonly inTwoCities?: true;
+  /**
+   * The number of the last permission to go on in one city that was used, or that must not be used
+   * any more. It never falls.
+   */
+  readonly waiver?: number;
+  /** The rule of two cities was given up by a waiver, and has not been taken up since. */
+  readonly isWaived?: true;
 }
 
 /** The log may start after `index`, where a snapshot holds the state. */

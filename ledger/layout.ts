@@ -155,8 +155,13 @@ export const RuleVersion = {
   serializable: 20,
   /** The books go over to format 14, which older servers don't open. */
   appendOnlyBooks: 21,
+  /**
+   * Money moves as before. A server that knows these rules reads a layout with an arbiter, and
+   * memberships with a waiver.
+   */
+  arbiter: 22,
   /** This release can apply no newer rules. */
-  last: 21,
+  last: 22,
 } as const;
 
 /**

@@ -292,6 +292,18 @@ export const LEADER_UNAWARE_MS = 5_000;
 /** A server that was heard from within this time counts as answering. */
 export const HEARD_MS = 1_000;
 
+/** With an arbiter, the first city goes on alone once the far server has kept it waiting so long. */
+export const ARBITER_ALONE_MS = 2_000;
+/** The far server must then be well for this long before commits wait for it again. */
+export const ARBITER_STEADY_MS = 30_000;
+/**
+ * The registry's leader reads the arbiter at the first interval, and so does every server while
+ * something is amiss. Otherwise the second one shows whether a server can still reach the bucket.
+ */
+export const ARBITER_READ_MS = 1_000;
+export const ARBITER_IDLE_READ_MS = 10_000;
+export const ARBITER_URL_CHARS_MAX = 512;
+
 /**
  * A unit's preferred server must have been in touch for this long before leadership moves to it.
  */

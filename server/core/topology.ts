@@ -54,6 +54,30 @@ export interface Layout {
   readonly keepers: readonly ServerId[];
   /** A unit without a placement is on all servers. */
   readonly placements: readonly Placement[];
+  /** Only servers that know RuleVersion.arbiter read this. `survives` is `city` while it is set. */
+  readonly arbiter?: ArbiterSetting;
+}
+
+/** A bucket that decides which of two cities may go on alone (arbiter/). */
+export interface ArbiterSetting {
+  /** s3://BUCKET/PREFIX. Each server has the endpoint and the credentials in its environment. */
+  readonly url: string;
+  /** This city may go on alone. At most one server stands elsewhere. */
+  readonly city: string;
+  readonly generation: number;
+  /** The layout gets this rule, and this arbiter or none, once no old waiver can be used any more. */
+  readonly next?: { readonly survives: Survives; readonly url?: string };
+}
+
+const RECORDS_PER_GENERATION = 2 ** 28;
+
+/** A membership names a record of the arbiter by this number. */
+export function waiverOf(generation: number, record: number): number {
+  return generation * RECORDS_PER_GENERATION + record;
+}
+
+export function generationOf(waiver: number): number {
+  return Math.floor(waiver / RECORDS_PER_GENERATION);
 }
 
 export interface Placement {

@@ -7,6 +7,7 @@ import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
 import {
   type LayoutAnswer,
+  type LayoutChange,
   type LayoutPlan,
   type LayoutRefusal,
   type LayoutRequest,
@@ -26,7 +27,7 @@ import type { OpenRequests } from './open-requests.ts';
 type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => void;
 
 interface Releases {
-  readonly releaseRefusal: LayoutRefusal | null;
+  releaseRefusalOf(change: LayoutChange): LayoutRefusal | null;
   serverBefore(rules: number): number | undefined;
 }
 
@@ -65,7 +66,7 @@ export class ClusterChanges {
   changeLayout(request: LayoutRequest, done: Answered<LayoutPlan>): RequestHandle {
     const problem = layoutRequestProblem(request);
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);
-    const tooOld = this.#registry.releaseRefusal;
+    const tooOld = this.#registry.releaseRefusalOf(request.change);
     if (tooOld !== null) throw errorOf(tooOld);
     return this.#askRegistry<LayoutAnswer>(RequestKind.changeLayout, request, (error, answer) => {
       if (answer !== null && 'refusal' in answer) done(errorOf(answer.refusal), null);

@@ -1,5 +1,6 @@
 import { ZONES_MAX } from '../limits.ts';
 import { type Survives, type Topology, votersOfList, type Zone } from '../topology.ts';
+import { withArbiter } from './decide-arbiter.ts';
 import { type Decision, refusal, type Situation, unknownZone } from './decision.ts';
 import { Planner } from './planner.ts';
 import type { LayoutChange, LayoutRefusal } from './request.ts';
@@ -67,12 +68,20 @@ export function removeZone(situation: Situation, zone: string): Decision {
   return { zones: topology.zones.filter(({ name }) => name !== zone), placements };
 }
 
-export function survive(situation: Situation, survives: Survives): Decision {
-  if (survives === (situation.topology.layout?.survives ?? 'zone')) return {};
+export function survive(situation: Situation, survives: Survives, url?: string): Decision {
+  const { survives: present = 'zone', arbiter } = situation.topology.layout ?? {};
+  const aim = arbiter?.next ?? { survives: present, url: arbiter?.url };
+  if (survives === aim.survives && url === aim.url) return {};
+  if (arbiter?.next !== undefined)
+    return refusal(
+      'change_in_flight',
+      "the arbiter is still being changed; ask again when 'evenkeel survive' shows that done",
+    );
   return (
     silentCity(situation, survives) ??
     (survives === 'city' ? secondCityRefusal(situation) : null) ??
-    stoppedUnit(situation) ?? { survives }
+    stoppedUnit(situation) ??
+    ((url ?? arbiter) === undefined ? { survives } : withArbiter(situation, survives, url))
   );
 }
 

@@ -47,7 +47,7 @@ export function decide(situation: Situation, change: LayoutChange): Decision {
     case 'setKeepers':
       return setKeepers(situation, change.keepers);
     case 'survive':
-      return survive(situation, change.survives);
+      return survive(situation, change.survives, change.arbiter);
   }
 }
 

@@ -1,5 +1,5 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
-import { CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
+import { ARBITER_URL_CHARS_MAX, CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
 import { type Survives, ZONE_NAME } from '../topology.ts';
 import { KEEPERS } from './keepers.ts';
 
@@ -28,7 +28,7 @@ export type LayoutChange =
   | { readonly change: 'placeUnit'; readonly unit: number; readonly zones: readonly string[] }
   | { readonly change: 'balance'; readonly copies?: number }
   | { readonly change: 'setKeepers'; readonly keepers: readonly ServerId[] }
-  | { readonly change: 'survive'; readonly survives: Survives };
+  | { readonly change: 'survive'; readonly survives: Survives; readonly arbiter?: string };
 
 export interface LayoutRequest {
   /** Messages between servers may come twice and late: a change must be made once all the same. */
@@ -58,6 +58,7 @@ export interface LayoutRefusal {
     | 'too_few_cities'
     | 'keeper_shut_out'
     | 'city_silent'
+    | 'arbiter_topology'
     | 'quorum_at_risk'
     | 'change_in_flight'
     | 'release_too_old';
@@ -109,10 +110,23 @@ export function layoutChangeProblem(change: LayoutChange): string | null {
     case 'setKeepers':
       return keepersProblem(change.keepers);
     case 'survive':
-      return ['zone', 'city'].includes(change.survives) ? null : 'survives: must be zone or city';
+      if (!['zone', 'city'].includes(change.survives)) return 'survives: must be zone or city';
+      if (change.arbiter === undefined) return null;
+      return change.survives === 'city'
+        ? arbiterProblem(change.arbiter)
+        : 'arbiter: only with survive city';
     default:
       return 'its kind is unknown';
   }
+}
+
+/** A name with no scheme, port or user of its own can't lead a server to another endpoint. */
+const ARBITER_URL = /^s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/\w[\w.=-]*)*$/;
+
+export function arbiterProblem(url: unknown): string | null {
+  if (typeof url === 'string' && url.length <= ARBITER_URL_CHARS_MAX && ARBITER_URL.test(url))
+    return null;
+  return `arbiter: must be s3://BUCKET or s3://BUCKET/PREFIX, up to ${ARBITER_URL_CHARS_MAX} characters; each part of the prefix has letters, digits and _ . = -, and begins with a letter or digit`;
 }
 
 function nameProblem(zone: unknown): string | null {

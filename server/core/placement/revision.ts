@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Layout, Placement, Survives, Topology, Zone } from '../topology.ts';
+import type { ArbiterSetting, Layout, Placement, Survives, Topology, Zone } from '../topology.ts';
 import { isSameOrder, isSameSet } from './lists.ts';
 
 /**
@@ -12,6 +12,8 @@ export interface Revision {
   readonly zones?: readonly Zone[];
   readonly copies?: number;
   readonly survives?: Survives;
+  /** Null drops the arbiter. */
+  readonly arbiter?: ArbiterSetting | null;
   readonly keepers?: readonly ServerId[];
   /** Each of these replaces the placement of its unit. */
   readonly placements?: readonly Placement[];
@@ -22,14 +24,18 @@ const NO_LAYOUT: Layout = { survives: 'zone', keepers: [], placements: [] };
 export function revised(topology: Topology, revision: Revision): Topology {
   const before = topology.layout ?? NO_LAYOUT;
   const { zones = topology.zones, copies, placements: changed = [] } = revision;
-  const { survives = before.survives, keepers = before.keepers } = revision;
+  const {
+    survives = before.survives,
+    keepers = before.keepers,
+    arbiter = before.arbiter,
+  } = revision;
   const others = before.placements.filter(({ unit }) => changed.every((one) => one.unit !== unit));
   const placements = [...others, ...changed].sort((a, b) => a.unit - b.unit);
   return {
     ...topology,
     zones,
     ...(copies !== undefined && { copies }),
-    layout: { survives, keepers, placements },
+    layout: { survives, keepers, placements, ...(arbiter && { arbiter }) },
   };
 }
 

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { brokenChannels } from '../../../ledger/promotion/halves.ts';
+import type { ArbiterView } from '../arbiter/arbiter.ts';
 import {
   HOLD_IDLE_ROUND_MS,
   HOLD_ROUND_MS_PER_UNIT,
@@ -29,6 +30,7 @@ export interface HoldOptions {
   readonly groups: readonly Group[];
   readonly topology: () => Topology;
   readonly siteOf: SiteOf;
+  readonly arbiter: () => ArbiterView | null;
   readonly nowMs: () => number;
 }
 
@@ -91,7 +93,9 @@ export class FoldHold implements FoldGate {
     if (groups.some(({ raft }) => raft.recovering)) return { state: 'log_damaged' };
     if (this.#neededRound > 0) return { state: 'catching_up' };
     const memberships = groups.flatMap((group) => [group.membership, group.raft.membership]);
-    if (hasEveryCommit(self, memberships, topology(), siteOf)) {
+    const { newest, problem } = this.#options.arbiter() ?? {};
+    const isVouchedFor = problem === null && newest?.says === 'both' && newest.far === self;
+    if (isVouchedFor || hasEveryCommit(self, memberships, topology(), siteOf)) {
       return { state: 'promotable', lossMs: 0 };
     }
     if (this.#whole === null) return { state: 'promotable', lossMs: null };

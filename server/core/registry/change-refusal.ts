@@ -1,6 +1,7 @@
 import { majority } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { SERVERS_MAX } from '../limits.ts';
+import { farServersOf } from '../placement/decide-arbiter.ts';
 import { canCommit, countOf } from '../placement/risk.ts';
 import { zoneSafeVoters } from '../replication/voters.ts';
 import { type ServerPlace, sitesOf, type Topology } from '../topology.ts';
@@ -16,6 +17,8 @@ export interface ClusterHealth {
    * that are away.
    */
   readonly settled: boolean;
+  /** True if the registry's group commits in one city, with an arbiter's permission. */
+  readonly isWaived?: boolean;
   /**
    * True if the server votes in the registry's group, in either half of a joint configuration, or
    * may do so through an entry that is on its way.
@@ -113,7 +116,7 @@ export function refusalByHealth(
       'an earlier change of members has not finished yet; ask again when status shows it done',
     );
   }
-  if (change.change === 'addServer') return null;
+  if (change.change === 'addServer') return farServerRefusal(topology, change.server, health);
   const left = topology.servers.filter(({ id }) => !change.ids.includes(id));
   const isAnswering = (id: ServerId) =>
     health.isHeard(id) && left.some((server) => server.id === id);
@@ -126,6 +129,25 @@ export function refusalByHealth(
     );
   }
   return change.acceptRisk === true ? null : zoneLossRefusal(topology, left, health);
+}
+
+/** Two servers outside the first city could acknowledge in each other's place. */
+function farServerRefusal(
+  topology: Topology,
+  { zone }: ServerPlace,
+  { isWaived }: ClusterHealth,
+): ChangeRefusal | null {
+  const city = topology.layout?.arbiter?.city;
+  if (city === undefined || topology.zones.find(({ name }) => name === zone)?.city === city)
+    return null;
+  const [far] = farServersOf(topology, city);
+  if (far !== undefined)
+    return refusal(
+      'second_far_server',
+      `with an arbiter only one server may stand outside ${city}; stop and remove server ${far} first, or drop the arbiter with 'evenkeel survive city'`,
+    );
+  if (isWaived === true) return null;
+  return refusal('change_in_flight', `${city} has yet to go on alone; ask again in a few seconds`);
 }
 
 /**

@@ -25,6 +25,7 @@ export interface ChangeRefusal {
     | 'member_unknown'
     | 'server_id_used'
     | 'too_many_servers'
+    | 'second_far_server'
     | 'last_voter'
     | 'quorum_at_risk'
     | 'zone_loss_at_risk'

@@ -28,6 +28,7 @@ export function clusterHealthOf(
   return {
     isHeard: view.isHeard,
     settled: !isJoint(membership) && nextMembers(membership, view) === null,
+    isWaived: membership.isWaived === true,
     mayVote: (server) => votes(membership, server),
     voterSets: [...known.memberships().flatMap(voterSetsOf), ...placed],
     votersAmong: (servers) => nextVoters(membership.voters, viewOf(servers)),

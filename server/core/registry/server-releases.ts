@@ -1,7 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { refusal } from '../placement/decision.ts';
-import type { LayoutRefusal } from '../placement/request.ts';
+import type { LayoutChange, LayoutRefusal } from '../placement/request.ts';
 import type { Topology } from '../topology.ts';
 
 export interface KnownReleases {
@@ -33,5 +33,22 @@ export function releaseRefusal(
   return refusal(
     'server_silent',
     `server ${silent.id} does not answer, and may be of an older release; start it, or remove it`,
+  );
+}
+
+/** An older server would take an arbiter for a plain `survive city`, and end at the first waiver. */
+export function arbiterReleaseRefusal(
+  { servers }: Topology,
+  change: LayoutChange,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  if (change.change !== 'survive' || change.arbiter === undefined) return null;
+  const unfit = servers.find(({ id }) => known.ruleVersionOf(id) < RuleVersion.arbiter)?.id;
+  if (unfit === undefined) return null;
+  if (known.ruleVersionOf(unfit) === 0)
+    return refusal('server_silent', `server ${unfit} does not answer; start it, or remove it`);
+  return refusal(
+    'release_too_old',
+    `server ${unfit} is of an older release, which knows no arbiter; upgrade it first`,
   );
 }

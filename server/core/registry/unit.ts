@@ -34,7 +34,13 @@ import type { Router } from '../peers/router.ts';
 import { decide, planOf } from '../placement/decide.ts';
 import { isRefusal, type Situation } from '../placement/decision.ts';
 import { removalRefusal } from '../placement/removal.ts';
-import type { LayoutAnswer, LayoutRefusal, LayoutRequest } from '../placement/request.ts';
+import type {
+  LayoutAnswer,
+  LayoutChange,
+  LayoutRefusal,
+  LayoutRequest,
+} from '../placement/request.ts';
+import { type Revision, revised } from '../placement/revision.ts';
 import { Group, type GroupEvents, type GroupOptions } from '../replication/group.ts';
 import { ReadRounds } from '../replication/read-rounds.ts';
 import { type LedgerDefinition, REGISTRY_UNIT, type SiteOf, type Topology } from '../topology.ts';
@@ -50,7 +56,7 @@ import { comparableName } from './ledger-definition.ts';
 import { Mover } from './mover.ts';
 import { RegistryStateMachine, replayCommitted } from './replay.ts';
 import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.ts';
-import { type KnownReleases, releaseRefusal } from './server-releases.ts';
+import { arbiterReleaseRefusal, type KnownReleases, releaseRefusal } from './server-releases.ts';
 import { checkConfigured, LedgerOutcome, missingLedgers, type RegistryState } from './state.ts';
 
 export interface RegistryOptions extends KnownMembers, KnownReleases {
@@ -193,6 +199,14 @@ export class RegistryUnit {
     return this.topology && releaseRefusal(this.topology, this.#options);
   }
 
+  /** Says why this change may not be asked of a leader, which could be of an older release. */
+  releaseRefusalOf(change: LayoutChange): LayoutRefusal | null {
+    const { topology } = this;
+    return (
+      this.releaseRefusal ?? (topology && arbiterReleaseRefusal(topology, change, this.#options))
+    );
+  }
+
   /** Gives a server that is known to lack these rules. */
   serverBefore(rules: number): ServerId | undefined {
     return this.topology?.servers
@@ -240,6 +254,12 @@ export class RegistryUnit {
     if (!this.#mover.isDue(nowMs) || this.releaseRefusal !== null) return;
     const revision = this.#mover.step(this.#situation(topology));
     if (revision !== null) this.#propose({ entry: 'layout', revision });
+  }
+
+  /** The leader changes the layout by itself. Nothing happens while another change is on its way. */
+  revise(revision: Revision): void {
+    if (this.group.serving && !this.#mustWait(RequestKind.changeLayout))
+      this.#propose({ entry: 'layout', revision });
   }
 
   /** Call this before the group's output is taken. */
@@ -294,11 +314,14 @@ export class RegistryUnit {
       settled: now.settled && !busy,
       mayVote: (server: ServerId) => busy || now.mayVote(server),
     };
+    // While the first city goes on alone, commits need no other, and the far server can be replaced.
+    const isAlone = health.isWaived === true && topology.layout?.arbiter !== undefined;
+    const inForce = isAlone ? revised(topology, { survives: 'zone' }) : topology;
     const refusal =
       refusalByState(topology, change) ??
-      refusalByHealth(topology, change, health) ??
+      refusalByHealth(inForce, change, health) ??
       (change.change === 'removeServers'
-        ? removalRefusal(this.#situation(topology), change.ids)
+        ? removalRefusal(this.#situation(inForce), change.ids)
         : null);
     if (refusal !== null) this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
     else this.#proposeFor(asked, { entry: 'cluster', change });
@@ -332,7 +355,7 @@ export class RegistryUnit {
     const { id, change, isTrial } = decodeJson(asWords(asked.request.body)) as LayoutRequest;
     const decision = this.#state.hasMade(id)
       ? {}
-      : (this.releaseRefusal ?? decide(this.#situation(topology), change));
+      : (this.releaseRefusalOf(change) ?? decide(this.#situation(topology), change));
     if (isRefusal(decision)) {
       this.#reply(
         asked,
@@ -352,7 +375,8 @@ export class RegistryUnit {
     const { siteOf, isHeard, isFit } = this.#options;
     const isAvailable = (server: ServerId) =>
       isFit(server) && topology.servers.some(({ id }) => id === server);
-    return { topology, siteOf, isHeard, isAvailable };
+    const { waiver = 0 } = this.group.raft.membership;
+    return { topology, siteOf, isHeard, isAvailable, waiver };
   }
 
   /** Each change of the cluster is checked against the result of the one before. */

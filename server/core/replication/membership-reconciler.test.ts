@@ -43,6 +43,7 @@ it.each([
     siteOf: sitesOf(topology),
     choosesByZone: () => true,
   });
-  for (const ms of [0, 30_000]) members.step(ms, { topology, decisionIndex: () => 1 }, [group]);
+  for (const ms of [0, 30_000])
+    members.step(ms, { topology, decisionIndex: () => 1, ruleOf: () => null }, [group]);
   expect(takeOver).toHaveBeenCalledTimes(times);
 });

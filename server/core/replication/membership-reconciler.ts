@@ -15,6 +15,7 @@ import {
   REGISTRY_UNIT,
   type Topology,
 } from '../topology.ts';
+import { type CommitRule, isWaiverDue, nextRule } from './commit-rule.ts';
 import type { Group } from './group.ts';
 import { type KnownServers, membersViewOf, nextStep } from './members-view.ts';
 import type { MembersView } from './next-members.ts';
@@ -24,6 +25,8 @@ export interface Registered {
   readonly topology: Topology;
   /** The index of the registry's last entry that bears on the unit's members. */
   decisionIndex(unit: number): number;
+  /** With an arbiter, the group is to have this rule. Null leaves it to the layout. */
+  ruleOf(unit: number): CommitRule | null;
 }
 
 /**
@@ -77,6 +80,11 @@ export class MembershipReconciler {
     this.#unknownVoterSinceMs = isStrange ? (this.#unknownVoterSinceMs ?? nowMs) : null;
     this.#isRegistryBehind = isStrange && nowMs - this.#unknownVoterSinceMs! >= LEADER_UNAWARE_MS;
     for (const group of groups) {
+      const waiver = this.#dueWaiver(registered, group);
+      if (waiver !== null && group.raft.role === 'leader') {
+        group.raft.waive(waiver);
+        continue;
+      }
       // A leader may need a learner in a second city before it can commit anything.
       const isStranded = group.raft.role === 'leader' && group.raft.membership.inTwoCities === true;
       if (group.serving || isStranded) this.#stepGroup(nowMs, registered, group);
@@ -95,7 +103,8 @@ export class MembershipReconciler {
    * the next step isn't done, and takes over. The servers try one after the other, the preferred
    * leader first.
    */
-  #watchLeader(nowMs: number, registered: Registered, { unit, raft }: Group): void {
+  #watchLeader(nowMs: number, registered: Registered, group: Group): void {
+    const { unit, raft } = group;
     const { membership, leader } = raft;
     const { topology } = registered;
     const { self } = this.#known;
@@ -111,7 +120,9 @@ export class MembershipReconciler {
       registered.decisionIndex(unit) >= membership.follows &&
       !isJoint(membership) &&
       // A follower that could do no more than the leader would only take turns with it.
-      ((hasStep(unhindered) && hasStep(view)) || this.#mustTell(unit, membership, registered));
+      ((hasStep(unhindered) && hasStep(view)) ||
+        this.#mustTell(unit, membership, registered) ||
+        this.#dueWaiver(registered, group) !== null);
     const since = this.#undoneSince.get(unit);
     if (!isLate) this.#undoneSince.delete(unit);
     else if (since?.membership !== membership || since.leader !== leader)
@@ -135,7 +146,7 @@ export class MembershipReconciler {
     const isCaughtUp = (id: ServerId) => id === this.#known.self || hasCaughtUp(raft.status(), id);
     const view = { ...this.viewOf(unit, topology), isCaughtUp };
     const next =
-      this.#nextRule(topology, membership, isCaughtUp) ??
+      this.#nextRule(topology, membership, registered.ruleOf(unit), isCaughtUp) ??
       nextStep(this.#known, unit, topology, membership, view);
     if (next === null && !this.#mustTell(unit, membership, registered)) return;
     const follows = this.#namesEntries(unit, topology) ? registered.decisionIndex(unit) : 0;
@@ -148,17 +159,25 @@ export class MembershipReconciler {
     raft.changeMembership({ ...(next ?? membership), follows });
   }
 
-  /** Commits would stand still if they needed a second city before that is level. */
+  /** Only a server of the first city may waive. */
+  #dueWaiver(registered: Registered, { unit, raft }: Group): number | null {
+    const { self, siteOf } = this.#known;
+    const city = registered.topology.layout?.arbiter?.city;
+    if (city === undefined || siteOf(self)?.city !== city) return null;
+    const wanted = registered.ruleOf(unit);
+    return wanted !== null && isWaiverDue(raft.membership, wanted) ? wanted.waiver! : null;
+  }
+
   #nextRule(
-    { layout }: Topology,
+    topology: Topology,
     membership: Membership,
+    wanted: CommitRule | null,
     isCaughtUp: (server: ServerId) => boolean,
   ): MembershipTarget | null {
     const { voters, learners } = membership;
-    const inTwoCities = layout?.survives === 'city';
-    if (inTwoCities === (membership.inTwoCities === true)) return null;
-    const isLevel = !inTwoCities || canCommit(voters, isCaughtUp, this.#known.siteOf, 'city');
-    return isLevel ? { voters, learners, inTwoCities } : null;
+    const isLevel = () => canCommit(voters, isCaughtUp, this.#known.siteOf, 'city');
+    const rule = nextRule(topology, membership, wanted ?? membership, isLevel);
+    return rule && { voters, learners, ...rule };
   }
 
   /** The registry's own group needs no entry number: its leader has applied all of its log. */

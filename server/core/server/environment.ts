@@ -1,4 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import type { ArbiterHost } from '../arbiter/records.ts';
 import type { Disk } from '../disk.ts';
 import type { PeerMessage } from '../peers/messages.ts';
 import type { UnitEnvironment } from '../unit/environment.ts';
@@ -8,6 +9,8 @@ import type { UnitEnvironment } from '../unit/environment.ts';
  */
 export interface Environment extends UnitEnvironment {
   readonly disk: Disk;
+  /** This is used only while the layout has an arbiter. Without it a server never reads one. */
+  readonly arbiter?: ArbiterHost;
   hasBooks(unit: number): boolean;
   /**
    * Deletes all that this server keeps of the unit beside its log, half-built books too, and calls

@@ -1,4 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import type { ArbiterTimes } from '../arbiter/arbiter.ts';
 import type { Release } from '../release.ts';
 import type { Topology } from '../topology.ts';
 
@@ -38,6 +39,8 @@ export interface ServerOptions {
    * The default is 60 s.
    */
   readonly shrinkAfterMs: number;
+  /** The defaults are in limits.ts; simulated runs use less. */
+  readonly arbiterTimes?: ArbiterTimes;
   /** The default is ID_FILTER_WINDOW_IDS; simulated runs use less. */
   readonly idFilterWindow?: number;
   /** The default is COPY_PART_ROWS; simulated runs use less. */

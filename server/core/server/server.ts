@@ -25,6 +25,7 @@
 import type { Heartbeat, Message, ServerId } from '../../../consensus/types.ts';
 import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { IsInside } from '../access/scope.ts';
+import { Arbiter, type ArbiterView } from '../arbiter/arbiter.ts';
 import type { Copies } from '../catch-up/copies.ts';
 import { logForgot } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
@@ -115,6 +116,7 @@ export class Server implements PeerHandlers {
   readonly #hold: FoldHold;
   readonly #recoveries: Recoveries;
   readonly #rounds: Rounds;
+  #arbiter: Arbiter | null = null;
   #ticks = 0;
   #zones: Topology['zones'] | null = null;
   #cleanDueMs = 0;
@@ -174,6 +176,7 @@ export class Server implements PeerHandlers {
       topology: () =>
         (this.registry.isReplaying ? this.registry.topologyAtStart : null) ?? cluster.topology,
       siteOf: cluster.siteOf,
+      arbiter: () => this.#arbiter,
       nowMs: () => clock.monotonicMs(),
     });
     const shared = {
@@ -229,7 +232,10 @@ export class Server implements PeerHandlers {
     this.#leadership.step(nowMs, topology);
     if (topology !== null) {
       const decisionIndex = (unit: number) => this.registry.decisionIndex(unit);
-      this.#members.step(nowMs, { topology, decisionIndex }, this.#replicas.groups);
+      this.#stepArbiter(nowMs, topology);
+      const ruleOf = (unit: number) =>
+        unit === REGISTRY_UNIT ? (this.#arbiter?.rule ?? null) : this.registry.group.membership;
+      this.#members.step(nowMs, { topology, decisionIndex, ruleOf }, this.#replicas.groups);
     }
     if (isHeartbeat) {
       this.#setPatience();
@@ -309,6 +315,7 @@ export class Server implements PeerHandlers {
     this.#state = 'stopped';
     this.#log.withdrawFlush();
     this.#copies.stop();
+    this.#arbiter?.end();
   }
 
   // --- Status, metrics and the simulator read the server here. ---
@@ -330,6 +337,11 @@ export class Server implements PeerHandlers {
 
   get promotability(): Promotability {
     return this.#hold.view;
+  }
+
+  /** This is null while the layout has no arbiter. */
+  get arbiter(): ArbiterView | null {
+    return this.#arbiter;
   }
 
   get health(): HealthView {
@@ -432,6 +444,29 @@ export class Server implements PeerHandlers {
     for (const unit of this.units) unit.requesterEnded(server, epoch);
     const nowMs = this.#env.clock.monotonicMs();
     this.#leadership.serverDown(nowMs, server, this.#cluster.topology);
+  }
+
+  #stepArbiter(nowMs: number, topology: Topology): void {
+    // At a start the registry's log passes through arbiters that were dropped long ago.
+    const setting = this.registry.isReplaying ? undefined : topology.layout?.arbiter;
+    if (setting?.generation !== this.#arbiter?.generation) {
+      const { self, clusterId } = this.#options;
+      const { arbiter: host, log } = this.#env;
+      const { silences } = this.#peers;
+      this.#arbiter?.end();
+      this.#arbiter = null;
+      if (setting === undefined || host === undefined) return;
+      this.#arbiter = new Arbiter({
+        ...{ self, clusterId, setting, host, log, registry: this.registry, router: this.#router },
+        times: this.#options.arbiterTimes,
+        groups: this.#replicas.groups,
+        siteOf: this.#cluster.siteOf,
+        silentMs: (server) => silences.silentMs(server),
+        isHeard: (server) => silences.isHeard(server),
+        isFit: (server) => server === self || this.#health.isFit(server),
+      });
+    }
+    this.#arbiter?.step(nowMs, topology);
   }
 
   #setPatience(): void {

@@ -1,0 +1,71 @@
+import type { Survivor } from '../promotion/survivor.ts';
+import { type ArbiterRecord, type Bucket, type Found, Records } from './records.ts';
+
+/** What the arbiter says about the promotion of one server. */
+export interface Verdict {
+  /** This server has every commit, and while it is stopped the first city can make no other. */
+  readonly isLossless: boolean;
+  /** The newest record promotes this server. */
+  readonly isClaimed: boolean;
+  readonly newest: ArbiterRecord | null;
+}
+
+export type Judged = (error: Error | null, verdict: Verdict | null) => void;
+
+/** The topology must have an arbiter. */
+type Claimant = Pick<Survivor, 'self' | 'topology' | 'registryMemberships'>;
+
+/** A claim that accepts loss is tried this often while other records keep coming first. */
+const CLAIMS_MAX = 8;
+
+/** Reads the arbiter, and changes nothing. */
+export function readVerdict(
+  bucket: Bucket,
+  cluster: string,
+  claimant: Claimant,
+  done: Judged,
+): void {
+  const records = new Records(bucket, cluster, claimant.topology.layout!.arbiter!);
+  records.findFromWaiver(waiverOf(claimant), (error, newest) =>
+    done(error, error === null ? verdictOf(claimant, newest) : null),
+  );
+}
+
+/**
+ * Creates `promoted`, unless acknowledged writes may be lost and that is not accepted. The server must
+ * be stopped. After an error the record may exist or not, and a repeated call finds out.
+ */
+export function claimPromotion(
+  bucket: Bucket,
+  cluster: string,
+  claimant: Claimant,
+  acceptsLoss: boolean,
+  done: Judged,
+): void {
+  const records = new Records(bucket, cluster, claimant.topology.layout!.arbiter!);
+  let claims = 0;
+  const claim: Found = (error, newest) => {
+    if (error !== null) return done(error, null);
+    const verdict = verdictOf(claimant, newest);
+    if (newest?.says === 'promoted' || !(verdict.isLossless || acceptsLoss))
+      return done(null, verdict);
+    claims += 1;
+    if (claims > CLAIMS_MAX) return done(new Error('it refuses every new record'), null);
+    const after = verdict.isLossless ? 'both' : 'alone';
+    records.append(newest, { says: 'promoted', far: claimant.self, after }, claim);
+  };
+  records.findFromWaiver(waiverOf(claimant), claim);
+}
+
+function waiverOf({ registryMemberships }: Claimant): number {
+  return registryMemberships[0]?.waiver ?? 0;
+}
+
+function verdictOf({ self }: Claimant, newest: ArbiterRecord | null): Verdict {
+  const isOwn = newest?.far === self;
+  return {
+    isLossless: isOwn && (newest.after ?? newest.says) === 'both',
+    isClaimed: isOwn && newest.says === 'promoted',
+    newest,
+  };
+}

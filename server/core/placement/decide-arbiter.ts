@@ -1,0 +1,67 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import {
+  type ArbiterSetting,
+  generationOf,
+  holdersOf,
+  isRemote,
+  type Survives,
+  type Topology,
+  zoneOfServer,
+} from '../topology.ts';
+import { type Decision, refusal, type Situation } from './decision.ts';
+import type { LayoutRefusal } from './request.ts';
+import type { Revision } from './revision.ts';
+import { countOf } from './risk.ts';
+
+/** Lists the servers outside the first city. With an arbiter there is at most one. */
+export function farServersOf(topology: Topology, city: string): ServerId[] {
+  return topology.servers
+    .map(({ id }) => id)
+    .filter((id) => zoneOfServer(topology, id)!.city !== city);
+}
+
+/** Decides on a rule that the servers could follow, where there is an arbiter before or after. */
+export function withArbiter(situation: Situation, survives: Survives, url?: string): Decision {
+  const present = situation.topology.layout?.arbiter;
+  const city = url === undefined ? present!.city : firstCity(situation);
+  if (typeof city !== 'string') return city;
+  if (present !== undefined)
+    return { arbiter: { ...present, next: { survives, ...(url !== undefined && { url }) } } };
+  const generation = generationOf(situation.waiver ?? 0) + 1;
+  return { survives, arbiter: { url: url!, city, generation } };
+}
+
+/** All groups have the waiver of the next generation by now, so a new arbiter gets the one after. */
+export function afterLeaving({ city, generation, next }: ArbiterSetting): Revision {
+  const { survives, url } = next!;
+  return {
+    survives,
+    arbiter: url === undefined ? null : { url, city, generation: generation + 2 },
+  };
+}
+
+/** Names the city that may go on alone, or says why an arbiter could not keep its promise. */
+function firstCity({ topology, siteOf }: Situation): string | LayoutRefusal {
+  const all = topology.servers.map(({ id }) => id);
+  const [far, ...others] = all.filter((id) => isRemote(topology, id));
+  const near = all.filter((id) => id !== far);
+  if (far === undefined || others.length > 0 || countOf('city', near, siteOf) > 1)
+    return refusal(
+      'arbiter_topology',
+      'an arbiter needs two cities, and in the second one a single server, in a zone of leader weight 0: with more, none of them would have every commit; remove servers or change weights first',
+    );
+  const { city } = siteOf(near[0]!)!;
+  if (countOf('zone', near, siteOf) < 2)
+    return refusal(
+      'arbiter_topology',
+      `${city} has servers in one zone only, and could not commit alone; add a server in another zone there first`,
+    );
+  for (let unit = 1; unit <= topology.units; unit += 1) {
+    if (holdersOf(topology, unit).includes(far)) continue;
+    return refusal(
+      'arbiter_topology',
+      `server ${far} has no replica of unit ${unit}, and could not be promoted; run 'evenkeel survive city' without an arbiter first, and wait for the replicas`,
+    );
+  }
+  return city;
+}
