@@ -44,7 +44,7 @@ describe.each(faults)('a book with %s', (_what, name, bytes, message) => {
       const { port, connections } = await countConnections();
       const end = await run(onTestFinished, ['replay', file, '--servers', `127.0.0.1:${port}`]);
       expect(end.stderr).toMatch(message);
-      expect(end.stderr.trim().split('\n')).toHaveLength(1);
+      expect(end.stderr).toMatch(/^evenkeel: wrong_usage: .*\n {2}'evenkeel replay --help' .*\n$/);
       expect(end).toMatchObject({ code: 2, stdout: '' });
       expect(connections()).toBe(0);
     },
