@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
+import type { Store } from '../../server/node/store/store.ts';
 import { readTextFile } from '../../server/node/text/text-file.ts';
 import type { CutPoint } from '../../tools/backup/cuts.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
-import type { Store } from '../../tools/backup/store/store.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';

@@ -5,6 +5,7 @@ import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import { type BackupRequest, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import type { Store } from '../../server/node/store/store.ts';
 import { Cut, fingerprintOf, parseAbout, verifyRoots } from './cut.ts';
 import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
@@ -12,7 +13,6 @@ import { newFolderOf } from './cuts.ts';
 import { cutShort } from './errors.ts';
 import type { Recipients } from './keys.ts';
 import { lastCut } from './last-cut.ts';
-import type { Store } from './store/store.ts';
 import { RecordsCheck } from './unit-records.ts';
 
 export interface AddCutOptions {

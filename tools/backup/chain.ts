@@ -4,6 +4,7 @@ import type { Block } from '../../ledger/backup/block.ts';
 import { CutFile, decodeCrossings } from '../../ledger/backup/cut.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
 import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
+import type { Files, Store } from '../../server/node/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
@@ -11,7 +12,6 @@ import { type CutPoint, chainTo, chooseCut, listCuts } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
 import { changed } from './errors.ts';
 import type { Identities } from './keys.ts';
-import type { Files, Store } from './store/store.ts';
 import { blocksOf } from './unit-records.ts';
 import { unpack } from './unpack.ts';
 

@@ -15,9 +15,9 @@ import { parseJson } from '../../server/core/json-text.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
 import { bundleName, originOf } from '../../server/node/audit/signing/keys.ts';
+import type { Files } from '../../server/node/store/store.ts';
 import { type NamedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
-import type { Files } from './store/store.ts';
 
 /** This leaves room for as many units, ledgers and grants as a cluster can have. */
 const ABOUT_VALUES_MAX = 2_000_000;

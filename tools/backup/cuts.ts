@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { CutFile } from '../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import type { Store } from '../../server/node/store/store.ts';
 import { INDEX_FILE } from './cut-index.ts';
 import { cutShort, foreign, PUT_BACK } from './errors.ts';
-import type { Store } from './store/store.ts';
 
 /** The name of a cut's folder tells this, so that a listing is enough to choose among cuts. */
 export interface NamedCut extends Pick<CutAbout, 'fromEpoch' | 'epoch' | 'time'> {

@@ -1,8 +1,8 @@
+import type { Files, Store } from '../../server/node/store/store.ts';
 import { getFile } from './cut.ts';
 import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { changed, cutShort, encrypted } from './errors.ts';
 import { type Identities, shortKey } from './keys.ts';
-import type { Files, Store } from './store/store.ts';
 
 /** age adds 16 bytes to each 64 KiB, and up to 2 KB for each recipient. */
 const AGE_BYTES_MAX = 1 << 20;

@@ -1,9 +1,9 @@
+import type { Store } from '../../server/node/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { chainTo, cutsNamed, lastFileOf, listCuts, type NamedCut } from './cuts.ts';
 import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
 import { shortKey } from './keys.ts';
-import type { Store } from './store/store.ts';
 
 export interface LastCut {
   /** This is null if the backup has no whole cut yet. */

@@ -4,11 +4,11 @@ import type { Hasher } from '../../ledger/audit/hasher.ts';
 import { type Block, decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile } from '../../ledger/backup/cut.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import type { Files } from '../../server/node/store/store.ts';
 import { bytesOf64, type Cut } from './cut.ts';
 import type { CutEnd } from './cut-index.ts';
 import { nameOf } from './cuts.ts';
 import { changed } from './errors.ts';
-import type { Files } from './store/store.ts';
 import { unpack } from './unpack.ts';
 
 /** Holds the blocks of one unit in one cut against the roots of its audit log at both ends. */

@@ -7,11 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { SharedStore } from '../../../server/node/store/store.ts';
 import { issueServer } from '../../../server/node/tls/issue.ts';
 import { pemOf } from '../../../server/node/tls/pem.ts';
 import { TestPki } from '../../../server/node/tls/testing/test-pki.ts';
 import { openStore } from './open-store.ts';
-import type { SharedStore } from './store.ts';
 
 type Env = Readonly<Record<string, string>>;
 type Answer = (response: ServerResponse, query: URLSearchParams) => void;

@@ -1,5 +1,5 @@
+import type { SharedStore } from '../../../server/node/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
-import type { SharedStore } from '../../backup/store/store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
 import type { OpenTarget, Run } from '../target.ts';
 import { filesOf } from './files.ts';

@@ -15,7 +15,8 @@ import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
 /**
  * The client's own tries end with an answer's headers, and are over within seconds. A restore that
- * fails begins anew, so a whole download is repeated after each of these pauses.
+ * fails begins anew, so a whole download is repeated after each of these pauses, unless the settings allow
+ * a single attempt.
  */
 const DOWNLOAD_PAUSES_MS = [100, 1_000, 5_000, 25_000];
 const PRECONDITION_FAILED = 412;
@@ -34,6 +35,7 @@ export class S3Store implements SharedStore {
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #options: { readonly abortSignal: AbortSignal };
+  readonly #pausesMs: readonly number[];
   readonly #client: S3Client;
   readonly #putHeaders: S3Settings['put'];
 
@@ -42,6 +44,7 @@ export class S3Store implements SharedStore {
     this.#prefix = prefix === '' ? '' : `${prefix}/`;
     this.name = `s3://${bucket}/${prefix}`;
     this.#options = { abortSignal: signal };
+    this.#pausesMs = settings.client.maxAttempts === 1 ? [] : DOWNLOAD_PAUSES_MS;
     this.#client = new S3Client(settings.client);
     this.#putHeaders = settings.put;
   }
@@ -69,7 +72,7 @@ export class S3Store implements SharedStore {
         break;
       } catch (error) {
         if (error instanceof NoSuchKey) return null;
-        const pauseMs = DOWNLOAD_PAUSES_MS[tried];
+        const pauseMs = this.#pausesMs[tried];
         const isRefused = statusOf(error) >= 300 && statusOf(error) < 500;
         if (pauseMs === undefined || isRefused || signal.aborted)
           throw failed(`${path} can't be read from ${this.name}`, error);

@@ -1,4 +1,4 @@
-import { EvenkeelError } from '../../../server/core/error.ts';
+import { EvenkeelError } from '../../core/error.ts';
 
 /**
  * The place of a backup. Files are only ever added, so whoever makes backups needs no right to
