@@ -28,7 +28,12 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const tasks: PlanTask[] = DRILLS.map((drill) => {
     // A few contended accounts take far fewer requests than the rates that suit the other drills.
     const own = drill.load.contended && { rate: String(drill.load.perSecond) };
-    const plan = planOf(drill, { ...flags, ...own });
+    // A drill of two cities says nothing under another commit rule, or without a far city.
+    const cities = drill.bounds.banks && {
+      survive: drill.survives ?? 'zone',
+      weights: drill.weights,
+    };
+    const plan = planOf(drill, { ...flags, ...own, ...cities });
     return { plan, bounds: boundsFor(drill, plan.durationMs) };
   });
   const progress = new Progress();

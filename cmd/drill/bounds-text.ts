@@ -2,7 +2,11 @@ import type { Bounds } from '../../sim/drills/drill.ts';
 
 /** Describes each bound in words. Safety comes first, because it always counts. */
 export function boundsText(bounds: Bounds): string[] {
-  const texts = ['nothing acknowledged is lost, and money and histories agree'];
+  const texts = [`${lossText(bounds)}, and money and histories agree`];
+  if (bounds.promoted !== undefined)
+    texts.push(bounds.promoted ? 'all former servers stop' : 'the promotion is refused');
+  if (bounds.banks !== undefined)
+    texts.push(bounds.banks === 1 ? 'one bank books at a time' : 'two banks book for a while');
   const { availability, answeredWithin2s, rtoMs, longestGapMs, p99Ms, failed, failBackMs } = bounds;
   if (bounds.stops !== undefined)
     texts.push(`${bounds.stops} stop while the fault lasts, and resume`);
@@ -24,6 +28,12 @@ export function boundsText(bounds: Bounds): string[] {
     );
   }
   return [...texts, ...loadTexts(bounds)];
+}
+
+function lossText({ promoted, rpoMs }: Bounds): string {
+  if (promoted !== true || rpoMs === 0) return 'nothing acknowledged is lost';
+  if (rpoMs === undefined) return 'nothing acknowledged before resendFrom is lost';
+  return `only what was acknowledged in the last ${rpoMs} ms is lost`;
 }
 
 function loadTexts(bounds: Bounds): string[] {

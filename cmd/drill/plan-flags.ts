@@ -55,6 +55,7 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
     units,
     durationMs,
     ...(survives === 'city' && { survives }),
+    ...(drill.arbiter && { arbiter: true }),
     ...(drill.cores !== undefined && { cores: drill.cores }),
     load: {
       ...load,

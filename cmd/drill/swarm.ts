@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { drawContendedPlan, drawPlan } from '../../sim/plan/draw.ts';
+import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
 import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
@@ -11,12 +11,11 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { hasFailed, summaryOf, summaryText } from './swarm-summary.ts';
 
-interface Flags {
+interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
   readonly seeds: string;
   readonly from: string;
   readonly jobs: string;
   readonly keep: string;
-  readonly contended?: true;
   readonly json?: true;
 }
 
@@ -31,6 +30,17 @@ export function register(drill: Command): void {
     .option('--jobs <n>', 'processes at a time', '2')
     .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures')
     .option('--contended', 'only small runs in which all clients use the same few accounts')
+    .addOption(
+      new Option('--promotions', 'only small runs that end with a promotion').conflicts(
+        'contended',
+      ),
+    )
+    .addOption(
+      new Option('--splits', 'only small runs that split two cities with an arbiter').conflicts([
+        'contended',
+        'promotions',
+      ]),
+    )
     .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => swarm(flags, signal)));
 }
@@ -66,8 +76,9 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-function* tasksOf(from: number, seeds: number, { contended }: Flags): Generator<PlanTask> {
-  const draw = contended ? drawContendedPlan : drawPlan;
+function* tasksOf(from: number, seeds: number, flags: Flags): Generator<PlanTask> {
+  const mode = (Object.keys(SMALL_PLANS) as SmallPlans[]).find((name) => flags[name]);
+  const draw = mode === undefined ? drawPlan : SMALL_PLANS[mode];
   for (let i = 0; i < seeds; i += 1) {
     yield { plan: draw((from + i) % (SEED_MAX + 1)), bounds: {} };
   }

@@ -8,6 +8,7 @@ const DURATION_MS_MAX = 3_600_000;
 const DISK = 'disks of real processes cannot be made to do that by a drill';
 const STREAM = 'servers communicate over streams, which neither reorder nor duplicate messages';
 const CLOCK = 'all processes on this machine have one clock';
+const BUCKET = 'a drill cannot make a real bucket do that';
 const RELEASE = 'all servers are started from this one release';
 
 /** Tells why a fault can't happen to real processes. Null means that it can. */
@@ -39,6 +40,10 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   'clock jump': CLOCK,
   'clock drift': CLOCK,
   drain: null,
+  'bucket away': BUCKET,
+  'slow bucket': BUCKET,
+  'lost bucket answers': BUCKET,
+  promote: 'promotions are simulated only',
 };
 
 /** These parts of a load are what the clients of a live run don't know how to ask for. */

@@ -10,6 +10,7 @@ export interface Drill {
   readonly weights: WeightsName;
   /** Commits need two cities, as in a plan. */
   readonly survives?: 'city';
+  readonly arbiter?: true;
   readonly units: number;
   readonly durationMs: number;
   /** Servers share so many cores, as in a plan. */
@@ -59,6 +60,12 @@ export interface Bounds {
   readonly surgeSmallP99Ms?: number;
   /** Answers must be as fast as before the surge so soon after it. */
   readonly calmAfterSurgeMs?: number;
+  /** The promotion must be made, and fence all former servers. With false it must be refused. */
+  readonly promoted?: boolean;
+  /** A promotion may lose what was acknowledged in so many last ms. 0 means nothing. */
+  readonly rpoMs?: number;
+  /** Exactly so many clusters must have booked at one time. */
+  readonly banks?: 1 | 2;
 }
 
 /**

@@ -17,6 +17,13 @@ import { moveEveryUnit, moveUnit } from './move-every-unit.ts';
 import { oneWayCut } from './one-way-cut.ts';
 import { overload } from './overload.ts';
 import { partialCut } from './partial-cut.ts';
+import {
+  arbiterCityCutOff,
+  arbiterFarCityLost,
+  arbiterFirstCityLost,
+  cityCutOff,
+  promotion,
+} from './promotion.ts';
 import { remoteBrownout } from './remote-brownout.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { rollingUpgrade } from './rolling-upgrade.ts';
@@ -59,4 +66,9 @@ export const DRILLS: readonly Drill[] = [
   starved,
   flap,
   dayOnTwoZones,
+  promotion,
+  cityCutOff,
+  arbiterFarCityLost,
+  arbiterFirstCityLost,
+  arbiterCityCutOff,
 ];

@@ -1,9 +1,11 @@
 import { Random } from '../world/random.ts';
-import { FIVE_ROOMS, TOPOLOGIES } from '../world/topologies.ts';
+import { FIVE_ROOMS, isSpread, TOPOLOGIES } from '../world/topologies.ts';
+import { DEPOSED_MS, drawPromotion, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
 import { drawOrders } from './draw-orders.ts';
-import type { LoadPlan, Plan } from './plan.ts';
-import { unsurvivable } from './survivable.ts';
+import { isOrder } from './faults.ts';
+import type { LoadPlan, Plan, TimedFault } from './plan.ts';
+import { DAMAGE, unsurvivable } from './survivable.ts';
 
 /** Servers of this drill get small limits, so that rare paths are walked. */
 export const SWARM = 'swarm';
@@ -17,6 +19,9 @@ const CONTENDED_SHARE = 0.3;
 const NEVER_QUIET_SHARE = 0.1;
 /** This share of the rest has mostly reads. */
 const MUCH_READ_SHARE = 0.3;
+/** These shares of plans end with a promotion, and with a split of two cities that have an arbiter. */
+const PROMOTION_SHARE = 0.12;
+const SPLIT_SHARE = 0.12;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -26,6 +31,66 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
+  const plan = drawWithinCluster(seed);
+  if (plan.faults.length === 0 || plan.load.shape !== 'steady') return plan;
+  const random = new Random(seed, 'two cities');
+  const mayHaveArbiter =
+    !isSpread(plan.topology) &&
+    plan.weights === '1:1:0' &&
+    plan.faults.every(({ what }) => !isOrder(what));
+  let more = plan;
+  if (random.chance(PROMOTION_SHARE)) more = withFaults(plan, drawPromotion(random, plan));
+  else if (mayHaveArbiter && random.chance(SPLIT_SHARE)) more = withSplits(random, plan);
+  return unsurvivable(more) === null ? more : plan;
+}
+
+/** The swarm has these modes of small runs, so that there can be thousands of them. */
+export const SMALL_PLANS = {
+  contended: drawContendedPlan,
+  promotions: drawPromotionPlan,
+  splits: drawSplitPlan,
+} as const;
+export type SmallPlans = keyof typeof SMALL_PLANS;
+
+function drawPromotionPlan(seed: number): Plan {
+  const random = new Random(seed, 'promotion plan');
+  const durationMs = random.chance(0.15) ? Math.ceil(1.35 * DEPOSED_MS) : 1_500;
+  const plan: Plan = {
+    ...drawSmall(random, seed, durationMs),
+    // A server that leads is not promotable, but a promotion that is not refused must still be right.
+    ...(random.chance(0.1) && { weights: '1:1:1' }),
+    ...(random.chance(0.2) && { survives: 'city' }),
+  };
+  return withFaults(plan, drawPromotion(random, plan));
+}
+
+function drawSplitPlan(seed: number): Plan {
+  const random = new Random(seed, 'split plan');
+  return withSplits(random, drawSmall(random, seed, oneOf(random, [1_500, 2_500, 2_500])));
+}
+
+/** Many crossings, under any faults by which no server loses data or changes its release. */
+function drawSmall(random: Random, seed: number, durationMs: number): Plan {
+  const topology = random.chance(0.15) ? '2-2-1' : '1-1-1';
+  const base = { ...drawContendedPlan(seed), topology, weights: '1:1:0', durationMs } as const;
+  const mixed = { ...drawLoad(random, seed, base.units), crossings: 0.7, shape: 'steady' } as const;
+  const others = random.chance(0.4) ? drawFaults(new Random(seed, 'faults'), base) : [];
+  return {
+    ...base,
+    load: { ...(random.chance(0.6) ? base.load : mixed), perSecond: oneOf(random, [100, 200]) },
+    faults: others.filter(({ what }) => ![...DAMAGE, 'upgrade', 'downgrade'].includes(what.kind)),
+  };
+}
+
+function withSplits(random: Random, plan: Plan): Plan {
+  return withFaults({ ...plan, survives: 'city', arbiter: true }, drawSplits(random, plan));
+}
+
+function withFaults(plan: Plan, more: readonly TimedFault[]): Plan {
+  return { ...plan, faults: [...plan.faults, ...more].toSorted((a, b) => a.atMs - b.atMs) };
+}
+
+function drawWithinCluster(seed: number): Plan {
   const contended = new Random(seed, 'contended');
   if (contended.chance(CONTENDED_SHARE)) {
     if (contended.chance(NEVER_QUIET_SHARE)) return drawNeverQuiet(seed);

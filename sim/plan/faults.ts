@@ -121,6 +121,28 @@ const ORDERS = [
   fault('survive', { survives: z.enum(['zone', 'city']) }),
 ] as const;
 
+/** These need a plan with an arbiter, and meet the calls that some servers make to its bucket. */
+const BUCKET = [
+  fault('bucket away', AT),
+  // Each way takes up to this much longer, so that a call may take effect after later ones.
+  fault('slow bucket', { ...AT, ms: z.number().min(0).max(60_000) }),
+  // This share of calls takes effect, and the caller gets an error.
+  fault('lost bucket answers', { ...AT, share: SHARE }),
+] as const;
+
+/**
+ * Operators stop the server of the city sh that holds all units, promote it and start the successor,
+ * as if no other server had answered. After a refusal they start the server as it was.
+ */
+const PROMOTE = fault('promote', {
+  // The server ends by a power cut, not in order.
+  crash: z.literal(true).optional(),
+  // As `promote --when-alone`: while the fault lasts, it waits until the server was alone for so long.
+  whenAloneMs: z.number().min(1).optional(),
+  // As `promote --accept-loss`.
+  acceptLoss: z.literal(true).optional(),
+});
+
 /**
  * Everything that can go wrong in a run. docs/operate/drills.md shows how to write a fault into a
  * plan, and docs/internals/simulator.md how to add a kind.
@@ -132,6 +154,8 @@ export const FAULT = z.discriminatedUnion('kind', [
   ...CLOCKS,
   ...OPERATORS,
   ...ORDERS,
+  ...BUCKET,
+  PROMOTE,
 ]);
 
 export type Fault = Readonly<z.infer<typeof FAULT>>;
@@ -147,6 +171,13 @@ export const FAULT_KINDS: readonly string[] = FAULT.options.map(
 
 /** An order changes the zones, the servers, where units live, or what commits rest on. */
 export type Order = Readonly<z.infer<(typeof ORDERS)[number]>>;
+
+export type Promote = Extract<Fault, { kind: 'promote' }>;
+
+export function needsArbiter(what: Fault): boolean {
+  if (what.kind === 'promote') return what.whenAloneMs !== undefined || what.acceptLoss === true;
+  return BUCKET.some(({ shape }) => shape.kind.safeParse(what.kind).success);
+}
 
 export function isOrder(what: Fault): what is Order {
   return ORDERS.some(({ shape }) => shape.kind.safeParse(what.kind).success);

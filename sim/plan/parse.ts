@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { parseJson } from '../../server/core/json-text.ts';
-import { isSpread, zonesOf } from '../world/topologies.ts';
+import { FIVE_ROOMS, isSpread, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
-import { COPIES, FAULT, FAULT_KINDS, isOrder, SHARE } from './faults.ts';
+import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faults.ts';
 import type { LoadPlan, Plan, TimedFault } from './plan.ts';
 import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
 import { topologyProblem } from './topology-name.ts';
@@ -73,6 +73,7 @@ const plan = z.strictObject({
   weights: z.enum(['1:1:0', '1:1:1']),
   copies: COPIES.optional(),
   survives: z.literal('city').optional(),
+  arbiter: z.literal(true).optional(),
   units: z.int().min(1).max(UNITS_MAX),
   durationMs: z.number().min(1).max(DURATION_MS_MAX),
   cores: z.number().min(CORES_MIN).max(CORES_MAX).optional(),
@@ -125,6 +126,12 @@ export function planProblems(checked: Plan): string[] {
     problems.push(`copies: in ${checked.topology} all units are on all servers`);
   if (checked.survives !== undefined && checked.faults.some(({ what }) => what.kind === 'upgrade'))
     problems.push('survives: servers that are to be upgraded begin as a release without that rule');
+  if (checked.arbiter && checked.survives === undefined)
+    problems.push('arbiter: it needs commits in two cities, "survives": "city"');
+  if (checked.arbiter && checked.topology === FIVE_ROOMS)
+    problems.push(`arbiter: it is for two cities, and ${FIVE_ROOMS} has three`);
+  if (checked.faults.filter(({ what }) => what.kind === 'promote').length > 1)
+    problems.push('faults: a plan has one promotion at most');
   checked.faults.forEach((timed, i) => {
     const problem = timeProblem(timed, checked.durationMs) ?? placeProblem(timed, checked);
     if (problem !== null) problems.push(`faults[${i}] (${timed.what.kind}): ${problem}`);
@@ -154,7 +161,9 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
   return null;
 }
 
-function placeProblem({ what }: TimedFault, { topology, units }: Plan): string | null {
+function placeProblem({ what }: TimedFault, { topology, units, arbiter }: Plan): string | null {
+  if (!arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
+  if (what.kind === 'promote') return null;
   if ('at' in what) return targetProblem(what.at, topology, units);
   if ('from' in what) return directionProblem(what, topology, units);
   if (isOrder(what)) return orderProblem(what, topology, units);

@@ -17,6 +17,8 @@ export interface Plan {
   readonly copies?: 3 | 5;
   /** Commits need two cities before the load begins. */
   readonly survives?: 'city';
+  /** With `survives`, a bucket settles which city may go on alone. */
+  readonly arbiter?: true;
   /** There are 1 to 256 units. */
   readonly units: number;
   readonly durationMs: number;
@@ -27,6 +29,11 @@ export interface Plan {
   readonly cores?: number;
   readonly load: LoadPlan;
   readonly faults: readonly TimedFault[];
+}
+
+/** True if the plan has a promotion or an arbiter. */
+export function isAboutCities({ arbiter, faults }: Pick<Plan, 'arbiter' | 'faults'>): boolean {
+  return arbiter === true || faults.some(({ what }) => what.kind === 'promote');
 }
 
 export interface LoadPlan {

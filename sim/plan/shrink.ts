@@ -52,6 +52,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs / 2)) : null),
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs * 0.8)) : null),
   ({ copies, ...plan }) => (copies === undefined ? null : plan),
+  ({ arbiter, ...plan }) => (arbiter === undefined ? null : plan),
   ({ survives, ...plan }) => (survives === undefined ? null : plan),
   (plan) => (plan.topology === '1-1-1' ? null : { ...plan, topology: '1-1-1' }),
   (plan) => (plan.weights === '1:1:0' ? null : { ...plan, weights: '1:1:0' }),

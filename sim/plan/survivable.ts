@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { FIVE_ROOMS } from '../world/topologies.ts';
+import { cityOf, FIVE_ROOMS, TOPOLOGIES } from '../world/topologies.ts';
 import { type FaultKind, isOrder } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 
@@ -34,6 +34,7 @@ export const FORGETFUL_DOWN_MS = 3_000;
  *   forgot then rests on a majority of theirs.
  * - While commits need two cities, a unit stops for good if the second one loses its only server. So no server
  *   may lose anything then, unless every unit lies in three cities and stays there.
+ * - A promotion rests on the far server alone, so that one may lose nothing, and all servers are of one release.
  *
  * A unit on some of the servers takes as much as one on all: it has three copies or more, and a removed server runs
  * until no group needs it.
@@ -50,6 +51,13 @@ export function unsurvivable(
   }
   if (victims.size > 1)
     return `servers ${[...victims].join(' and ')} lose their votes and acknowledged entries`;
+  if (faults.some(({ what }) => what.kind === 'promote')) {
+    const places = TOPOLOGIES[plan.topology ?? '1-1-1'];
+    if (places.some(({ id, zone }) => victims.has(id) && cityOf(zone) === 'sh'))
+      return 'the server that is to be promoted may lose acknowledged entries';
+    if (faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade'))
+      return 'a promotion beside an older release';
+  }
   const needsTwoCities =
     plan.survives === 'city' ||
     faults.some(({ what }) => what.kind === 'survive' && what.survives === 'city');

@@ -5,6 +5,10 @@ import { type Direction, type Fault, isOrder, type Order, type Target } from './
 export function faultText(what: Fault, servers: readonly ServerId[]): string {
   if (what.kind === 'drain') return `drain of zone ${what.zone}`;
   if (isOrder(what)) return orderText(what);
+  if (what.kind === 'promote') {
+    const when = what.whenAloneMs === undefined ? '' : ` when alone for ${what.whenAloneMs} ms`;
+    return `promotion of the far server${when}${what.crash ? ', after a power cut' : ''}`;
+  }
   const text = `${what.kind}${sizeText(what)}`;
   const met = servers.length === 0 ? 'no server' : `server ${servers.join(', ')}`;
   if ('at' in what) return `${text} at ${targetText(what.at)} (${met})`;

@@ -16,6 +16,16 @@ export interface JsonReport {
   readonly acknowledged: number;
   readonly acknowledged_lost: number;
   readonly rto_ms: number | null;
+  /** Only a run with a promotion or an arbiter has these two. */
+  readonly rpo_ms?: number;
+  readonly promotion?: {
+    readonly promoted_ms: number | null;
+    readonly refusal: string | null;
+    readonly lost: number;
+    readonly sent_again: number;
+    readonly refused_again: number;
+    readonly two_banks_ms: number;
+  };
   readonly longest_gap_ms: number;
   readonly latency_ms: {
     readonly p50: number | null;
@@ -29,6 +39,7 @@ export interface JsonReport {
 }
 
 export function jsonOf({ record, metrics, checks, verdict }: Report): JsonReport {
+  const { cities } = record;
   return {
     drill: record.plan.drill,
     seed: record.plan.seed,
@@ -43,6 +54,17 @@ export function jsonOf({ record, metrics, checks, verdict }: Report): JsonReport
     acknowledged: metrics.acknowledged,
     acknowledged_lost: metrics.acknowledgedLost,
     rto_ms: metrics.rtoMs,
+    ...(cities && {
+      rpo_ms: cities.rpoMs,
+      promotion: {
+        promoted_ms: cities.promotedMs,
+        refusal: cities.refusal,
+        lost: cities.lost,
+        sent_again: cities.sentAgain,
+        refused_again: cities.refusedAgain,
+        two_banks_ms: cities.twoBanksMs,
+      },
+    }),
     longest_gap_ms: metrics.longestGapMs,
     latency_ms: metrics.latencyMs,
     run_hash: record.runHash,

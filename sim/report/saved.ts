@@ -154,6 +154,9 @@ const BOUNDS = z.strictObject({
   surgeGoodput: z.number(),
   surgeSmallP99Ms: z.number(),
   calmAfterSurgeMs: z.number(),
+  promoted: z.boolean(),
+  rpoMs: z.number(),
+  banks: z.literal([1, 2]),
 } satisfies Record<keyof Bounds, z.ZodType>);
 
 const RECORD = z.object({
@@ -210,6 +213,18 @@ const RECORD = z.object({
       creditsPending: minor,
     }),
   ),
+  cities: z
+    .object({
+      promotedMs: MS.nullable(),
+      refusal: z.string().nullable(),
+      lost: z.int(),
+      rpoMs: MS,
+      sentAgain: z.int(),
+      refusedAgain: z.int(),
+      twoBanksMs: MS,
+      unfenced: z.int(),
+    })
+    .optional(),
 } satisfies Record<keyof RunRecord, z.ZodType>);
 
 const SAVED = z.object({

@@ -1,9 +1,10 @@
+import { cityFacts } from './cities.ts';
 import { count, msText, percent, timeText } from './html/figure-text.ts';
 import { MARK_NAMES, type MarkId } from './marks.ts';
 import type { Report } from './report.ts';
 
 export function reportText({ record, metrics, marks, checks, verdict, again }: Report): string {
-  const { plan, runHash } = record;
+  const { plan, runHash, cities } = record;
   const width = Math.max(...checks.map(({ check }) => check.length));
   const rows = checks.map(
     ({ check, bound, measured, pass }) =>
@@ -26,6 +27,7 @@ export function reportText({ record, metrics, marks, checks, verdict, again }: R
     `  ${count(metrics.offeredPerSecond)} requests per second offered, ${count(metrics.transfersPerSecond)} transfers per second booked`,
     `  availability ${percent(metrics.availability)}, answered within 2 s ${percent(metrics.answeredWithin2s)}`,
     `  latency p50 / p99 / p99.9: ${latency}; longest gap ${msText(metrics.longestGapMs)}`,
+    ...(cities ? cityFacts(cities, metrics.rtoMs) : []).map(([name, text]) => `  ${name}: ${text}`),
     ...(runHash === null ? [] : [`  run hash ${runHash}`]),
     `again: ${again}`,
   ].join('\n');

@@ -3,6 +3,7 @@ import { Outcome } from '../load/request-log.ts';
 import type { Plan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
+import { cityChecks } from './cities.ts';
 import { count, msText, percent } from './html/figure-text.ts';
 import { incidentsOf } from './incidents.ts';
 import type { Marks } from './marks.ts';
@@ -45,6 +46,7 @@ export function checksOf(
     ...(bounds.olderRefused === undefined ? [] : [refusedStarts(record, bounds.olderRefused)]),
     ...(bounds.stops === undefined ? [] : stopChecks(record)),
     ...loadChecks(record, bounds),
+    ...cityChecks(record.cities, bounds),
     offered(record, metrics),
     faultsBit(record),
     kept(record, metrics),
@@ -257,10 +259,10 @@ function faultsBit({ faults, plan }: RunRecord): Check {
   };
 }
 
-function kept({ acknowledged: { lost } }: RunRecord, metrics: Metrics): Check {
+function kept({ acknowledged: { lost }, cities }: RunRecord, metrics: Metrics): Check {
   const { acknowledged, acknowledgedLost } = metrics;
   return {
-    check: 'acknowledged transfers lost',
+    check: `acknowledged transfers lost${(cities?.lost ?? 0) > 0 ? ' before resendFrom or since' : ''}`,
     bound: '0',
     measured: acknowledged === 0 ? 'nothing was acknowledged' : count(acknowledgedLost),
     pass: acknowledged > 0 && acknowledgedLost === 0 && lost.length === 0,

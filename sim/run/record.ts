@@ -38,6 +38,28 @@ export interface RunRecord {
   readonly coverage: Readonly<Record<string, number>>;
   readonly acknowledged: AcknowledgedProof;
   readonly money: readonly MoneyProof[];
+  /** Only a plan with a promotion or an arbiter has this. */
+  readonly cities?: CitiesSeen | undefined;
+}
+
+/** What a promotion has cost. All counts are 0 if there was none. */
+export interface CitiesSeen {
+  /** The successor was started at this time. Null means never. */
+  readonly promotedMs: number | null;
+  /** The code of the error with which the promotion was refused. */
+  readonly refusal: string | null;
+  /** The former cluster acknowledged so many transfers that the successor did not keep. */
+  readonly lost: number;
+  /** The time from the answer to the first of these until the former cluster's last booking. */
+  readonly rpoMs: number;
+  /** Programs sent so many requests again because of `resendFrom`. */
+  readonly sentAgain: number;
+  /** So many of the lost transfers were not booked when they were sent again. */
+  readonly refusedAgain: number;
+  /** The former cluster acknowledged lost transfers for so long after the successor's start. */
+  readonly twoBanksMs: number;
+  /** So many former servers still ran at the end. */
+  readonly unfenced: number;
 }
 
 export interface LeaderChange {

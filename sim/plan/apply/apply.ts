@@ -138,7 +138,7 @@ export class PlanFaults {
   }
 
   #serversOf(what: Fault): ServerId[] {
-    if (isOrder(what)) return [];
+    if (isOrder(what) || what.kind === 'promote') return [];
     if ('at' in what) return serversOf(this.#world, what.at);
     if (what.kind === 'drain') return serversOf(this.#world, { zone: what.zone });
     const both = [...serversOf(this.#world, what.from), ...serversOf(this.#world, what.to)];

@@ -1,7 +1,6 @@
 import { escaped } from '../html/escape.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
 import { section } from '../html/html.ts';
-import type { Metrics } from '../metrics.ts';
 import type { Report } from '../report.ts';
 
 /** The verdict's line names at most this many failed checks. */
@@ -29,7 +28,7 @@ function verdictLine({ checks, verdict }: Report): string {
 
 /** Shows the figures of the JSON line, marked with their names there, and how the run was set up. */
 export function figuresSection(report: Report): string {
-  return section('Figures', figures(report.metrics), facts(report));
+  return section('Figures', figures(report), facts(report));
 }
 
 function facts({ record }: Report): string {
@@ -80,7 +79,7 @@ function facts({ record }: Report): string {
   return `<dl class="facts">${html.join('')}</dl>`;
 }
 
-function figures(metrics: Metrics): string {
+function figures({ metrics, record: { cities } }: Report): string {
   const { latencyMs, requests } = metrics;
   const ms = (value: number | null) => (value === null ? 'never' : msText(value));
   const tiles: readonly (readonly [string, string, string, string])[] = [
@@ -100,8 +99,18 @@ function figures(metrics: Metrics): string {
       'acknowledged_lost',
       'transfers lost',
       count(metrics.acknowledgedLost),
-      'after being acknowledged (RPO)',
+      cities ? 'of those that had to be kept' : 'after being acknowledged (RPO)',
     ],
+    ...(cities
+      ? ([
+          [
+            'rpo_ms',
+            'recovery point',
+            msText(cities.rpoMs),
+            `a promotion lost ${count(cities.lost)} acknowledged transfers (RPO)`,
+          ],
+        ] as const)
+      : []),
     [
       'rto_ms',
       'recovery time',

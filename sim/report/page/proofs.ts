@@ -1,4 +1,5 @@
 import type { MoneyProof } from '../../check/checker.ts';
+import { cityFacts } from '../cities.ts';
 import { escaped } from '../html/escape.ts';
 import { count, timeText } from '../html/figure-text.ts';
 import { type Cell, passed, section, table } from '../html/html.ts';
@@ -17,6 +18,14 @@ export function lossSection({ record, metrics }: Report): string {
     lost.length === 0
       ? ''
       : `<p class="wrong">Lost${lost.length < acknowledgedLost ? ` (the first ${lost.length})` : ''}:</p><pre>${escaped(lost.join('\n'))}</pre>`;
+  if (record.cities !== undefined)
+    return section(
+      'Acknowledged transfers',
+      table('', ['', ''], cityFacts(record.cities, metrics.rtoMs), [1]),
+      '<p>After the run has settled, each acknowledged id is looked up in the books of every replica of its unit. For a request that had to be sent again, the answer of the successor counts.</p>',
+      table('', ['', 'transfers'], rows),
+      ids,
+    );
   return section(
     'Acknowledged transfers',
     `<p>Recovery point: ${acknowledgedLost === 0 ? 'no transfer lost' : `<span class="wrong">${count(acknowledgedLost)} transfers lost</span>`}. After the run has settled, each acknowledged id is looked up in the books of every replica of its unit.</p>`,

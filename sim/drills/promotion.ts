@@ -1,0 +1,97 @@
+import type { Fault } from '../plan/faults.ts';
+import type { TimedFault } from '../plan/plan.ts';
+import type { Drill } from './drill.ts';
+import { between, DARK_MS, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+
+const FIRST_CITY = { city: 'hz' };
+const CUT: Fault = { kind: 'cut', from: FIRST_CITY, to: { city: 'sh' } };
+/** These operators confirm a promotion this long after the first city has fallen silent. */
+const DECIDED_MS = 1_000;
+const PROMOTED_MS = 15_000;
+const WHEN_ALONE_MS = 30_000;
+const GONE_ALONE_MS = 5_000;
+
+/** A single server must work off all that has fallen due while no city could book. */
+const FRAME = {
+  topology: '1-1-1',
+  weights: '1:1:0',
+  units: 4,
+  durationMs: MINUTE_MS,
+  load: { ...USUAL_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
+  notLive: 'promotions and the arbiter are simulated only',
+} as const;
+const WITH_ARBITER = { ...FRAME, survives: 'city', arbiter: true } as const;
+
+export const promotion: Drill = {
+  ...FRAME,
+  name: 'promotion',
+  hypothesis:
+    'The first city is lost, and operators promote the far server. It books within 15 s of their confirmation, and lacks at most the last 50 ms, which programs send again.',
+  faults: (durationMs) => {
+    const atMs = Math.round(durationMs / 3);
+    return [...loseFirstCity(atMs), promote(atMs + DECIDED_MS)];
+  },
+  bounds: { promoted: true, banks: 1, rpoMs: 50, rtoMs: DECIDED_MS + PROMOTED_MS, failed: 0 },
+};
+
+export const cityCutOff: Drill = {
+  ...FRAME,
+  name: 'city-cut-off',
+  hypothesis:
+    'The first city is only cut off, and operators promote the far server by mistake. Without an arbiter two banks book until the line returns. Then the old servers stop, and programs send again what those had booked.',
+  faults: (durationMs) => {
+    const cut = between(durationMs, 1 / 6, 5 / 6, CUT);
+    return [cut, promote(cut.atMs + DECIDED_MS)];
+  },
+  bounds: { promoted: true, banks: 2, failed: 0 },
+};
+
+export const arbiterFarCityLost: Drill = {
+  ...WITH_ARBITER,
+  name: 'arbiter-far-city-lost',
+  hypothesis:
+    'Commits need two cities, and the far one is lost. With an arbiter the first city books again in all units within 5 s, and no acknowledged transfer is lost.',
+  faults: (durationMs) => loseZone('sh1', Math.round(durationMs / 3), null),
+  bounds: { banks: 1, rpoMs: 0, rtoMs: GONE_ALONE_MS, longestGapMs: GONE_ALONE_MS, failed: 0 },
+};
+
+export const arbiterFirstCityLost: Drill = {
+  ...WITH_ARBITER,
+  name: 'arbiter-first-city-lost',
+  hypothesis:
+    'Commits need two cities, and the first one is lost. With an arbiter the far server promotes itself and books within 60 s, and no acknowledged transfer is lost.',
+  faults: (durationMs) => {
+    const atMs = Math.round(durationMs / 6);
+    return [...loseFirstCity(atMs), promoteWhenAlone(atMs, durationMs)];
+  },
+  bounds: { promoted: true, banks: 1, rpoMs: 0, rtoMs: MINUTE_MS, failed: 0 },
+};
+
+export const arbiterCityCutOff: Drill = {
+  ...WITH_ARBITER,
+  name: 'arbiter-city-cut-off',
+  hypothesis:
+    'The line between the cities is cut, and both try to go on. The arbiter lets the first city book again within 5 s and refuses the promotion, so there is one bank.',
+  faults: (durationMs) => {
+    const cut = between(durationMs, 1 / 6, 5 / 6, CUT);
+    return [cut, promoteWhenAlone(cut.atMs, durationMs)];
+  },
+  bounds: { promoted: false, banks: 1, rpoMs: 0, rtoMs: GONE_ALONE_MS, failed: 0 },
+};
+
+function loseFirstCity(atMs: number): TimedFault[] {
+  return [
+    { atMs, forMs: null, what: CUT },
+    { atMs: atMs + DARK_MS, forMs: null, what: { kind: 'crash', at: FIRST_CITY } },
+  ];
+}
+
+function promote(atMs: number): TimedFault {
+  return { atMs, forMs: null, what: { kind: 'promote' } };
+}
+
+/** A run of less than a minute has no time for the usual wait. */
+function promoteWhenAlone(atMs: number, durationMs: number): TimedFault {
+  const whenAloneMs = Math.min(WHEN_ALONE_MS, Math.round(durationMs / 2));
+  return { atMs, forMs: null, what: { kind: 'promote', whenAloneMs } };
+}

@@ -1,0 +1,60 @@
+import type { Bounds } from '../drills/drill.ts';
+import type { CitiesSeen } from '../run/record.ts';
+import { count, msText, timeText } from './html/figure-text.ts';
+import type { Check } from './verdict.ts';
+
+/** Judges a promotion or an arbiter. A run that has not measured what a bound asks for fails. */
+export function cityChecks(
+  seen: CitiesSeen | undefined,
+  { promoted, rpoMs, banks }: Bounds,
+): Check[] {
+  const checks: Check[] = [];
+  const add = (check: string, bound: string, judge: (of: CitiesSeen) => [string, boolean]) => {
+    const [measured, pass] = seen === undefined ? ['not measured', false] : judge(seen);
+    checks.push({ check, bound, measured, pass });
+  };
+  if (promoted !== undefined)
+    add('promotion', promoted ? 'made' : 'refused', (of) => [
+      outcomeText(of),
+      promoted ? of.promotedMs !== null : of.promotedMs === null && of.refusal !== null,
+    ]);
+  if (rpoMs !== undefined)
+    add('recovery point', rpoMs === 0 ? 'nothing lost' : `at most ${msText(rpoMs)}`, (of) => [
+      lossText(of),
+      rpoMs === 0 ? of.lost === 0 : of.rpoMs <= rpoMs,
+    ]);
+  if (banks !== undefined)
+    add('banks that booked at once', `${banks}`, (of) => [
+      banksText(of),
+      of.twoBanksMs > 0 === (banks === 2),
+    ]);
+  if (promoted === true)
+    add('former servers that still run', '0', (of) => [count(of.unfenced), of.unfenced === 0]);
+  return checks;
+}
+
+/** The terminal and the page show these rows. */
+export function cityFacts(seen: CitiesSeen, rtoMs: number | null): [string, string][] {
+  return [
+    ['promotion', outcomeText(seen)],
+    ['recovery point (RPO)', lossText(seen)],
+    ['recovery time (RTO)', rtoMs === null ? 'never' : msText(rtoMs)],
+    ['requests sent again', count(seen.sentAgain)],
+    ['lost transfers that were refused then', count(seen.refusedAgain)],
+    ['banks that booked at once', banksText(seen)],
+  ];
+}
+
+function outcomeText({ promotedMs, refusal }: CitiesSeen): string {
+  if (promotedMs !== null) return `made at ${timeText(promotedMs)}`;
+  return refusal === null ? 'none' : `refused with ${refusal}`;
+}
+
+function lossText({ lost, rpoMs }: CitiesSeen): string {
+  if (lost === 0) return 'nothing lost';
+  return `${count(lost)} acknowledged ${lost === 1 ? 'transfer' : 'transfers'} of the last ${msText(rpoMs)} lost`;
+}
+
+function banksText({ twoBanksMs }: CitiesSeen): string {
+  return twoBanksMs > 0 ? `2, for ${msText(twoBanksMs)}` : '1';
+}
