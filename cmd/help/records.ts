@@ -160,6 +160,12 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     'restore /backups/retail --into rehearsal',
     'restore s3://backups/retail --to 2026-01-31T12:00:00Z --policy policy.txt --into retail-2 --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1',
   ],
+  promote: [
+    'carry on with one server after the loss of a city',
+    'Make a stopped server that holds all units the founder of a new cluster, after all other servers are lost. Without --confirm it prints what would be kept and lost, with a code, and changes nothing. If it is interrupted, run the same command again.',
+    'promote --config /etc/evenkeel/config.json',
+    "promote --config /etc/evenkeel/config.json --confirm 3f9c2a71d04e --reason 'Hangzhou is flooded'",
+  ],
   'verify-books': [
     "check a unit's books on disk",
     'Recompute the books of one unit from its transfers, and report the first difference. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if the file could not be read.',

@@ -5,6 +5,7 @@ import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
 import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/node/peers/emulation.ts';
+import { assertNotPromoted } from '../../server/node/promotion/promoted-folder.ts';
 import {
   certNameOf,
   certsFolderOf,
@@ -14,6 +15,7 @@ import {
 } from './certificates.ts';
 import {
   clusterIn,
+  configFileOf,
   secretFileOf,
   serverFolderOf,
   writeCluster,
@@ -84,7 +86,7 @@ export interface ServerPlan {
 
 /**
  * Plans the servers of a cluster on this machine and writes their configurations. Throws
- * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, and with fixed
+ * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, `folder_promoted`, and with fixed
  * ports `port_in_use` or `data_folder_locked`; nothing was changed then.
  */
 export async function planCluster(options: LocalClusterPlanOptions): Promise<ServerPlan[]> {
@@ -99,6 +101,11 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
   );
   const cluster = clusterIn(root, units, zoneOfServers);
+  // The configuration of a promoted server must not be written anew.
+  for (const [i, zone] of zoneOfServers.entries()) {
+    const folder = serverFolderOf(root, zone, i + 1);
+    assertNotPromoted(join(folder, 'data'), cluster.clusterId, configFileOf(folder));
+  }
   const ports = await portsFor(zoneOfServers.length, firstPort);
   const rows = zoneOfServers.map((zone, i) => ({
     id: i + 1,

@@ -76,6 +76,11 @@ export class StoppedFolder {
     return books;
   }
 
+  /** Lets the caller take the folder for itself, and go on reading. */
+  unlock(): void {
+    this.#release();
+  }
+
   /** This may be called twice. */
   close(): void {
     for (const books of this.#books.values()) books.close();

@@ -37,6 +37,7 @@ import { scrape } from '../metrics/scrape.ts';
 import { bind, checkFree } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import type { PeerLinks } from '../peers/links.ts';
+import { assertNotPromoted } from '../promotion/promoted-folder.ts';
 import { Front } from '../services/front.ts';
 import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
@@ -114,6 +115,7 @@ export class ServerProcess {
     release: Release = RELEASE,
   ): Promise<ServerProcess> {
     const { clusterId, server, zone, audit } = config;
+    assertNotPromoted(config.dataDir, clusterId);
     if (audit.enabled && audit.secretFile !== undefined) {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }

@@ -1,0 +1,273 @@
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
+import { parseVerifierKey } from '../../ledger/audit/key.ts';
+import { configFileOf } from '../../live/cluster/cluster-folder.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { until } from '../../live/until.ts';
+import { verifyBooks } from '../../server/node/books/verify/verify.ts';
+import { loadConfig } from '../../server/node/config/config.ts';
+import { clusterIdOf } from '../../server/node/files/data-folder.ts';
+import { ServerProcess } from '../../server/node/process/server-process.ts';
+import { type Outcome, promote } from '../../tools/promote/promote.ts';
+import { readReport, signersOfReport } from '../../tools/promote/report.ts';
+import { booksFileOf, metaOf } from '../../tools/promote/stopped-folder.ts';
+import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { Command, run } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+import { folderDigest } from './support/folder-digest.ts';
+import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
+
+const ALL_UNITS = Array.from({ length: UNITS }, (_, i) => i + 1);
+const SMALL_LOG = { limits: { segmentBytes: 4 << 20 } };
+const REASON = 'flooded\n\u001b[2J "both zones"';
+
+interface Answered {
+  readonly transfer: NewTransfer;
+  readonly timestamp: bigint;
+}
+
+/** Runs a command that must succeed, and gives its stdout. */
+async function evenkeel(line: string, ...more: string[]): Promise<string> {
+  const end = await run(onTestFinished, [...line.split(' '), ...more]);
+  expect(end.code, end.stderr + end.stdout).toBe(0);
+  return end.stdout;
+}
+
+async function serve(configFile: string): Promise<Command> {
+  const server = new Command(onTestFinished, ['server', '--config', configFile]);
+  await server.says('stdout', /"ready":true/, 60_000);
+  return server;
+}
+
+async function kill(cluster: LocalCluster, ...ids: number[]): Promise<void> {
+  for (const id of ids) cluster.kill(id, 'SIGKILL', { hold: true });
+  await until('the servers to end', 10_000, () => ids.every((id) => !cluster.server(id).pid));
+}
+
+async function openAccounts(client: EvenkeelClient): Promise<bigint[]> {
+  const ids = await Promise.all(ALL_UNITS.map((unit) => idIn(client, unit)));
+  expectAllOk(await client.createAccounts(ids.map((id) => ({ id, ledger: EUR, code: 1 }))));
+  return ids;
+}
+
+/** Books transfers between units without a pause, until the client is closed. */
+function startLoad(client: EvenkeelClient, accounts: readonly bigint[]): Answered[] {
+  const answered: Answered[] = [];
+  const book = async (from: number): Promise<void> => {
+    for (let n = 0; ; n += 1) {
+      const to = (from + 1 + (n % (UNITS - 1))) % UNITS;
+      const transfer = payment(accounts[from % UNITS]!, accounts[to]!, 1n);
+      const [result] = await client.createTransfers([transfer]);
+      if (result!.ok) answered.push({ transfer, timestamp: result!.timestamp });
+    }
+  };
+  for (let from = 0; from < 2 * UNITS; from += 1) book(from).catch(() => {});
+  return answered;
+}
+
+/** Copies a server's folder, and gives the configuration of the copy. */
+function copyOf(configFile: string): string {
+  const folder = tempFolder(onTestFinished);
+  cpSync(dirname(configFile), folder, { recursive: true });
+  const config = { ...JSON.parse(readFileSync(configFile, 'utf8')), dataDir: join(folder, 'data') };
+  writeFileSync(configFileOf(folder), JSON.stringify(config));
+  return configFileOf(folder);
+}
+
+const dataOf = (configFile: string): string => join(dirname(configFile), 'data');
+
+/** The sums in `meta` cover all rows. */
+function booksOf(configFile: string): unknown[] {
+  const { clusterId } = loadConfig(configFile, {}, {});
+  return ALL_UNITS.map((unit) => {
+    const meta = metaOf(dataOf(configFile), unit)!;
+    return { ...meta, clusterId: meta.clusterId === clusterId };
+  });
+}
+
+async function expectRefusal(code: string, configFile: string, confirm: string): Promise<void> {
+  const before = folderDigest(dirname(configFile));
+  const refused = promote({ configFile, confirm: { code: confirm, reason: REASON } });
+  await expect(refused).rejects.toMatchObject({ code });
+  expect(folderDigest(dirname(configFile))).toEqual(before);
+}
+
+function start(configFile: string): Promise<ServerProcess> {
+  const nothing = (): void => {};
+  return ServerProcess.start(loadConfig(configFile, {}, {}), nothing, nothing);
+}
+
+async function promoteNow(configFile: string): Promise<Outcome> {
+  const { confirmation: code } = (await promote({ configFile })).report;
+  return promote({ configFile, confirm: { code, reason: REASON } });
+}
+
+async function expectBadInputRefused(configFile: string, code: string): Promise<void> {
+  await expectRefusal('confirmation_differs', configFile, '0'.repeat(12));
+  const lacking = copyOf(configFile);
+  rmSync(booksFileOf(dataOf(lacking), 2));
+  await expectRefusal('not_all_units', lacking, code);
+  const damaged = copyOf(configFile);
+  const log = join(dataOf(damaged), 'log');
+  const segment = join(
+    log,
+    readdirSync(log)
+      .sort()
+      .find((name) => /\d{4}/.test(name))!,
+  );
+  writeFileSync(segment, readFileSync(segment).fill(0xa5, 64 << 10, 96 << 10));
+  await expectRefusal('log_damaged', damaged, code);
+  const otherSecret = copyOf(configFile);
+  const secretFile = join(dirname(otherSecret), 'secret');
+  writeFileSync(secretFile, '7'.repeat(64));
+  const config = { ...JSON.parse(readFileSync(otherSecret, 'utf8')), audit: { secretFile } };
+  writeFileSync(otherSecret, JSON.stringify(config));
+  await expectRefusal('other_secret', otherSecret, code);
+}
+
+/** Gives the books that every promotion of this server ends with. */
+async function expectCrashesSurvived(original: string, code: string): Promise<unknown[]> {
+  const confirm = { code, reason: REASON };
+  const [reference, steps] = [copyOf(original), [] as string[]];
+  await promote({ configFile: reference, confirm, onStep: (step) => steps.push(step) });
+  const books = booksOf(reference);
+  const names = (configFile: string): string[] =>
+    Object.keys(folderDigest(dirname(configFile)))
+      .filter((name) => !/-(wal|shm)$/.test(name))
+      .map((name) => name.replace(/secret-\w+/, 'secret'));
+  const formerId = clusterIdOf(dataOf(original));
+  const afterRecording = steps.slice(steps.indexOf('recording the promotion') + 1);
+  expect(afterRecording.length).toBeGreaterThan(20);
+  for (const crashAt of afterRecording) {
+    const configFile = copyOf(original);
+    const onStep = (step: string): void => {
+      if (step === crashAt) throw new Error('crash');
+    };
+    await expect(promote({ configFile, confirm, onStep }), crashAt).rejects.toThrow('crash');
+    await expect(start(configFile)).rejects.toMatchObject({ code: 'promotion_unfinished' });
+    // This is what keeps older releases out.
+    expect(clusterIdOf(dataOf(configFile)) === formerId).toBe(crashAt === afterRecording[0]);
+    expect((await promote({ configFile })).report.confirmation).toBe(code);
+    expect((await promote({ configFile, confirm })).state).toBe('promoted');
+    expect(booksOf(configFile), crashAt).toEqual(books);
+    expect(names(configFile), crashAt).toEqual(names(reference));
+    rmSync(dataOf(configFile), { recursive: true });
+  }
+  return books;
+}
+
+/** Kills the command three times while it writes, or until it is too fast for that. */
+async function killPromotions(configFile: string, code: string): Promise<void> {
+  const line = ['promote', '--config', configFile, '--confirm', code, '--reason', REASON];
+  const data = dataOf(configFile);
+  const written = () => statSync(join(data, 'identity.json')).mtimeMs;
+  for (let kills = 0; kills < 3; kills += 1) {
+    const [before, command] = [written(), new Command(onTestFinished, line)];
+    let hasEnded = false;
+    void command.ended.then(() => {
+      hasEnded = true;
+    });
+    while (written() === before && !hasEnded) await sleep(1);
+    await sleep(Math.random() * 60);
+    command.signal('SIGKILL');
+    await command.ended;
+    if (!existsSync(join(data, 'promotion.json'))) return;
+  }
+}
+
+test('the far server carries on after the first city is killed under load', async () => {
+  const root = tempFolder(onTestFinished);
+  // With equal lines all units end at the same moment, and nothing has to be cut.
+  const links = [{ from: 1, to: 3, delayMs: 80 }];
+  const cluster = await startCluster(onTestFinished, root, { ...SMALL_LOG, links });
+  const client = connect(onTestFinished, cluster.addresses.slice(0, 2));
+  const answered = startLoad(client, await openAccounts(client));
+  const configFile = configFileOf(cluster.server(3).folder);
+  await until('some transfers', 30_000, () => answered.length > 200);
+  await cluster.seal(30_000);
+  await expect(promote({ configFile })).rejects.toMatchObject({ code: 'server_running' });
+  const sealed = answered.length;
+  await until('more transfers', 30_000, () => answered.length > sealed + 300);
+  await kill(cluster, 3);
+  await expectRefusal('former_server_answers', configFile, '0');
+  await kill(cluster, 1, 2);
+  client.close();
+
+  const before = folderDigest(root);
+  expect(Object.keys(before)).toContain('sh1-3/data/books/unit-1.sqlite-wal');
+  const proposal = JSON.parse(await evenkeel(`promote --config ${configFile} --json`));
+  const code: string = proposal.confirmation;
+  expect(proposal).toMatchObject({ state: 'proposed', isLossless: false });
+  expect(await evenkeel(`promote --config ${configFile}`)).toMatch(
+    new RegExp(`may be lost.*${proposal.resendFromTime}.*can't be fenced.*--confirm ${code}`, 's'),
+  );
+  expect(folderDigest(root)).toEqual(before);
+  await expectBadInputRefused(configFile, code);
+  const books = await expectCrashesSurvived(configFile, code);
+
+  const formerConfig = join(root, 'saved.json');
+  cpSync(configFile, formerConfig);
+  await killPromotions(configFile, code);
+  const confirm = `promote --config ${configFile} --confirm ${code}`;
+  const { files, clusterId } = JSON.parse(await evenkeel(`${confirm} --json --reason`, REASON));
+  expect(booksOf(configFile)).toEqual(books);
+  for (const unit of ALL_UNITS) {
+    expect(verifyBooks(booksFileOf(dataOf(configFile), unit), () => {}).difference).toBeNull();
+  }
+  expect(await promoteNow(configFile)).toMatchObject({ state: 'already_promoted' });
+  await expect(start(formerConfig)).rejects.toMatchObject({ code: 'folder_promoted' });
+  const promoted = folderDigest(root);
+  const up = await run(onTestFinished, ['up', '--data', root]);
+  expect(up.stderr).toMatch(`folder_promoted: ${dataOf(configFile)} was promoted`);
+  expect(up.stderr).toMatch(`evenkeel server --config ${configFile}`);
+  expect(folderDigest(root)).toEqual(promoted);
+  for (const secret of [files.secret, join(dirname(files.report), 'audit-secret.txt')]) {
+    expect(statSync(secret).mode & 0o077).toBe(0);
+  }
+
+  const server = await serve(configFile);
+  const again = await evenkeel(`${confirm} --reason again`);
+  expect(again).toContain(`already promoted to cluster ${clusterId}`);
+  expect(again).not.toContain('\u001b');
+  const report = readReport(files.report);
+  const successor = connect(onTestFinished, [cluster.server(3).address]);
+  const isKept = ({ timestamp }: Answered): boolean => timestamp < BigInt(report.resendFrom);
+  const kept = answered.filter(isKept).map(({ transfer }) => transfer.id);
+  expect(kept.length).toBeGreaterThan(200);
+  expect(await successor.lookupTransfers(kept)).toHaveLength(kept.length);
+  const cutOff = readFileSync(files.cutOff, 'utf8').split('\n').slice(0, -1);
+  expect(cutOff).toHaveLength(report.cutOff.requests);
+  const cutOffIds = cutOff.map((line) => BigInt(JSON.parse(line).transfer.id));
+  expect(cutOffIds.filter((id) => kept.includes(id))).toEqual([]);
+  const later = answered.filter((one) => !isKept(one)).map(({ transfer }) => transfer);
+  expectAllOk(await successor.createTransfers(later));
+
+  const at = `--servers ${cluster.server(3).address}`;
+  await evenkeel(`trial-balance ${at}`);
+  const [formerPolicy, policy] = [join(root, 'policy.txt'), join(root, 'new-policy.txt')];
+  writeFileSync(policy, await evenkeel(`audit policy ${at}`));
+  const [bundle, since] = [join(root, 'bundle'), `--since ${files.formerCheckpoint}`];
+  await evenkeel(`audit export ${bundle} ${since} ${at}`);
+  expect(
+    await evenkeel(
+      `audit verify ${bundle} --policy ${policy} --former-policy ${formerPolicy} ${since}`,
+    ),
+  ).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
+  expect(server.stderr).not.toMatch(/"level":"error"|rebuilt/);
+  const trusted = [formerPolicy, policy]
+    .flatMap((file) => readFileSync(file, 'utf8').match(/(?<=^log )\S+/gm)!)
+    .map(parseVerifierKey);
+  expect(signersOfReport(report, trusted)).toHaveLength(2);
+  expect(() => signersOfReport({ ...report, reason: 'a drill' }, trusted)).toThrow('is wrong');
+});

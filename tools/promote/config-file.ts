@@ -1,0 +1,98 @@
+import {
+  accessSync,
+  chmodSync,
+  chownSync,
+  constants,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { EvenkeelError } from '../../server/core/error.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { syncPath } from '../../server/node/files/sync-path.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
+import type { Plan } from './plan.ts';
+import type { Report } from './report.ts';
+
+/** The environment goes before the file, so these would undo the promotion's changes. */
+const REWRITTEN = ['EVENKEEL_CLUSTER_ID', 'EVENKEEL_ZONES', 'EVENKEEL_AUDIT_SECRET_FILE'];
+
+/** Throws `config_read_only` unless this process can make the file the successor's. */
+export function assertRewritable(file: string, { audit }: ServerConfig): void {
+  const refuse = (why: string, cause?: unknown): never => {
+    const text = `config_read_only: ${file} must be rewritten, but ${why}`;
+    throw new EvenkeelError('config_read_only', text, { cause });
+  };
+  // As a list of addresses that variable is for clients.
+  const hasServers = process.env.EVENKEEL_SERVERS?.trim().match(/^\[\s*\{/) != null;
+  const set = hasServers ? 'EVENKEEL_SERVERS' : REWRITTEN.find((name) => name in process.env);
+  if (set !== undefined) refuse(`${set} overrides it; move that setting into the file`);
+  const folder = dirname(realpathSync(file));
+  try {
+    accessSync(folder, constants.W_OK);
+  } catch (cause) {
+    refuse(`you can't write in ${folder}; run this as root, or with a copy of the file`, cause);
+  }
+  const models = [file, audit.secretFile].flatMap((one) => (one && statOf(one)) || []);
+  if (!models.every(mayGiveTo)) refuse("it or the secret is another user's; run this as root");
+}
+
+/** The former secret's file stays as it is, for other servers on this machine may share it. */
+export function secretFileOf(configFile: string, { clusterId }: Report): string {
+  return join(dirname(realpathSync(configFile)), `audit-secret-${clusterId.slice(0, 8)}.txt`);
+}
+
+/** The new secret may be read by the owner and the group that could read the former one. */
+export function writeSecret(file: string, config: ServerConfig, { report, secret }: Plan): void {
+  if (secret === null) return;
+  const model = statOf(config.audit.secretFile ?? file) ?? statSync(file);
+  replace(secretFileOf(file, report), secret, model, model.mode & 0o660);
+}
+
+/** Gives the text of the successor's configuration. All settings stay that don't name the cluster. */
+export function successorConfig(file: string, { report, secret }: Plan): string {
+  const { clusterId, server, zone, city } = report;
+  const { join: _, ...former } = readJsonFile(file) as ConfigInput;
+  const config: ConfigInput = {
+    ...former,
+    clusterId,
+    zones: [{ name: zone, city, leaderWeight: 1 }],
+    servers: former.servers.filter(({ id }) => id === server),
+    ...(secret !== null && { audit: { ...former.audit, secretFile: secretFileOf(file, report) } }),
+  };
+  return `${JSON.stringify(config, null, 2)}\n`;
+}
+
+/** Owner and mode stay. */
+export function rewriteConfig(file: string, text: string): void {
+  const path = realpathSync(file);
+  const model = statSync(path);
+  if (readFileSync(path, 'utf8') === text) syncPath(dirname(path));
+  else replace(path, text, model, model.mode);
+}
+
+function replace(path: string, text: string, { uid, gid }: Stats, mode: number): void {
+  const draft = `${path}.tmp`;
+  rmSync(draft, { force: true });
+  writeFileSync(draft, text, { mode: 0o600, flag: 'wx' });
+  chownSync(draft, uid, gid);
+  chmodSync(draft, mode);
+  syncPath(draft);
+  renameSync(draft, path);
+  syncPath(dirname(path));
+}
+
+function statOf(path: string): Stats | undefined {
+  return statSync(path, { throwIfNoEntry: false });
+}
+
+function mayGiveTo({ uid, gid }: Stats): boolean {
+  const self = process.geteuid!();
+  return self === 0 || (uid === self && process.getgroups!().includes(gid));
+}

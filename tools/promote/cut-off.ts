@@ -1,0 +1,75 @@
+import { EntryKind } from '../../consensus/types.ts';
+import { readEntry } from '../../ledger/entry.ts';
+import { RECORD_WORDS, SubBatchFlag, SubBatchKind, TransferWord } from '../../ledger/layout.ts';
+import { EntryUnpacker } from '../../ledger/packed-entry.ts';
+import { readU64 } from '../../ledger/words.ts';
+import type { Log } from '../../server/core/log/log.ts';
+
+const READ_BYTES = 1 << 20;
+
+/**
+ * Yields cut-off.jsonl, one line for each account and transfer that was asked for in an entry after
+ * the cut. The lines of one entry come together. No entry was applied, so any of them may have been
+ * refused.
+ */
+export function* cutOffLines(
+  log: Log,
+  cuts: readonly { readonly unit: number; readonly index: number }[],
+): Generator<string[]> {
+  const unpacker = new EntryUnpacker();
+  for (const { unit, index: last } of cuts) {
+    const stored = log.unit(unit);
+    for (let from = last + 1; from <= stored.lastIndex(); ) {
+      const entries = stored.entries(from, stored.lastIndex() + 1, READ_BYTES);
+      from += entries.length;
+      for (const { kind, index, payload } of entries) {
+        if (kind !== EntryKind.command) continue;
+        const place = { unit, index, isCommitted: index <= stored.hardState().commit };
+        yield requestsIn(unpacker.wordsOf(payload)).map(
+          (request) => `${JSON.stringify({ ...place, ...request })}\n`,
+        );
+      }
+    }
+  }
+}
+
+function requestsIn(words: Uint32Array): object[] {
+  return readEntry(words).subBatches.flatMap(({ kind, flags, count, bodyAt }): object[] => {
+    const places = Array.from({ length: count }, (_, i) => bodyAt + i * RECORD_WORDS);
+    if (kind === SubBatchKind.createTransfers) {
+      return places.map((at) => ({ transfer: transferAt(words, at) }));
+    }
+    const isAsked = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
+    return isAsked ? places.map((at) => ({ account: commonAt(words, at) })) : [];
+  });
+}
+
+function transferAt(words: Uint32Array, at: number): object {
+  return {
+    ...commonAt(words, at),
+    debitAccountId: u128At(words, at + TransferWord.debitAccountId),
+    creditAccountId: u128At(words, at + TransferWord.creditAccountId),
+    amount: u128At(words, at + TransferWord.amount),
+    pendingId: u128At(words, at + TransferWord.pendingId),
+    timeout: words[at + TransferWord.timeout],
+  };
+}
+
+/** Accounts have these fields at the same places as transfers. */
+function commonAt(words: Uint32Array, at: number): object {
+  const codeAndFlags = words[at + TransferWord.codeAndFlags]!;
+  return {
+    id: u128At(words, at + TransferWord.id),
+    ledger: words[at + TransferWord.ledger],
+    code: codeAndFlags & 0xffff,
+    flags: codeAndFlags >>> 16,
+    userData128: u128At(words, at + TransferWord.userData128),
+    userData64: `${readU64(words, at + TransferWord.userData64)}`,
+    userData32: words[at + TransferWord.userData32],
+    timestamp: `${readU64(words, at + TransferWord.timestamp)}`,
+  };
+}
+
+function u128At(words: Uint32Array, at: number): string {
+  return `${readU64(words, at) | (readU64(words, at + 2) << 64n)}`;
+}

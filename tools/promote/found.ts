@@ -1,0 +1,280 @@
+/**
+ * Turns a stopped server's folder into that of the successor. Each step is durable before the next
+ * begins, and may be repeated, so after a crash anywhere the same plan leads to the same result.
+ *
+ * Older releases know nothing of promotion.json. They are kept out by the order: the folder gets
+ * the new cluster id before anything else changes, and the configuration gets it last.
+ */
+import {
+  appendFileSync,
+  existsSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { votersOnly } from '../../consensus/membership.ts';
+import type { Fold } from '../../ledger/fold.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { Log } from '../../server/core/log/log.ts';
+import { successorFold } from '../../server/core/promotion/successor.ts';
+import { StoppedUnit } from '../../server/core/promotion/survivor.ts';
+import { beginLog } from '../../server/core/registry/begin-log.ts';
+import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
+import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
+import { openToWrite } from '../../server/node/books/file/connection.ts';
+import { nextGeneration } from '../../server/node/books/file/generation.ts';
+import { takeInWal } from '../../server/node/books/file/leftover-wal.ts';
+import { readMeta, writeMeta } from '../../server/node/books/file/schema.ts';
+import { BooksWriter } from '../../server/node/books/write/writer.ts';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import { changeCluster, type DataFolder, LOCK_FILE } from '../../server/node/files/data-folder.ts';
+import { NodeDisk } from '../../server/node/files/disk.ts';
+import { syncPath } from '../../server/node/files/sync-path.ts';
+import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
+import {
+  formerFolderOf,
+  PROMOTION_FILE,
+  SUCCESSOR_CONFIG,
+} from '../../server/node/promotion/promoted-folder.ts';
+import { firstKeyOf, handOverStore } from './audit-stores.ts';
+import { rewriteConfig, successorConfig, writeSecret } from './config-file.ts';
+import { cutOffLines } from './cut-off.ts';
+import type { Plan } from './plan.ts';
+import type { Report } from './report.ts';
+import { booksFileOf, identityIn, metaOf, StoppedFolder } from './stopped-folder.ts';
+
+export const FormerFile = {
+  report: 'report.json',
+  cutOff: 'cut-off.jsonl',
+  checkpoint: 'former-checkpoint',
+  config: 'config.json',
+  secret: 'audit-secret.txt',
+  log: 'log',
+} as const;
+
+/** These say what the former cluster's servers had, and what was signed under its name. */
+const SET_ASIDE = [
+  'peer-disks.json',
+  'peer-logs.json',
+  'signed-sizes',
+  'audit/other-cosigners.txt',
+];
+const OWNER_ONLY = 0o600;
+const POLL_MS = 5;
+
+export interface Founding {
+  readonly configFile: string;
+  /** This is the successor's already if an earlier run has come that far. */
+  readonly config: ServerConfig;
+  readonly folder: DataFolder;
+  readonly plan: Plan;
+  /** Is called before each step. If it throws, the folder is as after a crash. */
+  readonly onStep: (step: string) => void;
+}
+
+/** What is still needed of the former log and books. */
+export interface Remains {
+  readonly log: Log;
+  /** The last commits of the books that lack them. */
+  readonly folds: readonly Fold[];
+  /** Closes the files that were opened to be read. */
+  close(): void;
+}
+
+/** Writes promotion.json, after which no server starts. */
+export function begin({ folder: { path }, plan, onStep }: Founding): void {
+  onStep('recording the promotion');
+  // A killed server may have left entries in the system's cache alone, and the cut counts on them.
+  const log = join(path, 'log');
+  for (const name of [...readdirSync(log), '.']) syncPath(join(log, name));
+  writeWholeText(path, PROMOTION_FILE, `${JSON.stringify(plan, null, 2)}\n`, OWNER_ONLY);
+}
+
+/** Carries out all that promotion.json says. Without `remains` they are read again. */
+export async function finish(founding: Founding, remains?: Remains): Promise<void> {
+  const { configFile, config, folder, plan, onStep } = founding;
+  const { report } = plan;
+  const former = formerFolderOf(folder.path, report.formerClusterId);
+  onStep('giving the data directory to the new cluster');
+  changeCluster(folder, report.clusterId);
+  mkdirSync(former, { recursive: true, mode: 0o700 });
+  syncPath(folder.path);
+  keepOwner(folder.path);
+  if (!existsSync(join(former, FormerFile.log))) {
+    leaveFormerCluster(founding, former, remains ?? readRemains(folder.path, report));
+  }
+  syncPath(former);
+  onStep('beginning the new log');
+  if (!existsSync(join(folder.path, 'log'))) await writeLog(founding);
+  syncPath(folder.path);
+  onStep('writing the new secret');
+  writeSecret(configFile, config, plan);
+  onStep('rewriting the configuration');
+  const text = successorConfig(configFile, plan);
+  writeWholeText(former, SUCCESSOR_CONFIG, text);
+  keepOwner(folder.path);
+  rewriteConfig(configFile, text);
+  onStep('writing the report');
+  writeWhole(former, FormerFile.report, report);
+  keepOwner(folder.path);
+  onStep('ending the promotion');
+  rmSync(join(folder.path, PROMOTION_FILE));
+  syncPath(folder.path);
+}
+
+/** Does all that needs the former log, and then moves that aside. */
+function leaveFormerCluster(founding: Founding, former: string, remains: Remains): void {
+  const { folder, plan, onStep } = founding;
+  try {
+    onStep('keeping the records of the former cluster');
+    keepRecords(founding, former, remains.log);
+  } finally {
+    remains.close();
+  }
+  for (const { unit } of plan.report.units) {
+    onStep(`bringing the books of unit ${unit} to the cut`);
+    const fold = remains.folds.find((one) => one.unit === unit);
+    handOverBooks(founding, unit, fold);
+  }
+  handOverStores(founding);
+  onStep('setting the former log aside');
+  for (const name of SET_ASIDE.filter((one) => existsSync(join(folder.path, one)))) {
+    renameSync(join(folder.path, name), join(former, basename(name)));
+  }
+  for (const path of [former, join(folder.path, 'audit'), folder.path].filter(existsSync)) {
+    syncPath(path);
+  }
+  renameSync(join(folder.path, 'log'), join(former, FormerFile.log));
+}
+
+/** Replays to exactly the recorded cut. A new search could not, since some books are beyond it. */
+function readRemains(path: string, report: Report): Remains {
+  const identity = { ...identityIn(path), clusterId: report.formerClusterId };
+  const stopped = new StoppedFolder(path, identity, () => {});
+  try {
+    const due = report.units.filter(({ unit, index }) => metaOf(path, unit)?.index !== index + 1);
+    const folds = due.map(({ unit, index, digest }) => {
+      const books = stopped.booksOf(unit);
+      if (books === null) throw changedSince(path, unit);
+      const replica = new StoppedUnit(unit, books, stopped.log);
+      const { machine } = replica;
+      while (machine.index < index && replica.next !== null) replica.applyNext();
+      if (machine.index !== index || machine.digest !== digest) throw changedSince(path, unit);
+      return successorFold(report.server, replica);
+    });
+    return { log: stopped.log, folds, close: () => stopped.close() };
+  } catch (error) {
+    stopped.close();
+    throw error;
+  }
+}
+
+function changedSince(path: string, unit: number): EvenkeelError {
+  const text = `log_damaged: log and books of unit ${unit} in ${path} no longer lead to the cut at which the promotion began; put the missing files back, or run 'evenkeel restore'`;
+  return new EvenkeelError('log_damaged', text);
+}
+
+function keepRecords({ configFile, config, plan }: Founding, former: string, log: Log): void {
+  const { formerCheckpoint, units } = plan.report;
+  const keep = (name: string, file: string): void =>
+    writeWholeText(former, name, readFileSync(file, 'utf8'), OWNER_ONLY);
+  keep(FormerFile.config, configFile);
+  if (plan.secret !== null) keep(FormerFile.secret, config.audit.secretFile!);
+  if (formerCheckpoint !== null) writeWholeText(former, FormerFile.checkpoint, formerCheckpoint);
+  const cutOff = join(former, FormerFile.cutOff);
+  writeFileSync(cutOff, '');
+  for (const lines of cutOffLines(log, units)) {
+    if (lines.length > 0) appendFileSync(cutOff, lines.join(''));
+  }
+  syncPath(cutOff);
+}
+
+function handOverBooks({ folder, plan, onStep }: Founding, unit: number, fold?: Fold): void {
+  const file = booksFileOf(folder.path, unit);
+  takeInWal(file);
+  if (fold !== undefined) {
+    const writer = new BooksWriter(file, unit);
+    try {
+      writer.commit(fold);
+    } finally {
+      writer.close();
+    }
+  }
+  onStep(`giving the books of unit ${unit} to the new cluster`);
+  // If the writer's last checkpoint has failed in silence, the fold is still in the WAL.
+  takeInWal(file);
+  const database = openToWrite(file);
+  try {
+    database.pragma('synchronous = FULL');
+    writeMeta(database, { ...readMeta(database), clusterId: plan.report.clusterId });
+  } finally {
+    database.close();
+  }
+  // A snapshot that was being fetched is of the former cluster.
+  for (const end of ['', '-journal']) rmSync(`${nextGeneration(file)}${end}`, { force: true });
+  syncPath(join(folder.path, 'books'));
+}
+
+function handOverStores({ folder: { path }, plan: { report, secret }, onStep }: Founding): void {
+  if (secret === null) return;
+  const keys = new AuditKeys(secret, PROMOTION_FILE);
+  const metas = report.units.map(({ unit }) => metaOf(path, unit)!);
+  const epochs = Math.min(...metas.map(({ epoch }) => epoch));
+  for (const [log, kept] of [epochs, ...metas.map(({ eventCount }) => eventCount)].entries()) {
+    onStep(`giving audit log ${log} to the new cluster`);
+    const firstKey = firstKeyOf(keys, report.clusterId, log);
+    handOverStore(path, log, { formerClusterId: report.formerClusterId, firstKey, kept });
+  }
+}
+
+async function writeLog({ folder: { path }, config, plan, onStep }: Founding): Promise<void> {
+  const { server, units } = plan.report;
+  const draft = join(path, 'log.tmp');
+  rmSync(draft, { recursive: true, force: true });
+  const disk = new NodeDisk(draft);
+  try {
+    const { segmentBytes, logCacheBytes: cacheBytes } = config.limits;
+    const log = Log.open(disk, identityIn(path), { segmentBytes, cacheBytes });
+    const marks = units.map(({ unit }) => {
+      const { index, term } = metaOf(path, unit)!;
+      return { index, term, membership: votersOnly([server]) };
+    });
+    beginLog(log, [decodeRegistryEntry(Buffer.from(plan.succession))], marks);
+    await new Promise<void>((resolve, reject) =>
+      log.flush((error) => (error === null ? resolve() : reject(error))),
+    );
+  } finally {
+    while (disk.busy) await sleep(POLL_MS);
+    disk.close();
+  }
+  onStep('putting the new log in force');
+  renameSync(draft, join(path, 'log'));
+}
+
+/** Gives what root has written to the owner of the data folder. Links are not followed. */
+function keepOwner(dataDir: string): void {
+  const { uid, gid } = statSync(dataDir);
+  if (process.geteuid!() !== 0 || uid === 0) return;
+  const giveAllIn = (folder: string): void => {
+    for (const name of readdirSync(folder).filter((one) => one !== 'lost+found')) {
+      const path = join(folder, name);
+      const stats = lstatSync(path);
+      if (stats.isDirectory()) giveAllIn(path);
+      // A second link may be that of a file outside the folder.
+      const isOwn = stats.isDirectory() || (stats.isFile() && stats.nlink === 1);
+      if (stats.uid !== 0 || !isOwn) continue;
+      lchownSync(path, uid, gid);
+      // Closing any descriptor of a file would end this process's lock on it.
+      if (name !== LOCK_FILE) syncPath(path);
+    }
+  };
+  giveAllIn(dataDir);
+}

@@ -1,0 +1,85 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { formatVerifierKey } from '../../ledger/audit/key.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { successionEntry } from '../../server/core/promotion/successor.ts';
+import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
+import { AuditKeys, bundleName, originOf, saltLine } from '../../server/node/audit/signing/keys.ts';
+import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { makeNotice } from '../../server/node/promotion/notice.ts';
+import { PROMOTION_FILE } from '../../server/node/promotion/promoted-folder.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
+import type { Examined } from './examine.ts';
+import { confirmationOf, reportSchema, signReport } from './report.ts';
+
+const planSchema = z.strictObject({
+  report: reportSchema,
+  /** The first entry of the successor's registry, as it is stored. */
+  succession: z.string(),
+  /** The text of the successor's secret file. */
+  secret: z.string().nullable(),
+});
+
+/** The content of promotion.json: all that is decided or drawn, so that every run ends the same. */
+export type Plan = z.output<typeof planSchema>;
+
+export function makePlan(examined: Examined, reason: string): Plan {
+  const { findings, survivor, keys } = examined;
+  const { formerClusterId, resendFrom, isLossless } = findings;
+  const [clusterId, now] = [newClusterId(), new Date()];
+  const generations = survivor.units.map(({ machine }) => machine.keyGeneration);
+  const secret = keys && secretOf(keys, formerClusterId, generations);
+  // Bundles are signed by the generation that all units have reached.
+  const signer = (from: AuditKeys, id: string) =>
+    from.logKey(bundleName(id), Math.min(...generations, from.generations - 1));
+  const signers =
+    keys === null
+      ? []
+      : [signer(keys, formerClusterId), signer(new AuditKeys(secret!, PROMOTION_FILE), clusterId)];
+  const report = signReport(
+    {
+      ...findings,
+      confirmation: confirmationOf(findings),
+      clusterId,
+      promotedAt: now.toISOString(),
+      reason,
+      keys: signers.map(formatVerifierKey),
+    },
+    signers,
+  );
+  const notice = { formerId: formerClusterId, successorId: clusterId, atMs: now.getTime() };
+  const entry = successionEntry(survivor, {
+    ...{ clusterId: formerClusterId, resendFrom, isLossless },
+    events: findings.units.map(({ timestamp }) => timestamp),
+    peerAddresses: findings.formerServers.map(({ peerAddress }) => peerAddress),
+    notice: makeNotice(notice, keys),
+  });
+  return { report, succession: Buffer.from(encodeRegistryEntry(entry)).toString(), secret };
+}
+
+/** Gives null unless the folder has an unfinished promotion. */
+export function readPlan(dataDir: string): Plan | null {
+  const file = join(dataDir, PROMOTION_FILE);
+  if (!existsSync(file)) return null;
+  try {
+    return planSchema.parse(readJsonFile(file));
+  } catch (cause) {
+    const text = `promotion_unfinished: ${file} can't be read; finish the promotion as the user and with the release that began it`;
+    throw new EvenkeelError('promotion_unfinished', text, { cause });
+  }
+}
+
+/**
+ * The lost disks hold the former secret, so the successor signs with new ones. It keeps the salts,
+ * so that its logs begin with exactly the former ones. `generations` has that of each unit.
+ */
+function secretOf(former: AuditKeys, clusterId: string, generations: readonly number[]): string {
+  const salts = generations.map((_, i) =>
+    saltLine(i + 1, former.saltKey(originOf(clusterId, i + 1))),
+  );
+  const length = 1 + Math.max(...generations);
+  const lines = Array.from({ length }, () => `${randomBytes(32).toString('hex')}\n`);
+  return [...salts, ...lines].join('');
+}

@@ -1,0 +1,193 @@
+/**
+ * `evenkeel promote` makes a stopped server that holds all units the founder of a new cluster.
+ * server/core/promotion/ explains the cut. examine.ts looks and refuses, plan.ts decides all that
+ * is written, and found.ts writes it.
+ */
+import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.ts';
+import { successorFold } from '../../server/core/promotion/successor.ts';
+import { REGISTRY_UNIT } from '../../server/core/topology.ts';
+import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
+import {
+  checkIdentity,
+  type DataFolder,
+  noticeIn,
+  openDataFolder,
+} from '../../server/node/files/data-folder.ts';
+import {
+  assertNotPromoted,
+  FORMER_CLUSTER_PREFIX,
+  formerFolderOf,
+  PROMOTION_FILE,
+} from '../../server/node/promotion/promoted-folder.ts';
+import { assertRewritable, secretFileOf } from './config-file.ts';
+import { asRefusal, examine } from './examine.ts';
+import { begin, FormerFile, finish } from './found.ts';
+import { makePlan, type Plan, readPlan } from './plan.ts';
+import { confirmationOf, type Findings, type Report, readReport } from './report.ts';
+import { identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
+
+export interface PromoteOptions {
+  readonly configFile: string;
+  /** Without this nothing is changed. */
+  readonly confirm?: { readonly code: string; readonly reason: string } | undefined;
+  /** Is called before each step. If it throws, the folder is as after a crash. */
+  readonly onStep?: (step: string) => void;
+}
+
+export interface PromotionFiles {
+  readonly report: string;
+  readonly cutOff: string;
+  readonly formerCheckpoint: string | null;
+  /** The successor's secret. */
+  readonly secret: string | null;
+}
+
+export type Outcome =
+  | { readonly state: 'proposed'; readonly report: Findings & { readonly confirmation: string } }
+  | {
+      /** `already_promoted` means that an earlier run has finished it. */
+      readonly state: 'unfinished' | 'promoted' | 'already_promoted';
+      readonly report: Report;
+      readonly files: PromotionFiles;
+    };
+
+/** Reports on a promotion, or carries it out. A refusal changes nothing. */
+export async function promote(options: PromoteOptions): Promise<Outcome> {
+  const { configFile, confirm } = options;
+  const config = loadConfig(configFile);
+  const path = resolve(config.dataDir);
+  const identity = identityIn(path);
+  const plan = readPlan(path);
+  try {
+    // Until the folder has the new id nothing else has changed, and an older release may have run.
+    if (plan?.report.clusterId === identity.clusterId) return await resume(options, config, plan);
+    const done = reportsIn(path).find(({ confirmation }) => confirmation === confirm?.code);
+    if (done !== undefined) return outcomeOf('already_promoted', done, configFile, path);
+    return await promoteAnew(options, config, identity);
+  } catch (error) {
+    throw asRefusal(error);
+  }
+}
+
+async function promoteAnew(
+  { configFile, confirm, onStep = () => {} }: PromoteOptions,
+  config: ServerConfig,
+  identity: LogIdentity,
+): Promise<Outcome> {
+  const path = resolve(config.dataDir);
+  assertPromotable(path, config, identity);
+  onStep('reading the log');
+  const stopped = StoppedFolder.open(path);
+  let folder: DataFolder | undefined;
+  try {
+    const founded = reportsIn(path).find(({ clusterId }) => clusterId === identity.clusterId);
+    // A script that asks for the code and confirms it may be run twice.
+    const hasNeverRun = stopped.log.unit(REGISTRY_UNIT).hardState().term === 1;
+    if (founded !== undefined && hasNeverRun) {
+      if (confirm !== undefined) throw confirmationDiffers(configFile);
+      return outcomeOf('already_promoted', founded, configFile, path);
+    }
+    if (confirm !== undefined) assertRewritable(configFile, config);
+    const examined = await examine(config, stopped, onStep);
+    const confirmation = confirmationOf(examined.findings);
+    if (confirm === undefined) {
+      return { state: 'proposed', report: { ...examined.findings, confirmation } };
+    }
+    if (confirm.code !== confirmation) throw confirmationDiffers(configFile);
+    const plan = makePlan(examined, confirm.reason);
+    const folds = examined.survivor.units.map((unit) => successorFold(config.server, unit));
+    stopped.unlock();
+    folder = lock(path, identity);
+    const founding = { configFile, config, folder, plan, onStep };
+    begin(founding);
+    await finish(founding, { log: stopped.log, folds, close: () => stopped.close() });
+    return outcomeOf('promoted', plan.report, configFile, path);
+  } finally {
+    stopped.close();
+    folder?.release();
+  }
+}
+
+async function resume(
+  { configFile, confirm, onStep = () => {} }: PromoteOptions,
+  config: ServerConfig,
+  plan: Plan,
+): Promise<Outcome> {
+  const [path, { report }] = [resolve(config.dataDir), plan];
+  const isOwn = [report.formerClusterId, report.clusterId].includes(config.clusterId);
+  checkIdentity(path, { ...identityFor(config), ...(isOwn && { clusterId: report.clusterId }) });
+  if (confirm === undefined) return outcomeOf('unfinished', report, configFile, path);
+  if (confirm.code !== report.confirmation) throw confirmationDiffers(configFile);
+  assertRewritable(configFile, config);
+  const folder = lock(path, identityIn(path));
+  try {
+    // Another run may have held the lock until a moment ago.
+    if (!existsSync(join(path, PROMOTION_FILE))) {
+      return outcomeOf('already_promoted', report, configFile, path);
+    }
+    await finish({ configFile, config, folder, plan, onStep });
+    return outcomeOf('promoted', report, configFile, path);
+  } finally {
+    folder.release();
+  }
+}
+
+function assertPromotable(path: string, config: ServerConfig, identity: LogIdentity): void {
+  if (identity.clusterId !== config.clusterId) assertNotPromoted(path, config.clusterId);
+  checkIdentity(path, identityFor(config));
+  if (noticeIn(path) !== null) {
+    const text = `superseded: another server of cluster ${identity.clusterId} has been promoted already, and a second promotion would make two banks; use 'evenkeel salvage' on ${path}`;
+    throw new EvenkeelError('superseded', text);
+  }
+  const log = lstatSync(join(path, 'log'), { throwIfNoEntry: false });
+  if (log !== undefined && log.dev !== statSync(path).dev) {
+    const text = `data_folder_foreign: ${join(path, 'log')} is a mount point, and can't be set aside; copy its files into a plain directory of that name`;
+    throw new EvenkeelError('data_folder_foreign', text);
+  }
+}
+
+function identityFor({ clusterId, server, zone }: ServerConfig): LogIdentity {
+  return { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
+}
+
+function lock(path: string, identity: LogIdentity): DataFolder {
+  try {
+    return openDataFolder(path, identity, []);
+  } catch (error) {
+    const isHeld = error instanceof EvenkeelError && error.code === 'data_folder_locked';
+    throw isHeld ? serverRunning(path, error) : error;
+  }
+}
+
+/** Gives the reports of all promotions that this folder has gone through. */
+function reportsIn(path: string): Report[] {
+  return readdirSync(path)
+    .filter((name) => name.startsWith(FORMER_CLUSTER_PREFIX))
+    .map((name) => join(path, name, FormerFile.report))
+    .filter(existsSync)
+    .map(readReport);
+}
+
+function outcomeOf(
+  state: Exclude<Outcome['state'], 'proposed'>,
+  report: Report,
+  configFile: string,
+  path: string,
+): Outcome {
+  const fileOf = (name: string): string => join(formerFolderOf(path, report.formerClusterId), name);
+  const files = {
+    report: fileOf(FormerFile.report),
+    cutOff: fileOf(FormerFile.cutOff),
+    formerCheckpoint: report.formerCheckpoint && fileOf(FormerFile.checkpoint),
+    secret: report.hasSecret ? secretFileOf(configFile, report) : null,
+  };
+  return { state, report, files };
+}
+
+function confirmationDiffers(configFile: string): EvenkeelError {
+  const text = `confirmation_differs: that is not the code of this server's report, which changes whenever the server runs; read it again with 'evenkeel promote --config ${configFile}'`;
+  return new EvenkeelError('confirmation_differs', text);
+}

@@ -1,0 +1,118 @@
+import { shortLine } from '../../server/node/text/plain-text.ts';
+import { table, timeText } from '../terminal/show.ts';
+import type { Outcome, PromotionFiles } from './promote.ts';
+import type { Findings, Report } from './report.ts';
+
+export const REASON_CHARS_MAX = 1_000;
+const ACCOUNTS_NAMED = 20;
+
+/** Writes the report for people. */
+export function outcomeText(outcome: Outcome, configFile: string): string {
+  const { report } = outcome;
+  const config = `--config ${shellWord(configFile)}`;
+  const command = `  evenkeel promote ${config} --confirm ${report.confirmation} --reason 'WHY'`;
+  const body = [unitsText(report), lossText(report), fenceText(report)];
+  const who = `Server ${report.server} (${report.zone}) of cluster ${report.formerClusterId}`;
+  if (outcome.state === 'proposed') {
+    const first = `${who} can be promoted to a new cluster of its own. Nothing has been changed.`;
+    return [first, ...body, `A promotion cannot be undone. To carry it out:\n${command}`].join(
+      '\n\n',
+    );
+  }
+  const { clusterId, promotedAt, reason } = outcome.report;
+  if (outcome.state === 'unfinished') {
+    const first = `${who} is being promoted to cluster ${clusterId}. That is not finished, and no server starts until it is.`;
+    return [first, ...body, `To finish it:\n${command}`].join('\n\n');
+  }
+  const first =
+    outcome.state === 'promoted'
+      ? `${who} is promoted to cluster ${clusterId}.`
+      : `${who} was already promoted to cluster ${clusterId}, at ${promotedAt}. Nothing has been changed.`;
+  return [
+    `${first}\nReason: ${shortLine(reason, REASON_CHARS_MAX)}`,
+    ...body,
+    stepsText(outcome.report, outcome.files, config),
+  ].join('\n\n');
+}
+
+function unitsText({ units }: Findings): string {
+  return table([
+    ['unit', 'last entry kept', 'its time', 'entries cut off', 'open crossings'],
+    ...units.map(({ unit, index, timestamp, entriesCutOff, openCrossings }) => {
+      const time = timestamp === '0' ? '-' : timeText(BigInt(timestamp));
+      return [unit, index, time, entriesCutOff, openCrossings].map(String);
+    }),
+  ]);
+}
+
+function lossText(findings: Findings): string {
+  const { isLossless, survives, resendFrom, cutOff, missingLedgers, partialAccounts } = findings;
+  const beside = findings.formerServers.filter(({ city }) => city === findings.city);
+  const from = `${timeText(BigInt(resendFrom))} (${resendFrom})`;
+  const lines = isLossless
+    ? [
+        'Nothing that was acknowledged is lost: no commit could be made without this server.',
+        'Programs send again what got no answer, with the same ids, as after any outage.',
+      ]
+    : [
+        `Acknowledged transfers and accounts may be lost. The commit rule was 'survive ${survives}', and commits could be made without this server.`,
+        `Everything that was answered with a timestamp before ${from} is kept.`,
+        'Programs must send everything from that time on again, with the same ids, and also their latest imports.',
+        'The latest changes of rights and ledgers may be lost too.',
+      ];
+  const named = partialAccounts.slice(0, ACCOUNTS_NAMED).join(', ');
+  const more = partialAccounts.length > ACCOUNTS_NAMED ? ', and more that --json lists' : '';
+  return [
+    ...lines,
+    cutOff.requests > 0 &&
+      `${cutOff.requests} accounts and transfers reached this server, but follow entries that it lacks, and are cut off.`,
+    beside.length > 0 &&
+      !isLossless &&
+      `${serversText(beside)} in the same city may have more. Compare the reports, and promote only one server.`,
+    missingLedgers.length > 0 &&
+      `Ledgers that have accounts and must be added again: ${missingLedgers.join(', ')}.`,
+    partialAccounts.length > 0 && `Spread accounts that must be created again: ${named}${more}.`,
+  ]
+    .filter(Boolean)
+    .join('\n');
+}
+
+function fenceText({ formerServers, hasSecret, isLossless }: Findings): string {
+  if (formerServers.length === 0) {
+    return 'The cluster has no other server, so it needs no promotion: this one can run as it is.';
+  }
+  const fenced = hasSecret
+    ? 'Those that come back stop for good once they hear from the new cluster.'
+    : "The cluster has no audit secret, so those that come back can't be told to stop: wipe them before they start.";
+  const split = isLossless
+    ? "If they are only cut off, they can't commit without this server."
+    : "What can't be fenced: if they are only cut off and have a quorum, they go on booking for clients that reach only them, and there are two banks. Make sure that they are down, and stay down.";
+  return `No answer came from ${serversText(formerServers).toLowerCase()}. ${fenced}\n${split}`;
+}
+
+function stepsText(report: Report, files: PromotionFiles, config: string): string {
+  const steps = [
+    `Start the server: 'systemctl start evenkeel', or 'evenkeel server ${config}'.`,
+    !report.isLossless &&
+      `Have programs send again from ${timeText(BigInt(report.resendFrom))}. Check 'evenkeel access list' and 'evenkeel ledger list', and run 'evenkeel day check' if you lend.`,
+    'Add servers, for the bank now stands on one disk, and start a backup in a new location. The commit rule and the limits of units must be set again.',
+    files.secret !== null &&
+      `Keep a copy of the new audit secret, ${files.secret}, and give auditors the new 'evenkeel audit policy'${files.formerCheckpoint === null ? '' : ` and ${files.formerCheckpoint}`}.`,
+    !report.isLossless && "Keep the former servers' disks for 'evenkeel salvage'.",
+  ].filter(Boolean);
+  return [
+    'Next steps (docs/operate/city-loss.md):',
+    ...steps.map((step, i) => `${i + 1}. ${step}`),
+    '',
+    `The ${report.hasSecret ? 'signed ' : ''}report is ${files.report}, with cut-off.jsonl beside it.`,
+  ].join('\n');
+}
+
+function serversText(servers: Findings['formerServers']): string {
+  const names = servers.map(({ id, zone }) => `${id} (${zone})`).join(', ');
+  return `${servers.length === 1 ? 'Server' : 'Servers'} ${names}`;
+}
+
+function shellWord(text: string): string {
+  return /^[\w./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
