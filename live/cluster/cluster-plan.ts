@@ -4,8 +4,8 @@ import { LOG_FORMAT_VERSION } from '../../server/core/log/format.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
+import { assertNotPromoted } from '../../server/node/files/promoted-folder.ts';
 import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/node/peers/emulation.ts';
-import { assertNotPromoted } from '../../server/node/promotion/promoted-folder.ts';
 import {
   certNameOf,
   certsFolderOf,

@@ -37,13 +37,13 @@ import { BooksWriter } from '../../server/node/books/write/writer.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { changeCluster, type DataFolder, LOCK_FILE } from '../../server/node/files/data-folder.ts';
 import { NodeDisk } from '../../server/node/files/disk.ts';
-import { syncPath } from '../../server/node/files/sync-path.ts';
-import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import {
   formerFolderOf,
   PROMOTION_FILE,
   SUCCESSOR_CONFIG,
-} from '../../server/node/promotion/promoted-folder.ts';
+} from '../../server/node/files/promoted-folder.ts';
+import { syncPath } from '../../server/node/files/sync-path.ts';
+import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import { firstKeyOf, handOverStore } from './audit-stores.ts';
 import { rewriteConfig, successorConfig, writeSecret } from './config-file.ts';
 import { cutOffLines } from './cut-off.ts';

@@ -21,7 +21,7 @@ import {
   FORMER_CLUSTER_PREFIX,
   formerFolderOf,
   PROMOTION_FILE,
-} from '../../server/node/promotion/promoted-folder.ts';
+} from '../../server/node/files/promoted-folder.ts';
 import { assertRewritable, secretFileOf } from './config-file.ts';
 import { asRefusal, examine } from './examine.ts';
 import { begin, FormerFile, finish } from './found.ts';
