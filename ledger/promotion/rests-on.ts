@@ -13,7 +13,7 @@
  * a sequence can stand for another transfer, a transfer can have another outcome, and a seal can
  * come earlier. So it is not enough to compare counters: records, statuses and amounts must be the
  * same, and the other unit must have had them before it sealed a later epoch than its message
- * names. halves.ts checks a result without looking at entries.
+ * names. halves.ts checks a result without looking at entries, and formal/cut.pml models these rules.
  */
 import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
 import { kindOfItem, readEntry, type SubBatch } from '../entry.ts';

@@ -16,6 +16,8 @@
  * earlier one. Before the arbiter is dropped or changed, all groups commit such a waiver number, so
  * that no old record can be used afterwards. Until then the registry names the old arbiter, and that
  * is the one which a survivor asks. Leaving therefore does not need the bucket.
+ *
+ * formal/arbiter.pml models all of this but the timers.
  */
 import { membersOf } from '../../../consensus/membership.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';

@@ -60,7 +60,7 @@ interface HeldFold {
  *
  * While no round ends, as without a quorum, folds go on whenever the machines fit together as they
  * are. Time alone never lets a fold go. Memory does, and so does a copy of books that is installed;
- * the server is then not promotable until the next whole round.
+ * the server is then not promotable until the next whole round. formal/cut.pml models the hold.
  */
 export class FoldHold implements FoldGate {
   readonly #options: HoldOptions;
