@@ -21,7 +21,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/terminal': ['server/core', 'client'],
   'tools/backup': SERVER,
   'tools/promote': ['tools/terminal', ...SERVER],
-  'tools/feed': ['tools/backup', 'server/node', 'client', 'proto'],
+  'tools/feed': ['tools/backup', 'server/node', 'server/core', 'client', 'proto'],
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/doctor': SERVER,
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank'],
@@ -29,7 +29,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/swarm': ['tools/terminal', 'sim', 'package'],
   live: ['tools/terminal', 'tools/migrate', 'sim', ...SERVER, 'client'],
   bench: ['live', 'tools/feed', 'sim', ...SERVER, 'client', 'bank', 'package'],
-  cmd: ['bench', 'live', 'tools', 'sim', ...SERVER, 'client', 'bank', 'package'],
+  cmd: ['bench', 'live', 'tools', 'sim', ...SERVER, 'server/console', 'client', 'bank', 'package'],
   docs: ['client'],
   scripts: [],
 };

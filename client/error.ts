@@ -14,6 +14,8 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
  *   was done. Don't retry before that has changed.
  * - `untrusted_server`: with `tls`, each server has shown a certificate that isn't trusted, or
  *   speaks no TLS. Nothing was done.
+ * - `other_cluster`: all servers belong to another cluster than the client's, such as one that was
+ *   restored from a backup. Nothing was done. Only a new client can use that cluster.
  * - `unimplemented`: the program at this address doesn't know the call. It is no Evenkeel server,
  *   or too old for the call. Nothing was done.
  * - `disk_full`: the disks of all servers that could book it were full until its time was over.
@@ -35,6 +37,7 @@ export type ClientErrorCode =
   | 'unauthenticated'
   | 'permission_denied'
   | 'untrusted_server'
+  | 'other_cluster'
   | 'unimplemented'
   | 'disk_full'
   | 'overloaded'

@@ -13,6 +13,17 @@ export type ClientEvent =
       readonly address: string;
       readonly from: string;
       readonly reason: string;
+    }
+  /**
+   * The client's cluster was succeeded by a promotion, and the client uses only the successor from
+   * now on. Send again, with the same ids, all that was answered with a timestamp from `resendFrom` on.
+   */
+  | {
+      readonly kind: 'succeeded';
+      readonly address: string;
+      readonly clusterId: string;
+      readonly formerClusterId: string;
+      readonly resendFrom: bigint;
     };
 
 /**

@@ -8,6 +8,11 @@ export interface ClientOptions {
    * over to the next when one is down.
    */
   readonly addresses: readonly string[];
+  /**
+   * The id of the cluster, in 32 hex digits. Servers of any other cluster refuse this client, unless
+   * theirs has succeeded that one by a promotion. @default the cluster that answers first
+   */
+  readonly clusterId?: string | undefined;
   /** How long a request is retried, in milliseconds: 0 or more, or Infinity. @default 60_000 */
   readonly retryWindowMs?: number;
   /**
@@ -38,7 +43,8 @@ export interface ClientOptions {
    */
   readonly bundles?: boolean;
   /**
-   * Called when a server fails, and when another one has taken over. If it throws, the client emits
+   * Called when a server fails, when another one has taken over, and after a promotion.
+   * If it throws, the client emits
    * a warning and continues. @default none
    */
   readonly onEvent?: ((event: ClientEvent) => unknown) | undefined;
@@ -116,8 +122,8 @@ export interface ReadOptions extends CallOptions {
 /** Node's timers fire at once if they are given a longer time. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
-export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token'> & {
-  readonly [Name in Exclude<keyof ClientOptions, 'tls' | 'token'>]-?: NonNullable<
+export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId'> & {
+  readonly [Name in Exclude<keyof ClientOptions, 'tls' | 'token' | 'clusterId'>]-?: NonNullable<
     ClientOptions[Name]
   >;
 };
@@ -137,6 +143,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
     tls: options.tls === undefined ? undefined : checkedObject('tls', options.tls),
     token: options.token,
+    clusterId: checkedClusterId(options.clusterId),
   };
   if (checked.token !== undefined && checked.tls === undefined) {
     throw new ClientError(
@@ -209,6 +216,14 @@ function checkedAddresses(addresses: unknown): string[] {
     }
     return address;
   });
+}
+
+function checkedClusterId(id: string | undefined): string | undefined {
+  if (id === undefined || (typeof id === 'string' && /^[0-9a-f]{32}$/.test(id))) return id;
+  throw new ClientError(
+    'invalid_argument',
+    `clusterId: ${String(id)}, must be 32 hex digits in lower case`,
+  );
 }
 
 function checkedSwitch(name: string, value: boolean): boolean {

@@ -6,6 +6,7 @@ import { ClientToken } from './connection/token.ts';
 import type { Reason } from './error.ts';
 import { type ClientEvent, tell } from './events.ts';
 import { type CheckedOptions, TIMER_MS_MAX } from './options.ts';
+import { OwnCluster, type Succession } from './own-cluster.ts';
 
 /** Once every address has failed, the pause before a retry doubles between these bounds. */
 const DELAY_MS_MIN = 20;
@@ -15,7 +16,7 @@ const OVERLOADED_MS_MAX = 10_000;
 
 type ServersOptions = Pick<
   CheckedOptions,
-  'addresses' | 'silenceTimeoutMs' | 'stallTimeoutMs' | 'onEvent' | 'tls' | 'token'
+  'addresses' | 'silenceTimeoutMs' | 'stallTimeoutMs' | 'onEvent' | 'tls' | 'token' | 'clusterId'
 >;
 
 /** The servers that a client may ask, and its connections to them. */
@@ -28,8 +29,9 @@ export class Servers {
   #answering: string | null = null;
   /** Servers that have not answered since their last failure, with its reason. */
   readonly #failing = new Map<string, string>();
-  /** Servers that did not prove who they are at the last attempt to connect, with the reason. */
-  readonly #distrusted = new Map<string, string>();
+  /** Servers that did not prove who they are at the last attempt, or belong to another cluster. */
+  readonly #distrusted = new Map<string, Reason>();
+  readonly #cluster: OwnCluster;
 
   readonly #tls: ClientTls | undefined;
   readonly #token: ClientToken | undefined;
@@ -44,7 +46,9 @@ export class Servers {
     onEvent,
     tls,
     token,
+    clusterId,
   }: ServersOptions) {
+    this.#cluster = new OwnCluster(clusterId);
     this.#tls = tls === undefined ? undefined : new ClientTls(tls);
     this.#token = token === undefined ? undefined : new ClientToken(token, stallTimeoutMs);
     this.#addresses = addresses;
@@ -68,8 +72,18 @@ export class Servers {
   distrust(failures: number): Reason | null {
     const isOfAll = this.#addresses.every((address) => this.#distrusted.has(address));
     if (failures < this.count || !isOfAll) return null;
-    const first = this.#addresses[0]!;
-    return { text: `${first}: ${this.#distrusted.get(first)}`, nothingDone: 'untrusted_server' };
+    return this.#distrusted.get(this.#addresses[0]!)!;
+  }
+
+  /** Another cluster at one address says more than the silence of the address that was tried last. */
+  explained(reason: Reason): Reason {
+    if (reason.nothingDone !== undefined && reason.nothingDone !== 'other_cluster') return reason;
+    const all = [...this.#distrusted.values()];
+    const foreign = all.find(({ nothingDone }) => nothingDone === 'other_cluster');
+    if (foreign === undefined) return reason;
+    // The client's own cluster may only be away, so this is no final refusal.
+    if (reason.text.includes('other_cluster')) return { text: reason.text };
+    return { text: `${reason.text}; ${foreign.text}` };
   }
 
   /** A token that one server has no key for is refused for good only once each has had a try. */
@@ -92,6 +106,7 @@ export class Servers {
 
   /** Gives the position of the address. */
   succeeded(address: string): number {
+    this.#distrusted.delete(address);
     const isBack = this.#failing.delete(address);
     const from = this.#answering;
     if (isBack || from !== address) {
@@ -141,16 +156,19 @@ export class Servers {
   connection(address: string, failures: number): Connection {
     const known = this.#connections.get(address);
     if (known !== undefined) return known;
-    const connection = new Connection({
+    const connection: Connection = new Connection({
       address,
       connectTimeoutMs: this.timeoutMs(this.#silenceTimeoutMs, failures),
       silenceTimeoutMs: this.#silenceTimeoutMs,
       rhythm: this.#rhythm,
       tls: this.#tls,
       token: this.#token,
+      cluster: this.#cluster,
+      onSucceeded: (succession) => this.#follow(succession, connection),
+      onForeign: (text) => this.#distrust(address, text, 'other_cluster'),
       onTried: (distrust) => {
         if (distrust === null) this.#distrusted.delete(address);
-        else this.#distrusted.set(address, distrust);
+        else this.#distrust(address, distrust, 'untrusted_server');
       },
       onUnusable: () => {
         if (this.#connections.get(address) === connection) this.#connections.delete(address);
@@ -158,6 +176,19 @@ export class Servers {
     });
     this.#connections.set(address, connection);
     return connection;
+  }
+
+  #distrust(address: string, text: string, nothingDone: Reason['nothingDone']): void {
+    this.#distrusted.set(address, { text: `${address}: ${text}`, nothingDone });
+  }
+
+  /** Calls on other connections may be at the former cluster, whose answers count no longer. */
+  #follow(succession: Succession, kept: Connection): void {
+    tell(this.#onEvent, { kind: 'succeeded', address: kept.address, ...succession });
+    for (const connection of [...this.#connections.values()]) {
+      if (connection !== kept)
+        connection.destroy("the client has followed its cluster's successor");
+    }
   }
 
   close(): void {

@@ -312,8 +312,6 @@ export class Submitter {
       if (!connection.opened) throw new Error('connection closed');
     } catch (error) {
       this.#failed(address, { text: `${address}: ${(error as Error).message}` });
-      const distrust = servers.distrust(this.#failures);
-      if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
       return;
     }
     if (this.#closed) return;
@@ -475,6 +473,8 @@ export class Submitter {
 
   #failed(address: string, reason: Reason, unprocessed = false): void {
     this.#reconnect(reason, this.#noteFailure(address, reason), unprocessed);
+    const distrust = this.#options.servers.distrust(this.#failures);
+    if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
   }
 
   /** Gives the pause before the next try. */
@@ -487,7 +487,7 @@ export class Submitter {
 
   /** `unprocessed` tells that the server has not begun with any unanswered message. */
   #reconnect(reason: Reason, delayMs: number, unprocessed = false): void {
-    this.#lastReason = reason;
+    this.#lastReason = this.#options.servers.explained(reason);
     for (const entry of this.#stream?.unanswered.values() ?? []) {
       entry.mayBeDone ||= !unprocessed;
       entry.isSent = false;

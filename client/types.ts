@@ -220,6 +220,25 @@ export interface Topology {
         readonly removedServerIds: readonly number[];
       }
     | undefined;
+  /** Absent from older releases, and while the answering server does not have the registry. */
+  readonly promotion?:
+    | {
+        /** These servers hold all units, and stand in a city that leads none. */
+        readonly farServerIds: readonly number[];
+        /** Of the answering server: `promotable`, `near`, `not_all_units`, `catching_up` or `log_damaged`. */
+        readonly state: string;
+        /** Promoting it now would lose about this much of acknowledged writes; -1 if not known. */
+        readonly lossMs: number;
+        /** The clusters that this one has succeeded, oldest first. Timestamps are decimal strings. */
+        readonly formers: readonly {
+          readonly clusterId: string;
+          readonly resendFrom: string;
+          readonly isLossless: boolean;
+          /** For each unit from 1 on, the successor has its events up to this timestamp. */
+          readonly keptThrough: readonly string[];
+        }[];
+      }
+    | undefined;
   /** This is 0 if no leader is known. */
   readonly registryLeaderServerId: number;
   /**

@@ -94,7 +94,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     }
     const final = finalError(end, address, call.writes && mayBeDone);
     if (final !== null && !servers.mayKnowKey(end, failures)) throw final;
-    const reason = reasonOf(address, end);
+    const reason = servers.explained(reasonOf(address, end));
     // A try that the deadline has cut short says less than the one that left the outcome unknown.
     const isCutShort = performance.now() >= deadlineMs - TIMER_EARLY_MS;
     if (!(call.writes && mayBeDone && isCutShort)) lastReason = reason;

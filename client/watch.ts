@@ -114,7 +114,7 @@ export class EventStream {
       const distrust = servers.distrust(failures);
       if (distrust !== null) throw gaveUp(false, distrust);
       if (performance.now() - this.#servedMs > retryWindowMs) {
-        throw gaveUp(false, reasonOf(address, end));
+        throw gaveUp(false, servers.explained(reasonOf(address, end)));
       }
       await sleep(servers.delayMs(failures), null, { signal }).catch(() => {});
     }

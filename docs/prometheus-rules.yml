@@ -108,6 +108,19 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s; at 0.5 s it stops leading"
+      - alert: EvenkeelFarServerNotPromotable
+        # A far server that is down, or runs an older release, reports nothing itself.
+        expr: max by (job, cluster) (evenkeel_far_servers) > 0 unless on (job, cluster) evenkeel_promotable == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "No far server of {{ $labels.job }} {{ $labels.cluster }} could be promoted: 'evenkeel status' says why"
+      - alert: EvenkeelFarServerBehind
+        expr: min by (job, cluster) (evenkeel_promotion_loss_seconds) > 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "A promotion would lose the last {{ $value | humanizeDuration }} of writes"
       - alert: EvenkeelCertificateExpires
         # Servers derive these times from each certificate's lifetime. Servers up to 0.2.0 report only the expiry.
         expr: (evenkeel_tls_certificate_warning_timestamp_seconds or evenkeel_tls_certificate_expiry_timestamp_seconds - 30 * 86400) < time()

@@ -22,3 +22,13 @@ export function parseServers(value: string): string[] {
 
 /** A SubmitTransfers stream that takes bundles has this among its response headers. */
 export const BUNDLES_HEADER = 'evenkeel-bundles';
+
+/** By this metadata a client stays with one cluster. ledger.proto says what each means. */
+export const ClusterHeader = {
+  cluster: 'evenkeel-cluster',
+  promotions: 'evenkeel-promotions',
+  resendFrom: 'evenkeel-resend-from',
+} as const;
+
+/** A client that knows no cluster yet sends this as `ClusterHeader.cluster`. */
+export const ANY_CLUSTER = 'any';

@@ -2,7 +2,7 @@ import { constants } from 'node:http2';
 import { parseServers, Trailer } from '../../proto/trailers.ts';
 
 /** Node has such a type too, but the client's types must check without `@types/node`. */
-type Headers = Readonly<Record<string, string | string[] | undefined>>;
+export type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /** The status codes of gRPC to which the client reacts. */
 export const GrpcStatus = {
@@ -44,7 +44,7 @@ export interface CallEnd {
   readonly servers?: readonly string[];
 }
 
-export type NothingDone = 'overloaded' | 'disk_full';
+export type NothingDone = 'overloaded' | 'disk_full' | 'other_cluster';
 
 /** These reasons are about the caller, and hold for all unanswered messages of a stream. */
 const REFUSALS = [
@@ -67,6 +67,8 @@ export function endOfTrailers(trailers: Headers): CallEnd {
   const retryAfterMs = numberIn(trailer('grpc-retry-pushback-ms'));
   const message = numberIn(trailer(Trailer.message) || (MESSAGE.exec(text)?.[1] ?? ''));
   const nothingDone = trailer(Trailer.nothingDone);
+  if (nothingDone === 'other_cluster') return otherCluster(text);
+  if (nothingDone === 'unavailable') return notAsked(text);
   return {
     code: numberIn(trailer('grpc-status')) ?? GrpcStatus.unknown,
     details: text.replace(MESSAGE, ''),
@@ -101,6 +103,11 @@ export function unavailable(details: string): CallEnd {
 /** No server was asked at all. */
 export function notAsked(details: string): CallEnd {
   return { code: GrpcStatus.unavailable, details, unprocessed: true };
+}
+
+/** The server is not one of the client's cluster, but the next address may be. */
+export function otherCluster(details: string): CallEnd {
+  return { ...notAsked(details), nothingDone: 'other_cluster' };
 }
 
 /** Another program than an Evenkeel server has answered, or a broken server. */

@@ -20,6 +20,8 @@ export interface CallEvents {
 /** The part of a connection that its calls need. */
 export interface CallConnection {
   readonly pulse: Pulse;
+  /** Takes the server's headers, and its trailers. */
+  onHeaders(headers: http2.IncomingHttpHeaders): void;
   /** Gives the reason why the connection has ended, or null while it stands. */
   lostReason(): string | null;
 }
@@ -107,6 +109,7 @@ export class Call {
 
   #onHeaders(headers: http2.IncomingHttpHeaders & http2.IncomingHttpStatusHeader): void {
     this.#connection.pulse.answered();
+    this.#connection.onHeaders(headers);
     const httpStatus = headers[':status'];
     const type = headers['content-type'];
     if (headers['grpc-status'] !== undefined) {

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Rhythm } from '../../proto/flow/rhythm.ts';
 import { until, useTurnClock } from '../../proto/testing/clock.ts';
+import { OwnCluster } from '../own-cluster.ts';
 import { GREETING, http2Server, rawServer } from '../testing/bad-servers.ts';
 import { FakeServer } from '../testing/fake-server.ts';
 import type { CallEnd } from './call-end.ts';
@@ -39,6 +40,9 @@ describe('a connection', () => {
     const ended = Promise.withResolvers<void>();
     let unusable = 0;
     const connection = new Connection({
+      cluster: knownCluster(),
+      onSucceeded: () => {},
+      onForeign: () => {},
       address,
       connectTimeoutMs: 1_000,
       silenceTimeoutMs: SILENCE_MS,
@@ -150,3 +154,10 @@ describe('a connection', () => {
     expect(end.unprocessed === true).toBe(name === 'REFUSED_STREAM');
   });
 });
+
+/** A client that has been told its cluster asks no question before its first call. */
+function knownCluster(): OwnCluster {
+  const cluster = new OwnCluster(undefined);
+  cluster.learn('any', { 'evenkeel-cluster': 'known' });
+  return cluster;
+}

@@ -2,6 +2,9 @@ import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { Rhythm } from '../../proto/flow/rhythm.ts';
+import { ANY_CLUSTER, ClusterHeader } from '../../proto/trailers.ts';
+import { TIMER_MS_MAX } from '../options.ts';
+import type { OwnCluster, Succession } from '../own-cluster.ts';
 import { hostAndPort } from './address.ts';
 import { Call, type CallEvents } from './call.ts';
 import { type CallEnd, GrpcStatus } from './call-end.ts';
@@ -33,6 +36,11 @@ export interface ConnectionOptions {
   readonly rhythm: Rhythm<string>;
   readonly tls?: ClientTls | undefined;
   readonly token?: ClientToken | undefined;
+  readonly cluster: OwnCluster;
+  /** The server has answered as the successor of the client's cluster. */
+  readonly onSucceeded: (succession: Succession) => void;
+  /** The server belongs to another cluster. */
+  readonly onForeign: (reason: string) => void;
   /** Called when the opening is over. `distrust` says why the server is not believed, if so. */
   onTried?(distrust: string | null): void;
   /** Called once, when no new call may be started on this connection. */
@@ -53,6 +61,7 @@ export class Connection {
   readonly #onLeaving = new Set<() => void>();
   #opened = false;
   #usable = true;
+  #isForeign = false;
   #distrust: string | null = null;
   /** Only the first reason is the cause of the loss. */
   #lostReason: string | null = null;
@@ -88,6 +97,7 @@ export class Connection {
       () => this.destroy(`no connection within ${connectTimeoutMs} ms`),
       connectTimeoutMs,
     );
+    let hasSettings = false;
     this.#opening = new Promise((resolve, reject) => {
       this.#session.once('connect', () => {
         clearTimeout(timer);
@@ -99,20 +109,27 @@ export class Connection {
       });
       this.#session.once('remoteSettings', () => {
         this.#pulse.served();
-        this.#opened = true;
-        resolve();
+        hasSettings = true;
+        const open = () => {
+          this.#opened = true;
+          resolve();
+        };
+        if (options.cluster.mustAsk) this.#askForCluster(open);
+        else open();
       });
       this.#session.on('close', () => {
         clearTimeout(timer);
         this.destroy(
-          this.#opened
+          hasSettings
             ? 'connection closed'
             : 'the connection closed before any HTTP/2 data arrived',
         );
         reject(new Error(this.#lostReason!));
       });
     });
-    const tried = () => options.onTried?.(this.#distrust);
+    const tried = () => {
+      if (!this.#isForeign) options.onTried?.(this.#distrust);
+    };
     this.#opening.then(tried, tried);
     this.#session.on('error', (error) => this.#lose(textOf(error)));
     this.#session.on('goaway', (code, _, text) => {
@@ -150,18 +167,24 @@ export class Connection {
     return call;
   }
 
-  #call(path: string, events: CallEvents, timeoutMs?: number): Call {
+  #call(path: string, events: CallEvents, timeoutMs?: number, meant?: string): Call {
+    const { cluster, onSucceeded, onForeign } = this.#options;
+    const sentCluster = meant ?? cluster.header;
     const headers: http2.OutgoingHttpHeaders = {
       ':method': 'POST',
       ':path': path,
       te: 'trailers',
       'content-type': 'application/grpc+proto',
       'user-agent': 'evenkeel-client',
+      [ClusterHeader.cluster]: sentCluster,
     };
     if (timeoutMs !== undefined) headers['grpc-timeout'] = timeoutText(timeoutMs);
     const token = this.#options.token?.text ?? '';
     if (token !== '') headers.authorization = `Bearer ${token}`;
-    const onEnd = (end: CallEnd) => events.onEnd(this.#renewAfter(end, token));
+    const onEnd = (end: CallEnd) => {
+      if (end.nothingDone === 'other_cluster') onForeign(end.details);
+      events.onEnd(this.#renewAfter(end, token));
+    };
     const open = () => {
       if (!this.#usable) throw new Error('the server accepts no more calls');
       return this.#session.request(headers);
@@ -172,6 +195,10 @@ export class Connection {
       {
         pulse: this.#pulse,
         lostReason: () => this.#lostReason,
+        onHeaders: (answered) => {
+          const succession = cluster.learn(sentCluster, answered);
+          if (succession !== null) onSucceeded(succession);
+        },
       },
     );
   }
@@ -192,11 +219,35 @@ export class Connection {
     this.#session.close();
   }
 
-  /** Only the pulse needs the answer, as a sign of life. */
-  #checkHealth(): void {
-    const call = this.#call(HEALTH_CHECK, { onMessage: () => {}, onEnd: () => {} });
+  /** The answer is a sign of life for the pulse, and its headers may name the cluster. */
+  #checkHealth(onEnd: CallEvents['onEnd'] = () => {}, meant?: string): Call {
+    const call = this.#call(HEALTH_CHECK, { onMessage: () => {}, onEnd }, undefined, meant);
     call.write(frame(Buffer.alloc(0)));
     call.finish();
+    return call;
+  }
+
+  /** A proxy may refuse or hold the question. Requests name their cluster in any case. */
+  #askForCluster(open: () => void): void {
+    const { cluster, onForeign, connectTimeoutMs } = this.#options;
+    const call = this.#checkHealth(({ code }) => {
+      clearTimeout(timer);
+      const isNameless = code === GrpcStatus.ok && !(ClusterHeader.cluster in call.headers);
+      const refusal = isNameless ? cluster.refusalOfNameless : null;
+      if (refusal !== null) {
+        this.#isForeign = true;
+        onForeign(refusal);
+        this.destroy(refusal);
+      } else if (this.#lostReason === null) open();
+    }, ANY_CLUSTER);
+    call.isWaiting = true;
+    const timer = setTimeout(
+      () => {
+        call.cancel();
+        open();
+      },
+      Math.min(2 * connectTimeoutMs, TIMER_MS_MAX),
+    ).unref();
   }
 
   /** `callback` is called when the server is about to end. Calls under way may finish. */

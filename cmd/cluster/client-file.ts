@@ -20,6 +20,10 @@ function schemaIn(folder: string) {
     servers: z.array(z.string()).min(1),
     tls: z.strictObject({ caFile: file, certFile: file, keyFile: file, serverName }).optional(),
     tokenFile: file,
+    clusterId: z
+      .string()
+      .regex(/^[0-9a-f]{32}$/, 'must be 32 hex digits, lower case')
+      .optional(),
   });
 }
 

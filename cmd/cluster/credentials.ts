@@ -32,8 +32,9 @@ export function withCredentials(command: Command): Command {
 export function credentialsOf(
   flags: CredentialFlags,
   { EVENKEEL_CLIENT: path = '' }: Readonly<Record<string, string | undefined>> = process.env,
-): UserCredentials {
+): UserCredentials & { readonly clusterId?: string } {
   const file: Partial<ClientFile> = path === '' ? {} : readClientFile(path);
+  const cluster = file.clusterId === undefined ? {} : { clusterId: file.clusterId };
   const given = { certFile: flags.tlsCert, keyFile: flags.tlsKey, tokenFile: flags.tokenFile };
   // The file's token would otherwise name the caller in place of a certificate that was asked for.
   const { certFile, keyFile, tokenFile } = hasAny(given)
@@ -45,7 +46,7 @@ export function credentialsOf(
     certFile,
     keyFile: keyFile ?? certFile,
   };
-  if (!hasAny(tls) && tokenFile === undefined && file.tls === undefined) return {};
+  if (!hasAny(tls) && tokenFile === undefined && file.tls === undefined) return cluster;
   const token = tokenFile === undefined ? undefined : () => readToken(tokenFile);
   try {
     new ClientTls(tls).context();
@@ -53,7 +54,7 @@ export function credentialsOf(
   } catch (cause) {
     throw new MisuseError((cause as Error).message.replace(/^\[\w+\] /, ''), { cause });
   }
-  return { tls, token };
+  return { tls, token, ...cluster };
 }
 
 function hasAny(values: object): boolean {

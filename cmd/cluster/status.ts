@@ -5,9 +5,10 @@ import type {
   TopologyRecovery,
   TopologyUnit,
 } from '../../client/index.ts';
+import { farServerOf } from '../../server/console/wire/far-server.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
-import { ageText, table, toJson } from '../../tools/terminal/show.ts';
+import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type Answer, askAll, silentTexts, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
@@ -40,7 +41,10 @@ export function register(program: Command): void {
       const healthy = isHealthy(answers);
       const views = topologiesOf(answers);
       const layout = views.length === 0 ? null : layoutReport(views);
-      if (flags.json) console.log(toJson({ healthy, servers: answers, ok: healthy, layout }));
+      const promotion =
+        views.length === 0 ? null : { ...farServerOf(views), formers: formersOf(views) };
+      if (flags.json)
+        console.log(toJson({ healthy, servers: answers, ok: healthy, layout, promotion }));
       else console.log(describe(answers));
       if (!healthy) process.exitCode = EXIT_FAILED;
     },
@@ -134,11 +138,27 @@ export function describe(answers: readonly Answer[]): string {
   return [
     table(rows),
     ...(layout === null ? [] : layoutLines(layout)),
-    // Without rights a healthy cluster shows the table alone, which scripts rely on.
+    ...(topologies.length === 0 ? [] : promotionLines(topologies)),
     ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),
   ].join('\n');
+}
+
+function formersOf(views: readonly Topology[]): NonNullable<Topology['promotion']>['formers'] {
+  return views.find(({ promotion }) => promotion?.formers.length)?.promotion?.formers ?? [];
+}
+
+function promotionLines(views: readonly Topology[]): string[] {
+  const { isPromotable, serverId, text } = farServerOf(views);
+  const line = `far server: ${text}`;
+  const formers = formersOf(views).map(({ clusterId, resendFrom, isLossless }) => {
+    const loss = isLossless
+      ? 'nothing acknowledged was lost'
+      : `programs must send again what it answered from ${timeText(BigInt(resendFrom))} on`;
+    return `successor of cluster ${clusterId}: ${loss}`;
+  });
+  return [isPromotable || serverId === null ? line : coloured('yellow', line), ...formers];
 }
 
 /** A server that holds no unit has a row all the same. */

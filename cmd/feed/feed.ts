@@ -3,7 +3,7 @@ import { FeedError } from '../../tools/feed/error.ts';
 import { EXIT_MISUSE } from '../../tools/terminal/exit.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
-import { checkFlags, checkOneTarget, type FeedFlags } from './flags.ts';
+import { addFormerCluster, checkFlags, checkOneTarget, type FeedFlags } from './flags.ts';
 import { prepareTarget, type TargetFlags, withTargets } from './targets.ts';
 
 interface Flags extends ConnectionFlags, FeedFlags, TargetFlags {}
@@ -28,6 +28,11 @@ export function register(program: Command): void {
         'exit once the target has everything that is booked so far',
       ).choices(['now']),
     )
+    .option(
+      '--accept-lost <cluster>',
+      'continue although the target has events that this former cluster lost in a promotion; repeatable',
+      addFormerCluster,
+    )
     .option('--metrics-listen <host:port>', 'serve lag and counts for Prometheus at /metrics');
   withConnection(withTargets(command)).action(async (address: string, flags: Flags) => {
     try {
@@ -43,13 +48,13 @@ export function register(program: Command): void {
 }
 
 async function feed(address: string, flags: Flags): Promise<void> {
-  const { name: feedName, from, metricsListen } = flags;
+  const { name: feedName, from, metricsListen, acceptLost: acceptsLostOf = [] } = flags;
   const { after } = checkFlags(flags);
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
   await withClient(flags, (cluster) =>
     runFeed(
-      { cluster, open, feedName, after, endsCaughtUp: flags.until === 'now' },
+      { cluster, open, feedName, after, acceptsLostOf, endsCaughtUp: flags.until === 'now' },
       { json: flags.json === true, isFromGiven: from !== undefined, metricsListen },
     ),
   );

@@ -6,6 +6,7 @@ export interface FeedFlags {
   readonly from?: string;
   readonly until?: 'now';
   readonly metricsListen?: string;
+  readonly acceptLost?: readonly string[];
 }
 
 /** Such a name can stand as it is in the name of a schema, a topic and a file. */
@@ -28,6 +29,11 @@ export function checkFlags({ name, from, metricsListen }: FeedFlags): { readonly
   if (after / 1_000_000n > Date.now() + AHEAD_DAYS_MAX * MS_PER_DAY)
     throw new MisuseError(`--from may lie up to ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);
   return { after };
+}
+
+export function addFormerCluster(id: string, before: readonly string[] = []): string[] {
+  if (/^[0-9a-f]{32}$/.test(id)) return [...before, id];
+  throw new MisuseError(`--accept-lost takes the id of a former cluster, got '${id}'`);
 }
 
 /** Commander's own refusal would repeat the arguments, and with them a password in the address. */

@@ -71,6 +71,10 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
       toldMs.delete('target_failed');
       return;
     }
+    if (event.kind === 'succeeded') {
+      progress.note(`the cluster was succeeded by a promotion; now feeding ${event.clusterId}`);
+      return;
+    }
     if (performance.now() - (toldMs.get(event.kind) ?? -Infinity) < REPEAT_MS) return;
     toldMs.set(event.kind, performance.now());
     const who =

@@ -11,6 +11,7 @@ import {
   writeClusterFiles,
 } from '../../tools/init/cluster-files.ts';
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
+import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -102,8 +103,9 @@ function init(folder: string, flags: Flags): void {
   writeClusterFiles(folder, configs, flags, `${randomBytes(32).toString('hex')}\n`);
   const certsFolder = join(folder, CERTS_FOLDER);
   const clientFile = join(folder, CLIENT_FILE);
+  const survives = survivalText({ zones: configs[0]!.zones!, servers });
   if (flags.json) {
-    console.log(toJson({ clusterId, servers, clientFile, certsFolder }));
+    console.log(toJson({ clusterId, servers, clientFile, certsFolder, survives }));
     return;
   }
   const rows = servers.map((one) => [`${one.id}`, one.zone, one.address, one.folder]);
@@ -117,6 +119,7 @@ function init(folder: string, flags: Flags): void {
   );
   console.log(`cluster ${clusterId}
 ${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${consoles.join('')}
+${survives}
 
 1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}
    to the user ${unit === null ? 'that runs it' : 'evenkeel'}, and check as that user: evenkeel doctor ${config}

@@ -5,7 +5,7 @@ import type { LogLine } from '../../server/core/log-line.ts';
 import { loadConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { createLogger } from '../../server/node/text/logger.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { EXIT_FAILED, EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import { type ConfigFlags, withConfig } from './config-options.ts';
 
 interface Flags extends ConfigFlags {
@@ -44,7 +44,7 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
     // An error of our own says all that is needed. For any other the stack helps.
     const text = error instanceof EvenkeelError ? error.message : (error.stack ?? error.message);
     log('error', 'stopping at once', { error: text });
-    process.exit(EXIT_FAILED);
+    process.exit(isSuperseded(error) ? EXIT_SUPERSEDED : EXIT_FAILED);
   };
   let stopping = false;
   const stop = async (why: string): Promise<void> => {
@@ -58,7 +58,10 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   process.on('SIGTERM', () => void stop('SIGTERM'));
   // A terminal sends Ctrl-C to all of its processes. A supervised server leaves it to its parent.
   process.on('SIGINT', () => void (supervised === true || stop('SIGINT')));
-  const server = await ServerProcess.start(config, log, fatal);
+  const server = await ServerProcess.start(config, log, fatal).catch((error: Error) => {
+    if (isSuperseded(error)) fatal(error);
+    throw error;
+  });
   isOpening = false;
   // An error that escapes a callback means a broken invariant as well. The handler is set only now,
   // because errors of the start are reported in another way.
@@ -71,4 +74,8 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   }
   await server.ready(tell);
   process.stdout.write(`${JSON.stringify({ ready: true, address: server.address })}\n`);
+}
+
+function isSuperseded(error: Error): boolean {
+  return error instanceof EvenkeelError && error.code === 'superseded';
 }

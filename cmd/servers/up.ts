@@ -89,6 +89,9 @@ async function up(flags: Flags): Promise<void> {
     console.log(table([['server', 'zone', 'gRPC'], ...rows]));
     const [first, ...others] = cluster.servers.map(({ plan }) => consoleUrlOf(plan));
     console.log(`console: ${first} (also ${others.join(' and ')})`);
+    console.log(
+      "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
+    );
     console.log(`data in ${flags.data}; Ctrl-C stops all three`);
     if (firstPort !== DEFAULT_PORT) {
       console.log(`for other commands: export EVENKEEL_SERVERS=${cluster.addresses.join()}`);

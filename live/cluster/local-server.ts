@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogLine } from '../../server/core/log-line.ts';
 import type { LinkRule } from '../../server/node/peers/emulation.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
+import { EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import { configFileOf, writeConfig } from './cluster-folder.ts';
 import type { ServerPlan } from './cluster-plan.ts';
 import { control } from './control-client.ts';
@@ -271,7 +272,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     this.#state = 'down';
     this.emit('exit', { id: this.id, asked, ...exit });
     const comesBack = this.#restarts === 'after any end' || this.#wasKilled(exit);
-    if (comesBack && !this.#isHeld) this.#restartSoon();
+    if (comesBack && !this.#isHeld && exit.code !== EXIT_SUPERSEDED) this.#restartSoon();
   }
 
   /** True if somebody else has ended the process, so that the next one may do better. */

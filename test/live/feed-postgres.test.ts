@@ -269,15 +269,25 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
   });
 
   describe('as a target', () => {
-    const open = async (feedName: string, { clusterId = 'one', after = 0n, login = '' } = {}) => {
+    const open = async (
+      feedName: string,
+      { clusterId = 'one', after = 0n, login = '', formerIds = [] as string[] } = {},
+    ) => {
       const address = addressOf(login || `postgres:${password}`);
-      const target = await postgresTarget(address)({ clusterId, feedName, after });
+      const target = await postgresTarget(address)({ clusterId, formerIds, feedName, after });
       defer(() => target.close());
       return target;
     };
     const runOf = (...times: bigint[]) => [
       { unit: 1, events: times.map((time) => transferAt(1, time)) },
     ];
+
+    it('passes to the successor of its cluster, and never back', async () => {
+      await (await open('passed')).write(runOf(5n));
+      const { positions } = await open('passed', { clusterId: 'two', formerIds: ['one'] });
+      expect(positions.get(1)?.timestamp).toBe(5n);
+      await expect(open('passed')).rejects.toMatchObject({ code: 'other_cluster' });
+    });
 
     it('shuts out the feed before it, and keeps where that one began', async () => {
       const first = await open('fenced', { after: 5n });

@@ -3,7 +3,11 @@ import { dirname, join, resolve } from 'node:path';
 import { LOG_FORMAT_VERSION } from '../../server/core/log/log.ts';
 import type { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
-import { checkIdentity, isMemoryFileSystem } from '../../server/node/files/data-folder.ts';
+import {
+  checkIdentity,
+  isMemoryFileSystem,
+  noticeIn,
+} from '../../server/node/files/data-folder.ts';
 import { assertRestoredBooks } from '../../server/node/process/restored-books.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
@@ -47,6 +51,10 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Fi
       zone,
       formatVersion: LOG_FORMAT_VERSION,
     });
+    if (noticeIn(path) !== null) {
+      const next = "run 'evenkeel salvage' on it, then join the successor with an empty folder";
+      return fail('disk', `${path} is superseded by a promotion, and no server starts in it`, next);
+    }
     return ok('disk', `${path} ${isOwn ? 'belongs to this server' : 'is new'}`);
   } catch (error) {
     return fail('disk', reasonOf(error), 'correct dataDir');

@@ -5,6 +5,8 @@ export type FeedErrorCode =
   | 'other_form'
   /** The stored cursor belongs to another cluster. */
   | 'other_cluster'
+  /** The target has events that a promotion has lost. */
+  | 'events_lost'
   /** The target was written in a format that this release doesn't know. */
   | 'other_release'
   /** The target does not let the feed in, or does not let it write. */

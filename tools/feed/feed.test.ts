@@ -276,3 +276,47 @@ it('ends when a later feed has taken over, or the cluster refuses it', async () 
   await pass(2_000);
   expect(second.end).toBe(cluster.refusal);
 });
+
+describe('after a promotion', () => {
+  /** The feed runs on while the cluster, which had 5 events in each unit, is succeeded. */
+  async function promoted(kept: number, isTargetBehind = false) {
+    const [cluster, store] = [new FakeCluster(2), new FakeStore()];
+    const book = (count: number) => [1, 2].map((unit) => cluster.book(unit, count));
+    const run = await start(cluster, store);
+    book(3);
+    await pass(2_000);
+    if (isTargetBehind) store.fate = () => 'fails';
+    book(2);
+    await pass(2_000);
+    cluster.isAway = true;
+    await pass(2_000);
+    cluster.promote(kept);
+    book(9);
+    cluster.isAway = false;
+    await pass(3_000);
+    store.fate = () => 'works';
+    await pass(RETRY_MS_MAX + 2_000, 1_000);
+    return { cluster, store, run };
+  }
+
+  it.each([
+    ['all was kept', 5, false],
+    ['only events that it had not stored were lost', 3, true],
+  ])('a feed goes on if %s', async (_, kept, isTargetBehind) => {
+    const { cluster, store, run } = await promoted(kept, isTargetBehind);
+    expect([run.end, run.feed.status.clusterId]).toEqual(['running', 'successor']);
+    expectAll(cluster, store);
+  });
+
+  it('a feed names the events that its target has too many, and goes on once told to', async () => {
+    const { cluster, store, run } = await promoted(3);
+    const [, , kept, , last] = store.events.get(2)!.map(({ timestamp }) => timestamp);
+    const named = `unit 2: timestamp > ${kept} and timestamp <= ${last}\n`;
+    expect(run.end).toMatchObject({ code: 'events_lost', message: expect.stringContaining(named) });
+    expect(store.count).toBe(10);
+    await start(cluster, store, { acceptsLostOf: ['first'] });
+    await pass(2_000);
+    for (const events of store.events.values()) events.splice(3, 2);
+    expectAll(cluster, store);
+  });
+});

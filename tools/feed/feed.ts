@@ -1,6 +1,6 @@
 import { Backlog, type UnitStatus } from './backlog.ts';
 import { FeedError } from './error.ts';
-import type { Cluster } from './history.ts';
+import { type Cluster, keptPositions, type Lineage, lineageOf, Succeeded } from './history.ts';
 import { STOP_MS_MAX, TARGET_MS_MAX } from './limits.ts';
 import { Reading } from './reading.ts';
 import type { OpenTarget, Source, Target } from './target.ts';
@@ -14,12 +14,15 @@ export interface FeedOptions {
   readonly after: bigint;
   /** The feed ends once the target has all that was acknowledged before the feed began. */
   readonly endsCaughtUp: boolean;
+  /** The target may go on although it has events that were lost with these former clusters. */
+  readonly acceptsLostOf?: readonly string[];
   readonly onEvent: (event: FeedEvent) => void;
 }
 
 /** The feed goes on after each of these. */
 export type FeedEvent =
   | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after' | 'warnings'> }
+  | { readonly kind: 'succeeded'; readonly clusterId: string }
   | { readonly kind: 'target_failed' | 'cluster_failed'; readonly error: unknown };
 
 export interface FeedStatus {
@@ -35,7 +38,7 @@ export interface FeedStatus {
 /** Hands each event of a cluster to a target once, and in its unit's order. */
 export class Feed {
   readonly #options: FeedOptions;
-  readonly #source: Source;
+  #lineage: Lineage;
   readonly #units: readonly number[];
   readonly #backlog: Backlog;
   #reading: Reading | null = null;
@@ -47,16 +50,22 @@ export class Feed {
 
   /** Rejects as the client does if no server answers. */
   static async create(options: FeedOptions, signal: AbortSignal): Promise<Feed> {
-    const { clusterId, units } = await options.cluster.topology({ signal });
-    const numbers = units.map(({ id }) => id);
-    return new Feed(options, clusterId, numbers);
+    const topology = await options.cluster.topology({ signal });
+    const numbers = topology.units.map(({ id }) => id);
+    return new Feed(options, lineageOf(topology), numbers);
   }
 
-  private constructor(options: FeedOptions, clusterId: string, units: readonly number[]) {
+  private constructor(options: FeedOptions, lineage: Lineage, units: readonly number[]) {
     this.#options = options;
-    this.#source = { clusterId, feedName: options.feedName, after: options.after };
+    this.#lineage = lineage;
     this.#units = units;
     this.#backlog = new Backlog(units);
+  }
+
+  get #source(): Source {
+    const { clusterId, formers } = this.#lineage;
+    const { feedName, after } = this.#options;
+    return { clusterId, formerIds: formers.map((former) => former.clusterId), feedName, after };
   }
 
   get status(): FeedStatus {
@@ -75,6 +84,18 @@ export class Feed {
    * with a refusal by the cluster.
    */
   async run(signal: AbortSignal): Promise<boolean> {
+    for (;;) {
+      try {
+        return await this.#runInCluster(signal);
+      } catch (error) {
+        if (!(error instanceof Succeeded)) throw error;
+        this.#lineage = error.lineage;
+        this.#options.onEvent({ kind: 'succeeded', clusterId: error.lineage.clusterId });
+      }
+    }
+  }
+
+  async #runInCluster(signal: AbortSignal): Promise<boolean> {
     const ending = childOf(signal);
     const fatal: unknown[] = [];
     const fail = (error: unknown) => {
@@ -136,10 +157,12 @@ export class Feed {
     const { cluster, endsCaughtUp, onEvent } = this.#options;
     const [{ clusterId }, units, backlog] = [this.#source, this.#units, this.#backlog];
     const onTrouble = (error: unknown) => onEvent({ kind: 'cluster_failed', error });
+    const { acceptsLostOf = [] } = this.#options;
+    const positions = keptPositions(target.positions, this.#lineage, acceptsLostOf);
     this.#reading?.stop();
     backlog.restart(target);
     const options = { cluster, clusterId, units, backlog, endsCaughtUp, onTrouble };
-    this.#reading = new Reading(options, target, signal);
+    this.#reading = new Reading(options, { positions, after: target.after }, signal);
     return this.#reading;
   }
 

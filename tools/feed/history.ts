@@ -1,11 +1,66 @@
-import type { EvenkeelClient } from '../../client/index.ts';
+import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { lostEventsOf } from '../../server/core/feed/cursor.ts';
 import { FeedError } from './error.ts';
 import type { Position } from './target.ts';
 
 /** The feed needs no more of a client than this. */
 export type Cluster = Pick<EvenkeelClient, 'topology' | 'watchBatches'>;
 
-const ADVICE = 'give this cluster a new target, or the feed another --name';
+export const ADVICE = 'give this cluster a new target, or the feed another --name';
+
+/** The cluster that a feed reads, and those that it has succeeded. */
+export interface Lineage {
+  readonly clusterId: string;
+  readonly formers: readonly { readonly clusterId: string; readonly events: readonly string[] }[];
+}
+
+export function lineageOf({ clusterId, promotion }: Topology): Lineage {
+  const formers = promotion?.formers ?? [];
+  return {
+    clusterId,
+    formers: formers.map((one) => ({ clusterId: one.clusterId, events: one.keptThrough })),
+  };
+}
+
+/** The cluster was succeeded while the feed ran. What it has read and not stored may be lost. */
+export class Succeeded extends Error {
+  readonly lineage: Lineage;
+
+  constructor(lineage: Lineage) {
+    super(`cluster ${lineage.clusterId} has succeeded the one that the feed was reading`);
+    this.lineage = lineage;
+  }
+}
+
+/**
+ * Gives the positions from which a target goes on. Throws `events_lost` if it has events that a
+ * promotion has lost, unless they are of a cluster in `accepted`.
+ */
+export function keptPositions(
+  positions: ReadonlyMap<number, Position>,
+  { formers }: Lineage,
+  accepted: readonly string[],
+): Map<number, Position> {
+  const kept = new Map(positions);
+  if (formers.length === 0) return kept;
+  const lines: string[] = [];
+  const flags = new Set<string>();
+  for (const [unit, { cursor }] of [...positions].sort(([a], [b]) => a - b)) {
+    const lost = lostEventsOf(unit, cursor, formers);
+    if (lost === null) continue;
+    // The cut need not be at an event, so there is none to look for.
+    kept.set(unit, { cursor: lost.cursor, timestamp: 0n });
+    if (accepted.includes(lost.clusterId)) continue;
+    lines.push(
+      `unit ${unit}: timestamp > ${lost.keptThrough} and timestamp <= ${lost.readThrough}`,
+    );
+    flags.add(`--accept-lost ${lost.clusterId}`);
+  }
+  if (lines.length === 0) return kept;
+  const advice = `Delete them from the target, or have its readers undo them; those that are booked again will come again. Then run the feed with ${[...flags].join(' ')}. Or ${ADVICE}`;
+  const text = ['the target has events that were lost in a promotion:', ...lines, advice];
+  throw new FeedError('events_lost', text.join('\n'));
+}
 
 /** Another cluster may have taken over the addresses, such as one restored from a backup. */
 export async function checkCluster(
@@ -13,8 +68,11 @@ export async function checkCluster(
   clusterId: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const found = (await cluster.topology({ signal })).clusterId;
+  const lineage = lineageOf(await cluster.topology({ signal }));
+  const found = lineage.clusterId;
   if (found === clusterId) return;
+  if (lineage.formers.some((former) => former.clusterId === clusterId))
+    throw new Succeeded(lineage);
   throw new FeedError(
     'other_cluster',
     `the target has the events of cluster ${clusterId}, but the servers are now those of ${found}: ${ADVICE}`,
@@ -31,6 +89,7 @@ export async function checkPosition(
   { timestamp }: Position,
   signal: AbortSignal,
 ): Promise<void> {
+  if (timestamp === 0n) return;
   for await (const { events } of cluster.watchBatches({ unit, after: timestamp - 1n, signal })) {
     if (events[0]?.timestamp === timestamp) return;
     const time = new Date(Number(timestamp / 1_000_000n)).toISOString();

@@ -1,6 +1,7 @@
 import { ClientError, type ClientErrorCode } from '../../client/index.ts';
 import type { Backlog } from './backlog.ts';
-import { type Cluster, checkCluster, checkPosition } from './history.ts';
+import { FeedError } from './error.ts';
+import { ADVICE, type Cluster, checkCluster, checkPosition } from './history.ts';
 import {
   REST_MS_PER_UNIT,
   SILENT_TURN_MS,
@@ -37,7 +38,11 @@ export class Reading {
   readonly #turns = new Turns(STREAMS_MAX);
   readonly #stopping: AbortController;
 
-  constructor(options: ReadingOptions, { positions, after }: Target, signal: AbortSignal) {
+  constructor(
+    options: ReadingOptions,
+    { positions, after }: Pick<Target, 'positions' | 'after'>,
+    signal: AbortSignal,
+  ) {
     this.#options = options;
     this.#after = after;
     this.#positions = new Map(positions);
@@ -102,6 +107,12 @@ export class Reading {
       }
       if (isFirst) throw new ClientError('unavailable', `no server sends anything of unit ${unit}`);
       return false;
+    } catch (error) {
+      // A successor refuses the cursor of an event that it lacks, which the target may lack too.
+      if (error instanceof ClientError && error.code === 'failed_precondition') {
+        await checkCluster(cluster, this.#options.clusterId, this.#stopping.signal);
+      }
+      throw error;
     } finally {
       clearTimeout(timer);
       turn.abort();
@@ -124,6 +135,10 @@ export class Reading {
         return await work();
       } catch (error) {
         if (signal.aborted) break;
+        if (error instanceof ClientError && error.code === 'other_cluster') {
+          const text = `the target has the events of cluster ${this.#options.clusterId}, but the servers are now those of another: ${ADVICE}`;
+          throw new FeedError('other_cluster', text, { cause: error });
+        }
         if (!(error instanceof ClientError && PASSING.includes(error.code))) throw error;
         // The next stream may come from another cluster, however short the break was.
         for (const unit of this.#heardMs.keys()) this.#heardMs.set(unit, -Infinity);

@@ -17,10 +17,17 @@ export interface Run {
 /** The cluster whose events a target takes. */
 export interface Source {
   readonly clusterId: string;
+  /** The cluster has succeeded these. It takes over their targets, which then bear its own id. */
+  readonly formerIds?: readonly string[];
   /** Several feeds may write into one database, broker or bucket if their names differ. */
   readonly feedName: string;
   /** A new target begins with the events after this time, and keeps it. 0 means all events. */
   readonly after: bigint;
+}
+
+/** Tells whether the source may go on in a target that has the events of this cluster. */
+export function continues({ clusterId, formerIds = [] }: Source, storedId: string): boolean {
+  return storedId === clusterId || formerIds.includes(storedId);
 }
 
 /**

@@ -8,9 +8,9 @@ import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import { BooksDamage } from '../../server/node/books/file/checked-file.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
-import { whereFormerAnswers } from '../../server/node/promotion/former-answers.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
 import { cutOffLines } from './cut-off.ts';
+import { whereFormerAnswers } from './former-answers.ts';
 import type { Findings } from './report.ts';
 import type { StoppedFolder } from './stopped-folder.ts';
 

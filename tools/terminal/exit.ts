@@ -4,6 +4,8 @@ import { constants } from 'node:os';
 export const EXIT_FAILED = 1;
 /** A flag, a file or a number is wrong, and nothing was done. */
 export const EXIT_MISUSE = 2;
+/** The server's cluster has a successor, so a supervisor must not start it again. */
+export const EXIT_SUPERSEDED = 78;
 
 /** The command was used wrongly. It exits with EXIT_MISUSE and the message alone. */
 export class MisuseError extends Error {

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QiqwYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSI9CgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJGChNDcmVhdGVMZWRnZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGIp0BCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyEikKB3NldHRsZWQYBCADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZSKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi+QQKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUy4AoKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3Qi1gYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbiJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSI9CgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJGChNDcmVhdGVMZWRnZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGIp0BCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyEikKB3NldHRsZWQYBCADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZSKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi+QQKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUy4AoKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -197,6 +197,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.Roster roster = 25;
    */
   roster?: Roster | undefined;
+
+  /**
+   * Absent from older releases, and while the answering server does not have the registry.
+   *
+   * @generated from field: evenkeel.v1.Promotion promotion = 26;
+   */
+  promotion?: Promotion | undefined;
 };
 
 /**
@@ -205,6 +212,89 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * Whether a far server could carry on after the loss of the leading city, and which clusters came before.
+ *
+ * @generated from message evenkeel.v1.Promotion
+ */
+export type Promotion = Message<"evenkeel.v1.Promotion"> & {
+  /**
+   * These servers hold all units, and stand in a city that leads none.
+   *
+   * @generated from field: repeated uint32 far_server_ids = 1;
+   */
+  farServerIds: number[];
+
+  /**
+   * Of the answering server: "promotable", "near" (it is no far server), "not_all_units", "catching_up" or
+   * "log_damaged".
+   *
+   * @generated from field: string state = 2;
+   */
+  state: string;
+
+  /**
+   * Promoting the answering server now would lose about so many ms of acknowledged writes. -1 = not known.
+   *
+   * @generated from field: sint64 loss_ms = 3;
+   */
+  lossMs: bigint;
+
+  /**
+   * The clusters that this one has succeeded, oldest first.
+   *
+   * @generated from field: repeated evenkeel.v1.FormerCluster formers = 4;
+   */
+  formers: FormerCluster[];
+};
+
+/**
+ * Describes the message evenkeel.v1.Promotion.
+ * Use `create(PromotionSchema)` to create a new message.
+ */
+export const PromotionSchema: GenMessage<Promotion> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
+
+/**
+ * Timestamps are decimal strings here.
+ *
+ * @generated from message evenkeel.v1.FormerCluster
+ */
+export type FormerCluster = Message<"evenkeel.v1.FormerCluster"> & {
+  /**
+   * @generated from field: string cluster_id = 1;
+   */
+  clusterId: string;
+
+  /**
+   * Programs must send again what that cluster answered with this timestamp or a later one.
+   *
+   * @generated from field: string resend_from = 2;
+   */
+  resendFrom: string;
+
+  /**
+   * Nothing that it acknowledged was lost.
+   *
+   * @generated from field: bool is_lossless = 3;
+   */
+  isLossless: boolean;
+
+  /**
+   * For each unit from 1 on, its successor has all its events up to this timestamp, and no later ones.
+   *
+   * @generated from field: repeated string kept_through = 4;
+   */
+  keptThrough: string[];
+};
+
+/**
+ * Describes the message evenkeel.v1.FormerCluster.
+ * Use `create(FormerClusterSchema)` to create a new message.
+ */
+export const FormerClusterSchema: GenMessage<FormerCluster> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 3);
 
 /**
  * What a new server must know of the others, besides their addresses.
@@ -232,7 +322,7 @@ export type Roster = Message<"evenkeel.v1.Roster"> & {
  * Use `create(RosterSchema)` to create a new message.
  */
 export const RosterSchema: GenMessage<Roster> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
  * @generated from message evenkeel.v1.ConsoleInfo
@@ -251,7 +341,7 @@ export type ConsoleInfo = Message<"evenkeel.v1.ConsoleInfo"> & {
  * Use `create(ConsoleInfoSchema)` to create a new message.
  */
 export const ConsoleInfoSchema: GenMessage<ConsoleInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 5);
 
 /**
  * @generated from message evenkeel.v1.Usage
@@ -298,7 +388,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
  * Use `create(UsageSchema)` to create a new message.
  */
 export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
  * The servers that hold a unit, in addition to those with a full replica.
@@ -340,7 +430,7 @@ export type Placement = Message<"evenkeel.v1.Placement"> & {
  * Use `create(PlacementSchema)` to create a new message.
  */
 export const PlacementSchema: GenMessage<Placement> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * @generated from message evenkeel.v1.AddZoneRequest
@@ -373,7 +463,7 @@ export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
  * Use `create(AddZoneRequestSchema)` to create a new message.
  */
 export const AddZoneRequestSchema: GenMessage<AddZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * @generated from message evenkeel.v1.AddZoneResponse
@@ -386,7 +476,7 @@ export type AddZoneResponse = Message<"evenkeel.v1.AddZoneResponse"> & {
  * Use `create(AddZoneResponseSchema)` to create a new message.
  */
 export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * Fields that are not set stay unchanged.
@@ -427,7 +517,7 @@ export type SetZoneRequest = Message<"evenkeel.v1.SetZoneRequest"> & {
  * Use `create(SetZoneRequestSchema)` to create a new message.
  */
 export const SetZoneRequestSchema: GenMessage<SetZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * @generated from message evenkeel.v1.SetZoneResponse
@@ -440,7 +530,7 @@ export type SetZoneResponse = Message<"evenkeel.v1.SetZoneResponse"> & {
  * Use `create(SetZoneResponseSchema)` to create a new message.
  */
 export const SetZoneResponseSchema: GenMessage<SetZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneRequest
@@ -457,7 +547,7 @@ export type RemoveZoneRequest = Message<"evenkeel.v1.RemoveZoneRequest"> & {
  * Use `create(RemoveZoneRequestSchema)` to create a new message.
  */
 export const RemoveZoneRequestSchema: GenMessage<RemoveZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneResponse
@@ -470,7 +560,7 @@ export type RemoveZoneResponse = Message<"evenkeel.v1.RemoveZoneResponse"> & {
  * Use `create(RemoveZoneResponseSchema)` to create a new message.
  */
 export const RemoveZoneResponseSchema: GenMessage<RemoveZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitRequest
@@ -497,7 +587,7 @@ export type MoveUnitRequest = Message<"evenkeel.v1.MoveUnitRequest"> & {
  * Use `create(MoveUnitRequestSchema)` to create a new message.
  */
 export const MoveUnitRequestSchema: GenMessage<MoveUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitResponse
@@ -514,7 +604,7 @@ export type MoveUnitResponse = Message<"evenkeel.v1.MoveUnitResponse"> & {
  * Use `create(MoveUnitResponseSchema)` to create a new message.
  */
 export const MoveUnitResponseSchema: GenMessage<MoveUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitRequest
@@ -538,7 +628,7 @@ export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
  * Use `create(PlaceUnitRequestSchema)` to create a new message.
  */
 export const PlaceUnitRequestSchema: GenMessage<PlaceUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitResponse
@@ -555,7 +645,7 @@ export type PlaceUnitResponse = Message<"evenkeel.v1.PlaceUnitResponse"> & {
  * Use `create(PlaceUnitResponseSchema)` to create a new message.
  */
 export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsRequest
@@ -581,7 +671,7 @@ export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
  * Use `create(BalanceUnitsRequestSchema)` to create a new message.
  */
 export const BalanceUnitsRequestSchema: GenMessage<BalanceUnitsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsResponse
@@ -598,7 +688,7 @@ export type BalanceUnitsResponse = Message<"evenkeel.v1.BalanceUnitsResponse"> &
  * Use `create(BalanceUnitsResponseSchema)` to create a new message.
  */
 export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersRequest
@@ -617,7 +707,7 @@ export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
  * Use `create(SetKeepersRequestSchema)` to create a new message.
  */
 export const SetKeepersRequestSchema: GenMessage<SetKeepersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersResponse
@@ -630,7 +720,7 @@ export type SetKeepersResponse = Message<"evenkeel.v1.SetKeepersResponse"> & {
  * Use `create(SetKeepersResponseSchema)` to create a new message.
  */
 export const SetKeepersResponseSchema: GenMessage<SetKeepersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.SurviveRequest
@@ -647,7 +737,7 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
  * Use `create(SurviveRequestSchema)` to create a new message.
  */
 export const SurviveRequestSchema: GenMessage<SurviveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.SurviveResponse
@@ -660,7 +750,7 @@ export type SurviveResponse = Message<"evenkeel.v1.SurviveResponse"> & {
  * Use `create(SurviveResponseSchema)` to create a new message.
  */
 export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.LayoutPlan
@@ -684,7 +774,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -713,7 +803,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -739,7 +829,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -786,7 +876,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * A certificate is valid between these times, in milliseconds since 1970.
@@ -810,7 +900,7 @@ export type Validity = Message<"evenkeel.v1.Validity"> & {
  * Use `create(ValiditySchema)` to create a new message.
  */
 export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -829,7 +919,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -862,7 +952,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -886,7 +976,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
@@ -934,7 +1024,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * A group of servers that may fail together, usually one data centre.
@@ -975,7 +1065,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -1011,7 +1101,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * A ledger holds one currency, or another countable quantity such as points or pledged goods.
@@ -1046,7 +1136,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1081,7 +1171,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1105,7 +1195,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1118,7 +1208,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1135,7 +1225,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1161,7 +1251,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1174,7 +1264,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1200,7 +1290,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1213,7 +1303,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1230,7 +1320,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1243,7 +1333,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1260,7 +1350,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1273,7 +1363,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1307,7 +1397,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1331,7 +1421,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
@@ -1403,7 +1493,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1443,7 +1533,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1487,7 +1577,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1511,7 +1601,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
@@ -1550,7 +1640,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
@@ -1599,7 +1689,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
@@ -1651,7 +1741,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -1847,7 +1937,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 57);
 
 /**
  * Both ends are included.
@@ -1871,7 +1961,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 56);
+  messageDesc(file_evenkeel_v1_cluster, 58);
 
 /**
  * The failure that a committed write survives.

@@ -2515,6 +2515,17 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  * twice, but answers `exists` with the original timestamp. After a broken connection, UNAVAILABLE or
  * DEADLINE_EXCEEDED, send the same request with the same ids to any server.
  *
+ * ## Staying with one cluster
+ *
+ * An id is booked once in each cluster, so a retry must not reach another one. Send the cluster's id as the
+ * metadata `evenkeel-cluster` with every call. Another cluster then fails the call with FAILED_PRECONDITION
+ * (`other_cluster`), and does nothing. The value `any` asks for the id, which comes in the response header
+ * of the same name.
+ *
+ * A cluster that has succeeded yours by a promotion accepts the call. It answers with its own id, and with the
+ * timestamp `evenkeel-resend-from`. Send the new id from then on, and send again all events that were answered
+ * with that timestamp or a later one. `evenkeel-promotions` counts the promotions that have led to the cluster.
+ *
  * ## Errors of a call
  *
  * Each event is answered with a `status`, and a refusal is such a status. A gRPC error concerns the whole

@@ -7,6 +7,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { badge, heading, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Format } from '../text/format.ts';
+import { farServerOf } from '../wire/far-server.ts';
 import { type Alert, alertsOf } from './alerts.ts';
 import { Crossings } from './crossings.ts';
 import { LoadCharts, loadTiles } from './load.ts';
@@ -36,10 +37,21 @@ export function Overview({ session, sight: live }: { session: Session; sight: Si
       }
       ${loadTiles(picture, past, format)}
       ${zones(picture, format)}
+      ${farServer(picture)}
       ${h(LoadCharts, { past, format })}
       ${h(Units, { session, picture, origins, isPaused: paused !== null })}
       <div class="pair">${newsLog(past, picture, format)}${h(Crossings, { session, units: picture.units })}</div>
     </div>`;
+}
+
+function farServer({ servers }: Picture): Markup {
+  const { isPromotable, state, serverId, text } = farServerOf(
+    servers.flatMap(({ figures }) => figures ?? []),
+  );
+  const tone = isPromotable ? 'good' : serverId === null ? 'quiet' : 'warn';
+  const isKnown = state !== 'silent' && state !== 'unknown';
+  const word = isPromotable ? 'promotable' : isKnown ? 'not promotable' : 'unknown';
+  return html`<p>${badge(tone, word)} Far server: ${text}.</p>`;
 }
 
 function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {

@@ -43,6 +43,7 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
     { name: 'Leader weight', isNumber: true, cell: ({ leaderWeight }) => leaderWeight },
   ];
   const { clusterId, unitCount, survives, keepers, registryLeader, rightsInForce } = registry;
+  const former = registry.promotion?.formers.at(-1)?.clusterId;
   return [
     heading('Members'),
     section('Servers', table({ name: 'Servers', columns: serverColumns, rows: servers })),
@@ -51,6 +52,7 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
       'Cluster',
       facts([
         ['Id', html`<span class="id">${clusterId}</span>`],
+        ['Successor of', former === undefined ? null : html`<span class="id">${former}</span>`],
         ['Units', unitCount],
         ['A commit survives', `the loss of one ${survives}`],
         [

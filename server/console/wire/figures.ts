@@ -1,6 +1,8 @@
 // A server tells its console this as JSON. A page also asks servers of other releases, so fields
 // are only ever added.
 
+import type { PromotionFigures } from './far-server.ts';
+
 /** The answer to `Console/GetFigures`. */
 export interface FiguresAnswer {
   readonly viewer: Viewer;
@@ -49,6 +51,7 @@ export interface Figures {
   readonly voters?: readonly (readonly number[])[] | undefined;
   /** The time of the newest sample in the server's history. Older releases keep none. */
   readonly historyMs?: number;
+  readonly promotion?: PromotionFigures | undefined;
 }
 
 export interface ZoneFigures {

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../error.ts';
 import { CHECK_BYTES, isChecksumRight, putChecksum } from '../reads/checksum.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
+import type { Former } from '../registry/former.ts';
 
 /**
  * How far a feed has come in its unit: the timestamps of the last account and of the last row that
@@ -14,24 +15,34 @@ export interface FeedPosition {
 
 /** A cursor is version, unit, both timestamps, and a check. */
 const VERSION = 2;
-export const CURSOR_BYTES = 1 + 2 + 8 + 8 + CHECK_BYTES;
 /** Older servers write and read cursors without the check. */
 const UNCHECKED = 1;
-const UNCHECKED_BYTES = CURSOR_BYTES - CHECK_BYTES;
+const UNCHECKED_BYTES = 1 + 2 + 8 + 8;
+/**
+ * A cluster that a promotion has founded adds the number of promotions so far. Timestamps alone
+ * can't tell a lost event from a new one, since a city that was cut off may have booked on. The
+ * version stays, because feeds of older releases read the timestamps and refuse a higher one.
+ */
+export const CURSOR_BYTES = UNCHECKED_BYTES + 2 + CHECK_BYTES;
+const CHECKED_LENGTHS = [UNCHECKED_BYTES + CHECK_BYTES, CURSOR_BYTES];
 
 /** `checked` says that all servers take cursors with a check. */
 export function encodeCursor(
   unit: number,
   { account, row }: FeedPosition,
   checked: boolean,
+  promotions = 0,
 ): Uint8Array {
-  const bytes = new Uint8Array(checked ? CURSOR_BYTES : UNCHECKED_BYTES);
+  const version = checked || promotions > 0 ? VERSION : UNCHECKED;
+  const checkedBytes = CHECKED_LENGTHS[Math.min(promotions, 1)]!;
+  const bytes = new Uint8Array(version === VERSION ? checkedBytes : UNCHECKED_BYTES);
   const view = new DataView(bytes.buffer);
-  bytes[0] = checked ? VERSION : UNCHECKED;
+  bytes[0] = version;
   view.setUint16(1, unit);
   view.setBigUint64(3, account);
   view.setBigUint64(11, row);
-  if (checked) putChecksum(bytes);
+  if (promotions > 0) view.setUint16(UNCHECKED_BYTES, promotions);
+  if (version !== UNCHECKED) putChecksum(bytes);
   return bytes;
 }
 
@@ -39,13 +50,44 @@ export function encodeCursor(
 export function decodeCursor(unit: number, bytes: Uint8Array): FeedPosition {
   const isChecked = bytes[0] === VERSION;
   if (!isChecked && bytes[0] !== UNCHECKED) throw refused('not from this release');
-  const length = isChecked ? CURSOR_BYTES : UNCHECKED_BYTES;
-  if (bytes.length !== length || (isChecked && !isChecksumRight(bytes))) throw refused(DAMAGED);
+  const isWhole = isChecked
+    ? CHECKED_LENGTHS.includes(bytes.length) && isChecksumRight(bytes)
+    : bytes.length === UNCHECKED_BYTES;
+  if (!isWhole) throw refused(DAMAGED);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint16(1) !== unit) throw refused(`of unit ${view.getUint16(1)}`);
   const [account, row] = [view.getBigUint64(3), view.getBigUint64(11)];
   if (account > TIMESTAMP_MAX || row > TIMESTAMP_MAX) throw refused(DAMAGED);
   return { account, row };
+}
+
+/** A reader has had events of a former cluster after `keptThrough`, up to `readThrough`. */
+export interface LostEvents {
+  readonly clusterId: string;
+  readonly keptThrough: bigint;
+  readonly readThrough: bigint;
+  /** This cursor continues with the first event after those that were kept. */
+  readonly cursor: Uint8Array;
+}
+
+/** Gives null if this cluster has all events up to the cursor. Throws as `decodeCursor` does. */
+export function lostEventsOf(
+  unit: number,
+  bytes: Uint8Array,
+  formers: readonly Pick<Former, 'clusterId' | 'events'>[],
+): LostEvents | null {
+  const { account, row } = decodeCursor(unit, bytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const promotions = bytes.length === CURSOR_BYTES ? view.getUint16(UNCHECKED_BYTES) : 0;
+  if (promotions > formers.length) throw refused('of another cluster, which a promotion founded');
+  const former = formers[promotions];
+  if (former === undefined) return null;
+  const keptThrough = BigInt(former.events[unit - 1]!);
+  const readThrough = account > row ? account : row;
+  if (readThrough <= keptThrough) return null;
+  const kept = (time: bigint) => (time < keptThrough ? time : keptThrough);
+  const cursor = encodeCursor(unit, { account: kept(account), row: kept(row) }, true, promotions);
+  return { clusterId: former.clusterId, keptThrough, readThrough, cursor };
 }
 
 const DAMAGED = 'damaged; resume after the timestamp of the last event instead';

@@ -63,11 +63,20 @@ export class Feed {
   readonly #source: Source;
   readonly #limits: FeedLimits;
   readonly #balances: RunningBalances;
+  readonly #promotions: number;
   #position: FeedPosition;
   /** The next account to pass has this handle. */
   #handle: number;
 
-  constructor(unit: number, source: Source, after: FeedPosition, limits: FeedLimits = LIMITS) {
+  /** `promotions` is the number of clusters that this one has succeeded. */
+  constructor(
+    unit: number,
+    source: Source,
+    after: FeedPosition,
+    limits: FeedLimits = LIMITS,
+    promotions = 0,
+  ) {
+    this.#promotions = promotions;
     this.#unit = unit;
     this.#source = source;
     this.#limits = limits;
@@ -176,7 +185,10 @@ export class Feed {
 
   #at(timestamp: bigint): Pick<FeedEvent, 'timestamp' | 'cursor'> {
     const isChecked = this.#source.machine.ruleVersion >= RuleVersion.checkedTokens;
-    return { timestamp, cursor: encodeCursor(this.#unit, this.#position, isChecked) };
+    return {
+      timestamp,
+      cursor: encodeCursor(this.#unit, this.#position, isChecked, this.#promotions),
+    };
   }
 }
 

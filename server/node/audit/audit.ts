@@ -227,7 +227,10 @@ export class Audit {
   async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportThread> {
     const place = this.#place;
     if (fromEpoch > 0 && clusterId !== place.clusterId) {
-      const text = `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
+      const isFormer = this.#core.registry.formers.some((one) => one.clusterId === clusterId);
+      const text = isFormer
+        ? `backup_foreign: the backup is of cluster ${clusterId}, which this one, ${place.clusterId}, has succeeded by a promotion; keep that backup as it is, and begin a new one in an empty place now`
+        : `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
       throw new EvenkeelError('backup_foreign', text);
     }
     const epoch = await this.seal(0);

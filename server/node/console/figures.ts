@@ -18,6 +18,7 @@ export interface Sources extends Scraped {
 
 export function figuresOf(sources: Sources, consoleOf: (id: number) => string | null): Figures {
   const { topology, peers } = sources;
+  const { promotion } = topology;
   const { user, system } = process.cpuUsage();
   const troubles = troublesOf(topology);
   const more = troubles.splice(TROUBLES_MAX).length;
@@ -51,6 +52,12 @@ export function figuresOf(sources: Sources, consoleOf: (id: number) => string | 
     certificate: topology.tls ? certificateOf(topology.tls) : null,
     hasAuditLog: sources.audit.length > 0,
     troubles: more === 0 ? troubles : [...troubles, `${more} more: see 'evenkeel status'`],
+    promotion: promotion && {
+      farServerIds: promotion.farServerIds,
+      state: promotion.state,
+      lossMs: Number(promotion.lossMs),
+      formers: promotion.formers.map(({ clusterId }) => ({ clusterId })),
+    },
     unitCount: topology.units.length,
     replicas: replicasOf(sources),
     voters: topology.units.map(({ hasCopy, voters, standbys, placement }) =>

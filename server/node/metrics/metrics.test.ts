@@ -1,7 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
-import { Role, ServerSchema, TlsSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import {
+  PromotionSchema,
+  Role,
+  ServerSchema,
+  TlsSchema,
+} from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { TOPOLOGY } from '../services/testing/harness.ts';
 import { type Figures, METRICS, metricsText } from './metrics.ts';
 
@@ -12,6 +17,7 @@ const FIGURES: Figures = {
   issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,
+    promotion: create(PromotionSchema, { farServerIds: [2], state: 'promotable', lossMs: 24n }),
     tls: create(TlsSchema, {
       expiresAtMs: 1_800_000_000_000n,
       chain: [{ fromMs: 1_799_996_400_000, untilMs: 1_800_000_000_000 }],
@@ -89,6 +95,9 @@ it('and of the server itself', async () => {
     'evenkeel_token_keys_failing{issuer="id"} 1',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',
+    'evenkeel_far_servers 1',
+    'evenkeel_promotable 1',
+    'evenkeel_promotion_loss_seconds 0.024',
     'evenkeel_peer_heard{peer="1"} 1',
     'evenkeel_peer_heard{peer="3"} 0',
     'evenkeel_peer_heard{peer="4"} 0',

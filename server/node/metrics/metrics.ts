@@ -209,6 +209,23 @@ export const METRICS = {
     help: "This server's clock minus the median clock of the servers that it can reach, itself included.",
     samples: ({ topology }) => [[Number(topology.clockErrorMs) / 1_000]],
   },
+  evenkeel_far_servers: {
+    type: 'gauge',
+    help: 'Servers that hold all units in a city that leads none, whether they are running or not.',
+    samples: ({ topology: { promotion } }) => (promotion ? [[promotion.farServerIds.length]] : []),
+  },
+  evenkeel_promotable: {
+    type: 'gauge',
+    help: '1 if this server could be promoted now. Reported by servers in a city that leads no unit.',
+    samples: ({ topology: { promotion } }) =>
+      promotion && promotion.state !== 'near' ? [[Number(promotion.state === 'promotable')]] : [],
+  },
+  evenkeel_promotion_loss_seconds: {
+    type: 'gauge',
+    help: 'The span of acknowledged writes that promoting this server now would lose. Reported by promotable servers, once they know it.',
+    samples: ({ topology: { promotion } }) =>
+      promotion && promotion.lossMs >= 0n ? [[Number(promotion.lossMs) / 1_000]] : [],
+  },
   evenkeel_peer_heard: {
     type: 'gauge',
     help: '1 if this server has heard from the peer within the last second.',

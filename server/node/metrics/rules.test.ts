@@ -332,6 +332,38 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelFarServerNotPromotable: [
+    {
+      what: 'a far server that reports nothing',
+      series: { [`evenkeel_far_servers{${a}}`]: '1' },
+      at: '6m',
+      sounds: [
+        [
+          { ...JOB, ...TICKET },
+          "No far server of evenkeel  could be promoted: 'evenkeel status' says why",
+        ],
+      ],
+    },
+    {
+      what: 'a far server that is ready',
+      series: { [`evenkeel_far_servers{${a}}`]: '1', [`evenkeel_promotable{${b}}`]: '1' },
+      at: '6m',
+      sounds: [],
+    },
+    { what: 'one city', series: { [`evenkeel_far_servers{${a}}`]: '0' }, at: '6m', sounds: [] },
+  ],
+  EvenkeelFarServerBehind: [
+    {
+      what: 'a far server that is cut off',
+      series: { [`evenkeel_promotion_loss_seconds{${b}}`]: '90' },
+      sounds: [[{ ...JOB, ...TICKET }, 'A promotion would lose the last 1m 30s of writes']],
+    },
+    {
+      what: 'a healthy line',
+      series: { [`evenkeel_promotion_loss_seconds{${b}}`]: '0.03' },
+      sounds: [],
+    },
+  ],
   EvenkeelCertificateExpires: [
     { what: 'a short life at its start', series: ofTwelveHours(12), sounds: [] },
     { what: 'a missed renewal', series: ofTwelveHours(2), sounds: [OVERDUE] },

@@ -27,6 +27,7 @@ export async function secured(
   callee: Callee,
   tls: ServerTls | null,
   protocols: readonly string[] = ['h2'],
+  hold: typeof holdToName = holdToName,
 ): Promise<Socket> {
   if (tls === null) return tcp;
   const { address, certName } = callee;
@@ -52,7 +53,7 @@ export async function secured(
     const text = `${address} does not use TLS 1.3 (${code}): give that server tls, or this one tls.plaintext 'all' until it has`;
     throw new WrongCallee(text, { cause });
   }
-  const refusal = holdToName(socket, ShownCertificate.of(socket), certName, tls);
+  const refusal = hold(socket, ShownCertificate.of(socket), certName, tls);
   if (refusal === null) return socket;
   socket.destroy();
   throw new WrongCallee(`${address}: ${refusal}`);

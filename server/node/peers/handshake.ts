@@ -25,6 +25,8 @@ export interface Hello {
    * none.
    */
   readonly founders: readonly ServerId[];
+  /** The caller is no peer, and only brings the notice of a promotion. */
+  readonly notice?: string;
 }
 
 /** The receiver answers a hello with this. */
@@ -137,6 +139,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   for (const founder of hello.founders) writer.uint32(founder);
   writer.ldelim();
   writer.uint32(80).uint32(hello.protocol.max);
+  if (hello.notice !== undefined) writer.uint32(90).string(hello.notice);
   return writer.ldelim().finish();
 }
 
@@ -157,6 +160,7 @@ export function decodeHello(frame: Uint8Array): Hello {
   let lane: Lane | null = null;
   let min = 0;
   let max = 0;
+  let notice: string | undefined;
   readOnly(frame, (field, reader) => {
     if (field === 10) hello.clusterId = reader.string();
     else if (field === 16) hello.serverId = reader.uint32();
@@ -170,10 +174,11 @@ export function decodeHello(frame: Uint8Array): Hello {
       const end = reader.uint32() + reader.pos;
       while (reader.pos < end) hello.founders.push(reader.uint32());
     } else if (field === 80) max = reader.uint32();
+    else if (field === 90) notice = reader.string();
     else reader.skipType(field & 7);
   });
   if (lane === null) throw new Error('the hello names no peer stream');
-  return { ...hello, protocol: { min, max }, lane };
+  return { ...hello, protocol: { min, max }, lane, ...(notice !== undefined && { notice }) };
 }
 
 export function encodeWelcome(welcome: Welcome): Uint8Array {

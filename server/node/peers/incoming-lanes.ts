@@ -26,6 +26,8 @@ export interface IncomingLanesOptions extends HelloRules {
   receive(from: ServerId, message: PeerMessage): void;
   /** The process of this peer has shown that it lives. */
   onHello(from: ServerId): void;
+  /** Gives the answer to a hello that a promotion concerns, which is no fault to be logged. */
+  readonly fence?: { answer(hello: Hello): string | null };
 }
 
 interface Greeted {
@@ -67,6 +69,11 @@ export class IncomingLanes {
     } catch (error) {
       const details = `the first frame must be a hello: ${String(error)}`;
       call.end({ code: status.INVALID_ARGUMENT, details });
+      return;
+    }
+    const details = this.#options.fence?.answer(hello) ?? null;
+    if (details !== null) {
+      call.end({ code: status.FAILED_PRECONDITION, details });
       return;
     }
     const refusal = this.#nameRefusal(hello, call.caller) ?? refusalOf(hello, this.#options);

@@ -53,6 +53,8 @@ export interface PeerLinksOptions {
   onPeerUp?(id: ServerId): void;
   /** A peer knows this server with another disk, so this process must end. */
   onDisowned?(by: ServerId, reason: string): void;
+  /** Judges the hellos and refusals that tell of a promotion: promotion/fence.ts. */
+  readonly fence?: { answer(hello: Hello): string | null; hear(refusal: string): boolean };
   readonly log: LogLine;
 }
 
@@ -138,6 +140,11 @@ export class PeerLinks {
   start(): void {
     this.#started = true;
     for (const peer of this.#peers.values()) this.#startPeer(peer);
+  }
+
+  /** True once each peer has answered, or was not reached. Call this after `start`. */
+  get hasTriedAll(): boolean {
+    return ![...this.#peers.values()].some(({ lanes }) => lanes.control.isUntried);
   }
 
   #startPeer({ lanes, isReplaced }: Peer): void {
@@ -238,6 +245,7 @@ export class PeerLinks {
         onLost: () => this.#lost(id, lane),
         onRefused: () => this.#refused(id),
         onDisowned: (reason) => this.#options.onDisowned?.(id, reason),
+        isSupersededBy: (refusal) => own.fence?.hear(refusal) ?? false,
         onProgress: () => this.#arm(),
       });
     };

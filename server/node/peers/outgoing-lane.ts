@@ -43,6 +43,8 @@ export interface OutgoingLaneOptions {
   onRefused(): void;
   /** The peer knows this server with another disk, and will never hear it. */
   onDisowned(reason: string): void;
+  /** Takes the text of a refusal, and gives true if that has superseded this server. */
+  readonly isSupersededBy?: (refusal: string) => boolean;
   /** The stream has taken what it was given, so `nextDueMs` may be earlier now. */
   onProgress(): void;
 }
@@ -94,6 +96,7 @@ export class OutgoingLane {
   #frames = 0;
   #frameBytes = 0;
   #lastRefusal = '';
+  #hasFailed = false;
 
   constructor(options: OutgoingLaneOptions) {
     this.#options = options;
@@ -102,6 +105,12 @@ export class OutgoingLane {
 
   get isOpen(): boolean {
     return this.#state.name === 'open';
+  }
+
+  /** True until the first attempt to reach the peer has ended, in whichever way. */
+  get isUntried(): boolean {
+    const { name } = this.#state;
+    return !this.#hasFailed && !this.#silent && name !== 'open' && name !== 'closed';
   }
 
   /**
@@ -226,6 +235,7 @@ export class OutgoingLane {
    * millisecond.
    */
   #backOff(): void {
+    this.#hasFailed = true;
     const waitMs = this.#backoffMs * (0.5 + 0.5 * this.#options.random());
     this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MS_MAX);
     this.#wait(waitMs);
@@ -287,7 +297,7 @@ export class OutgoingLane {
     const wasOpen = this.isOpen;
     log('debug', 'peer stream ended', { peer: peer.id, lane, wasOpen, reason: end.details });
     if (end.code === status.FAILED_PRECONDITION) {
-      this.#refuse(end.details);
+      if (this.#options.isSupersededBy?.(end.details) !== true) this.#refuse(end.details);
       if (saysOtherDisk(end)) this.#options.onDisowned(end.details);
       this.#backoffMs = BACKOFF_MS_MAX;
     }

@@ -1,3 +1,5 @@
+import { EvenkeelError } from '../../core/error.ts';
+import { type LostEvents, lostEventsOf } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
@@ -27,12 +29,17 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
     get isCutOff() {
       return core.isCutOff;
     },
-    open: (unit, after) => {
+    open: (unit, after, cursor) => {
+      const { topology, formers } = core.registry;
+      // Cursors are checked against the registry, and tell of it.
+      if (topology === null) throw new EvenkeelError('unavailable', 'this server is starting');
+      const lost = cursor.length === 0 ? null : lostEventsOf(unit, cursor, formers);
+      if (lost !== null) throw eventsLost(unit, lost);
       const replica = core.unit(unit);
       // A copy that is on its way here would keep the stream silent until it has arrived.
       if (replica === undefined || (!replica.machine.initialised && isPlaced(unit)))
         throw noCopy(unit);
-      const feed = new Feed(unit, replica, after);
+      const feed = new Feed(unit, replica, after, undefined, formers.length);
       return {
         get hasNews() {
           return replica.isClosed || feed.hasNews;
@@ -53,4 +60,11 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       };
     },
   };
+}
+
+function eventsLost(unit: number, { clusterId, keptThrough, readThrough }: LostEvents): Error {
+  return new EvenkeelError(
+    'events_lost',
+    `events_lost: this cursor has passed events that were lost when cluster ${clusterId} was succeeded: those of unit ${unit} with timestamps after ${keptThrough}, up to ${readThrough}. Undo what you did for them, then watch after ${keptThrough}`,
+  );
 }

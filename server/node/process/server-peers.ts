@@ -9,6 +9,9 @@ import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts'
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
+import { Fence, type FenceOptions } from '../promotion/fence.ts';
+import { Herald } from '../promotion/herald.ts';
+import { tell } from '../promotion/tell.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { FormerMembers } from './former-members.ts';
 import { membersOf, type NamedServer, peersAmong } from './members.ts';
@@ -25,14 +28,17 @@ export interface ServerPeersOptions {
   /** Runs a call into the core, and asks for a turn. */
   readonly input: (run: () => void) => void;
   readonly fatal: (error: Error) => void;
+  readonly onSuperseded: FenceOptions['onSuperseded'];
 }
 
 /** Keeps a server's links to the other members, and decides whom of them it still believes. */
 export class ServerPeers {
   readonly links: PeerLinks;
+  readonly fence: Fence;
   readonly #options: ServerPeersOptions;
   readonly #former = new FormerMembers();
   readonly #knownLogs: KnownLogs;
+  readonly #herald: Herald;
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
 
@@ -40,6 +46,14 @@ export class ServerPeers {
     this.#options = options;
     this.#members = membersOf(options.config, null);
     this.#knownLogs = new KnownLogs(options.folder.path);
+    this.#herald = new Herald((address, notice) => tell(address, notice, options.tls), options.log);
+    const { config, core } = options;
+    this.fence = new Fence({
+      ...options,
+      formers: () => core().registry.formers,
+      keyGeneration: () => Math.max(0, ...core().units.map(({ machine }) => machine.keyGeneration)),
+      peerAddresses: () => peersAmong(this.#members, config.server).map(({ address }) => address),
+    });
     this.links = this.#createLinks();
   }
 
@@ -65,12 +79,18 @@ export class ServerPeers {
   /** Call this every few seconds. */
   look(): void {
     void this.noteLogs();
+    this.tellFormerServers();
     // Without TLS a removed server could say that it is any other.
     if (this.#options.tls === null) return;
     const { registry, units } = this.#options.core();
     const groups = [registry, ...units].map(({ group }) => group);
     const { removed = [], layout } = registry.topology ?? {};
     this.#former.look(removed, groups, layout?.placements ?? []);
+  }
+
+  tellFormerServers(): void {
+    const inUse = this.#members.map(({ peerAddress }) => peerAddress);
+    this.#herald.look(this.#options.core().registry.formers, inUse, Date.now());
   }
 
   noteLogs(): Promise<void> {
@@ -109,6 +129,7 @@ export class ServerPeers {
           ),
         ),
       onPeerUp: (id) => input(() => core().serverReconnected(id)),
+      fence: this.fence,
       log,
     });
   }

@@ -38,6 +38,7 @@ import { scrape } from '../metrics/scrape.ts';
 import { bind, checkFree } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import type { PeerLinks } from '../peers/links.ts';
+import { refuseIfSuperseded } from '../promotion/fence.ts';
 import { Front } from '../services/front.ts';
 import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
@@ -60,6 +61,8 @@ import { databaseBytes, usageOf } from './usage.ts';
 const HAND_OVER_MS_MAX = 1_000;
 const ANSWER_MS_MAX = 300;
 const FOLD_MS_MAX = 3_000;
+/** A starting server waits at most this long for its peers to say whether it is superseded. */
+const ASK_MS_MAX = 2_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
 const CUT_OFF_POLL_MS = 100;
@@ -99,6 +102,8 @@ export class ServerProcess {
   #console: { close(): void } | null = null;
   #address = '';
   #stopping = false;
+  /** The server is superseded. It tells its peers, and then exits with this error. */
+  #superseded: Promise<Error> | null = null;
 
   /**
    * Throws `EvenkeelError`, without having changed anything, if the folder, the log or the books
@@ -120,6 +125,7 @@ export class ServerProcess {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
     }
     const tls = await openTls(config, log);
+    await refuseIfSuperseded(config, tls);
     const issuers = await Issuers.open(config.access, log);
     // Opening the log writes, so another server that runs here must be noticed before.
     await checkFree(config.peerListen);
@@ -149,6 +155,7 @@ export class ServerProcess {
     }
     try {
       await starting.links.listen(config.peerListen);
+      await starting.#askPeers();
       starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);
       await starting.#openControl();
       await endOpeningProbes();
@@ -161,7 +168,6 @@ export class ServerProcess {
     }
     for (const warning of warningsOf(config)) log('warn', warning);
     tls?.watch();
-    starting.links.start();
     return starting;
   }
 
@@ -193,6 +199,7 @@ export class ServerProcess {
       core: () => this.#core,
       input: (run) => this.#input(run),
       fatal: (error) => this.#fatal(error),
+      onSuperseded: (ending) => this.#supersede(ending),
     });
     this.links = this.#peers.links;
     const { enabled, secretFile } = config.audit;
@@ -241,7 +248,10 @@ export class ServerProcess {
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
     this.#gate = new Gate(this.#front, this.#access);
-    this.#clientServer = createUserServer(this.#gate);
+    this.#clientServer = createUserServer(this.#gate, {
+      clusterId: config.clusterId,
+      formers: () => (this.#core.registry.topology === null ? null : this.#core.registry.formers),
+    });
     this.#services = registerServices(this.#clientServer, {
       access: this.#access,
       gateway: this.#core.gateway,
@@ -328,6 +338,22 @@ export class ServerProcess {
     await Promise.all(this.#removals);
     await this.#peers.noteLogs();
     this.#folder.release();
+  }
+
+  /** A successor answers the hellos with its notice, so these come before the first client. */
+  async #askPeers(): Promise<void> {
+    this.#peers.followRegistry();
+    this.links.start();
+    this.#peers.tellFormerServers();
+    await within(ASK_MS_MAX, () => this.links.hasTriedAll || this.#superseded !== null);
+    if (this.#superseded !== null) throw await this.#superseded;
+  }
+
+  #supersede(ending: Promise<Error>): void {
+    this.#superseded = ending;
+    this.#turns.stop();
+    this.#clientServer.forceShutdown();
+    void ending.then((error) => this.#fatal(error));
   }
 
   async #openControl(): Promise<void> {
@@ -486,6 +512,7 @@ export class ServerProcess {
    * trusted any more.
    */
   #guarded(run: () => void): void {
+    if (this.#superseded !== null) return;
     try {
       run();
     } catch (error) {

@@ -18,6 +18,7 @@ import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { certNameOf, serversOf } from '../config/servers.ts';
 import { consoleAddressOf } from '../console/addresses.ts';
+import { promotionView } from '../promotion/view.ts';
 import type { TlsState } from '../tls/server-tls.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
@@ -42,6 +43,7 @@ export function topologyView(
   const unanswered = core.unansweredByUnit();
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
   const consoleAddress = consoleAddressOf(config);
+  const promotion = promotionView(core);
   return create(GetTopologyResponseSchema, {
     clusterId: config.clusterId,
     protocolVersion: protocol.max,
@@ -91,6 +93,7 @@ export function topologyView(
     ruleVersion,
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
     access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
+    ...(promotion && { promotion }),
     program: { version: VERSION },
     ...(consoleAddress !== null && { console: { address: consoleAddress } }),
     auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({

@@ -26,6 +26,7 @@ import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { auditHandlers } from './audit.ts';
 import { clusterHandlers } from './cluster.ts';
+import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
 import type { Gate } from './gate.ts';
@@ -57,9 +58,10 @@ export const SERVER_OPTIONS: ServerOptions = {
 };
 
 /** Makes the server of the users' port. It must be bound with `front.guard`. */
-export function createUserServer(gate: Gate, options = SERVER_OPTIONS): Server {
+export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
   const interceptors = [
     ...(options.interceptors ?? []),
+    clusterCheck(gate.front, lineage),
     gate.intercept,
     knownHealthNames,
     takeSubmitBodies(gate.front),

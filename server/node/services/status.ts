@@ -90,6 +90,8 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'granted_everywhere':
     case 'too_many_grants':
     case 'too_many_requests':
+    case 'other_cluster':
+    case 'events_lost':
       return { code: status.FAILED_PRECONDITION, details };
     case 'account_not_found':
     case 'member_unknown':

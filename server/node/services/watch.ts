@@ -27,7 +27,8 @@ export interface Feeds {
   readonly units: number;
   /** This server hears of nothing new, and another one may. */
   readonly isCutOff: boolean;
-  open(unit: number, after: FeedPosition): EventFeed;
+  /** `cursor` is where `after` comes from, or else empty. */
+  open(unit: number, after: FeedPosition, cursor: Uint8Array): EventFeed;
 }
 
 /**
@@ -100,7 +101,7 @@ export class WatchStreams {
         ? { account: afterTimestamp, row: afterTimestamp }
         : decodeCursor(unit, cursor);
     if (!this.#places.hasOneFor(name)) this.#makeRoomFor(name);
-    return this.#feeds.open(unit, after);
+    return this.#feeds.open(unit, after, cursor);
   }
 
   /** Streams never end by themselves, so one that took all while it was alone must give some up. */

@@ -1,5 +1,6 @@
 import type { KafkaRecord } from '@platformatic/kafka';
 import { expect, it } from 'vitest';
+import type { Source } from '../target.ts';
 import { CURSORS_KEY, encodeCursors } from './cursors.ts';
 import { type Found, inspect } from './inspect.ts';
 import type { Topic } from './topics.ts';
@@ -9,7 +10,12 @@ const SAFE = { replicas: 3, inSyncReplicasMin: 2, hasUncleanElections: false };
 const CURSORS = { ...FEED, writerId: 'w', topicId: 't', partitions: 1, positions: new Map() };
 
 /** Inspects the topics `t` and `t.cursors`, of which one has these settings. */
-function inspected(odd: string, settings: Partial<Topic>, hasBegun: boolean): Promise<Found> {
+function inspected(
+  odd: string,
+  settings: Partial<Topic>,
+  hasBegun: boolean,
+  source: Partial<Source> = {},
+): Promise<Found> {
   const last = { key: Buffer.from(CURSORS_KEY), value: encodeCursors(CURSORS) } as KafkaRecord;
   const topicOf = (name: string): Topic => ({
     ...{ name, id: name, partitions: 1, batchBytesMax: 1e6, ...SAFE },
@@ -23,7 +29,7 @@ function inspected(odd: string, settings: Partial<Topic>, hasBegun: boolean): Pr
       lastCommitted: () => Promise.resolve(hasBegun ? last : null),
     },
     {
-      ...{ ...FEED, topic: 't', partitions: null },
+      ...{ ...FEED, topic: 't', partitions: null, ...source },
       writer: { id: 'w', hasTakenOver: false, lastWrite: null },
     },
   );
@@ -46,4 +52,11 @@ it.each([
   { replicas: 1, inSyncReplicasMin: 1, hasUncleanElections: true },
 ])('takes a topic with %o', async (settings) => {
   expect((await inspected('t', settings, false)).warnings).toEqual([]);
+});
+
+it("takes another cluster's topic only for its successor", async () => {
+  const asCluster = (formerIds: string[]) =>
+    inspected('t', {}, true, { clusterId: 'd', formerIds });
+  expect((await asCluster(['c'])).cursors).toEqual(CURSORS);
+  await expect(asCluster(['b'])).rejects.toMatchObject({ code: 'other_cluster' });
 });

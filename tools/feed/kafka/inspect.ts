@@ -1,5 +1,5 @@
 import { FeedError } from '../error.ts';
-import type { Source } from '../target.ts';
+import { continues, type Source } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress } from './address.ts';
 import { type Cursors, decodeCursors } from './cursors.ts';
 import type { Topic, Topics } from './topics.ts';
@@ -104,7 +104,7 @@ function checkCursorTopic({ name, cleanupPolicy, partitions }: Topic): void {
 
 function checkCursors(cursors: Cursors, topic: Topic | null, wanted: Wanted): void {
   const name = wanted.topic;
-  if (cursors.clusterId !== wanted.clusterId) {
+  if (!continues(wanted, cursors.clusterId)) {
     throw new FeedError(
       'other_cluster',
       `the topic ${name} has the events of cluster ${cursors.clusterId}, and this is cluster ` +

@@ -268,3 +268,10 @@ test('a store that ignores conditions gets no event', async () => {
   await expect(feed(bucket.store(), 1)).rejects.toThrow(/ignores If-None-Match/);
   expect(bucket.events).toEqual([]);
 });
+
+test('a successor takes over the folder of its former cluster, which is then refused', async () => {
+  const store = new Bucket().store();
+  await Lake.open(store, SOURCE);
+  await Lake.open(store, { ...SOURCE, clusterId: 'second', formerIds: ['first'] });
+  await expect(Lake.open(store, SOURCE)).rejects.toMatchObject({ code: 'other_cluster' });
+});

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { SharedStore } from '../../../server/node/store/store.ts';
 import { FeedError } from '../error.ts';
-import type { Position, Source } from '../target.ts';
+import { continues, type Position, type Source } from '../target.ts';
 import { createOnce, Journal, numberText, OWN_FOLDER } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
 
@@ -79,7 +79,8 @@ export class Lake {
     return `${this.#feedName} in ${this.#store.name}`;
   }
 
-  async #takeOver({ clusterId }: Source): Promise<boolean> {
+  async #takeOver(source: Source): Promise<boolean> {
+    const { clusterId } = source;
     if ((await this.#store.names(`${OWN_FOLDER}/journal`)).length > 0) {
       const text = `${this.#store.name} is the folder of a feed, and can't hold another`;
       throw new FeedError(
@@ -99,14 +100,14 @@ export class Lake {
     }
     if (last !== null) {
       const { record, number } = last;
-      if (record.clusterId !== clusterId) {
+      if (!continues(source, record.clusterId)) {
         const text = `${this.#name} has the events of cluster ${record.clusterId}, not ${clusterId}`;
         const todo = 'check --servers, feed into another folder, or give another --name';
         throw new FeedError('other_cluster', `${text}: ${todo}`);
       }
       await this.#publish(record.files);
       this.#number = number;
-      this.#record = { ...record, writer: this.#record.writer, files: [] };
+      this.#record = { ...record, clusterId, writer: this.#record.writer, files: [] };
     }
     return this.#add([]);
   }

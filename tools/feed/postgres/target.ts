@@ -2,7 +2,14 @@ import { randomUUID } from 'node:crypto';
 import type pg from 'pg';
 import { FeedError } from '../error.ts';
 import { COLUMNS, rowOf } from '../row.ts';
-import type { OpenTarget, Position, Run, Source, Target } from '../target.ts';
+import {
+  continues,
+  type OpenTarget,
+  type Position,
+  type Run,
+  type Source,
+  type Target,
+} from '../target.ts';
 import { parseAddress } from './address.ts';
 import { connect, type Login } from './connect.ts';
 import { type Environment, refuse } from './options.ts';
@@ -64,13 +71,16 @@ async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
   }
   const [state] = (await client.query(`select * from ${schema}.feed_state for update`)).rows;
   if (state === undefined) throw otherForm(`${feedName}.feed_state is empty`);
-  if (state.cluster_id !== clusterId) {
+  if (!continues(source, state.cluster_id)) {
     throw new FeedError(
       'other_cluster',
       `schema ${feedName} has the events of cluster ${state.cluster_id}, and this is ${clusterId}: give this cluster another database, or the feed another --name`,
     );
   }
-  await client.query(`update ${schema}.feed_state set owner = $1, writes = 0`, [owner]);
+  await client.query(`update ${schema}.feed_state set owner = $1, writes = 0, cluster_id = $2`, [
+    owner,
+    clusterId,
+  ]);
   const { rows } = await client.query(`select * from ${schema}.feed_positions`);
   await client.query('commit');
   const positions = new Map<number, Position>(

@@ -17,6 +17,7 @@ const RETRY_WINDOW_MS = 10_000;
 /** A cluster in memory, as its client shows it. */
 export class FakeCluster implements Cluster {
   clusterId = 'first';
+  readonly formers: { clusterId: string; keptThrough: string[] }[] = [];
   isAway = false;
   /** Every watch is refused with this. */
   refusal: Error | null = null;
@@ -42,10 +43,22 @@ export class FakeCluster implements Cluster {
     this.#news.ring();
   }
 
+  /** The successor keeps this many events of each unit. */
+  promote(kept: number): void {
+    for (const events of this.events) events.splice(kept);
+    const keptThrough = this.events.map((events) => `${events.at(-1)!.timestamp}`);
+    this.formers.push({ clusterId: this.clusterId, keptThrough });
+    this.clusterId = 'successor';
+  }
+
   topology(): Promise<Topology> {
     if (this.isAway) return Promise.reject(new ClientError('unavailable', 'no server answers'));
     const units = this.events.map((_, i) => ({ id: i + 1 }));
-    return Promise.resolve({ clusterId: this.clusterId, units } as unknown as Topology);
+    return Promise.resolve({
+      clusterId: this.clusterId,
+      units,
+      promotion: { formers: this.formers },
+    } as unknown as Topology);
   }
 
   async *watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {

@@ -14,6 +14,7 @@ import { GetTopologyResponseSchema, Role } from '../../../../proto/evenkeel/v1/c
 import { schema } from '../../../core/codec/testing/schema.ts';
 import { bind } from '../../net/bind.ts';
 import type { LineRules } from '../../net/line.ts';
+import type { Lineage } from '../cluster-check.ts';
 import { Front, type FrontLimits } from '../front.ts';
 import { Gate } from '../gate.ts';
 import {
@@ -97,10 +98,11 @@ export class Harness {
     options: ServerOptions = SERVER_OPTIONS,
     limits: Partial<FrontLimits> = {},
     rules: LineRules | null = null,
+    lineage: Lineage = { clusterId: 'a'.repeat(32), formers: () => [] },
   ) {
     this.front = new Front(limits, rules);
     const access = withoutRights(this.gateway, rules?.tls ?? null);
-    this.#server = createUserServer(new Gate(this.front, access), options);
+    this.#server = createUserServer(new Gate(this.front, access), lineage, options);
     this.services = registerServices(this.#server, {
       gateway: this.gateway,
       access,

@@ -1,6 +1,6 @@
-import type { NamedServer } from '../process/members.ts';
-import { visit } from '../process/visit.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
+import type { NamedServer } from '../../server/node/process/members.ts';
+import { visit } from '../../server/node/process/visit.ts';
+import type { ServerTls } from '../../server/node/tls/server-tls.ts';
 
 /**
  * Gives the address at which a server of this cluster still answers, or null. A port that takes

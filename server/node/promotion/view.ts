@@ -1,0 +1,27 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { PromotionSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { Server } from '../../core/server/server.ts';
+import { holdersOf, isRemote } from '../../core/topology.ts';
+
+/** Gives what GetTopology tells of promotions. It is absent until the server has the registry. */
+export function promotionView({
+  registry: { topology, formers },
+  promotability,
+}: Server): MessageInitShape<typeof PromotionSchema> | undefined {
+  if (topology === null) return undefined;
+  const holders = Array.from({ length: topology.units }, (_, i) => holdersOf(topology, i + 1));
+  const lossMs = promotability.state === 'promotable' ? promotability.lossMs : null;
+  return {
+    farServerIds: topology.servers
+      .map(({ id }) => id)
+      .filter((id) => isRemote(topology, id) && holders.every((ids) => ids.includes(id))),
+    state: promotability.state,
+    lossMs: BigInt(lossMs ?? -1),
+    formers: formers.map(({ clusterId, resendFrom, isLossless, events }) => ({
+      clusterId,
+      resendFrom,
+      isLossless,
+      keptThrough: [...events],
+    })),
+  };
+}

@@ -1,0 +1,69 @@
+import { Metadata, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
+import { ANY_CLUSTER, ClusterHeader } from '../../../proto/trailers.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { Former } from '../../core/registry/former.ts';
+import type { Front } from './front.ts';
+import { toCallStatus } from './status.ts';
+
+/** A server's cluster, and those that it has succeeded. */
+export interface Lineage {
+  readonly clusterId: string;
+  /** The oldest is first. This gives null while the server does not have the registry. */
+  readonly formers: () => readonly Former[] | null;
+}
+
+/**
+ * Refuses calls that are meant for another cluster, before anything of them is read. A caller that
+ * names a former cluster, or asks, is told this one. The usual call costs one comparison.
+ */
+export function clusterCheck(front: Front, { clusterId, formers }: Lineage): ServerInterceptor {
+  return (_method, call) => {
+    const meant = front.arriving.headers[ClusterHeader.cluster];
+    if (meant === undefined || meant === clusterId) return call as ServerInterceptingCall;
+    const all = formers();
+    const at = all?.findIndex((former) => former.clusterId === meant) ?? -1;
+    if (at < 0 && meant !== ANY_CLUSTER) {
+      const refusal = toCallStatus(all === null ? notKnownYet() : otherCluster(clusterId, meant));
+      const refusing: ServerInterceptingCall = new ServerInterceptingCall(call, {
+        start: (begin) =>
+          begin({
+            onReceiveMetadata: () => refusing.sendStatus(refusal),
+            onReceiveMessage: () => {},
+            onReceiveHalfClose: () => {},
+          }),
+      });
+      return refusing;
+    }
+    const told = new Metadata();
+    told.set(ClusterHeader.cluster, clusterId);
+    if (all !== null && all.length > 0) told.set(ClusterHeader.promotions, `${all.length}`);
+    if (at >= 0) {
+      const times = all!.slice(at).map(({ resendFrom }) => BigInt(resendFrom));
+      told.set(ClusterHeader.resendFrom, `${times.reduce((a, b) => (a < b ? a : b))}`);
+    }
+    const withTold = (metadata: Metadata | null | undefined): Metadata => {
+      const merged = told.clone();
+      if (metadata) merged.merge(metadata);
+      return merged;
+    };
+    return new ServerInterceptingCall(call, {
+      sendMetadata: (metadata, send) => send(withTold(metadata)),
+      // A call that fails at once has no headers.
+      sendStatus: (status, send) => send({ ...status, metadata: withTold(status.metadata) }),
+    });
+  };
+}
+
+function notKnownYet(): EvenkeelError {
+  const text = 'this server does not know yet whether its cluster succeeds yours; ask another one';
+  return new EvenkeelError('unavailable', text, { nothingDone: true });
+}
+
+function otherCluster(own: string, meant: string | string[]): EvenkeelError {
+  const shown = /^[0-9a-f]{32}$/.test(String(meant)) ? String(meant) : 'one with an invalid id';
+  return new EvenkeelError(
+    'other_cluster',
+    `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,
+    { nothingDone: true },
+  );
+}
