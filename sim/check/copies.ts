@@ -18,6 +18,8 @@ export const copies: Checker<Pick<CheckedBooks, 'world'>> = {
       const [first, ...others] = copiesOf(world, unit);
       if (first === undefined) continue;
       wrong.push(...differsFromMachine(first));
+      // A promoted server has no other to be compared with.
+      if (world.hosts.length === 1) made += 1;
       for (const other of others) {
         if (other.unit.machine.index !== first.unit.machine.index) {
           wrong.push(

@@ -1,5 +1,6 @@
 import { decodeMembership, isJoint } from '../../consensus/membership.ts';
 import { type Append, type Entry, EntryKind, type ServerId } from '../../consensus/types.ts';
+import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import { CAUGHT_UP_ENTRIES } from '../../server/core/limits.ts';
 import type { Host } from '../world/host.ts';
 import { cityOf } from '../world/topologies.ts';
@@ -14,11 +15,15 @@ import { note } from './checker.ts';
 export class Footing {
   readonly wrongCommits: string[] = [];
   readonly wrongChanges: string[] = [];
+  readonly wrongBoth: string[] = [];
+  bothSeen = 0;
   commitsSeen = 0;
   changesSeen = 0;
   readonly #acks: Acks;
   /** The last committed membership of these units asks for two cities. */
   readonly #inTwoCities = new Set<number>();
+  /** Each unit's last commit, and a way to tell who holds it by now. */
+  readonly #last = new Map<number, { index: number; holds(server: { id: ServerId }): boolean }>();
   readonly #changes = new Set<string>();
 
   constructor(acks: Acks) {
@@ -42,7 +47,11 @@ export class Footing {
     const zones = [...new Set(holders.map(({ zone }) => zone))];
     const isInOneCity = zones.every((zone) => cityOf(zone) === cityOf(zones[0]!));
     this.commitsSeen += 1;
-    if (zones.length < 2 || (isInOneCity && this.#inTwoCities.has(unit)))
+    this.#last.set(unit, { index, holds });
+    const { newest } = world.bucket;
+    if (newest !== null) this.#judgeBoth(world, newest, unit);
+    // A waiver commits in one city, and so do the entries before it, once the arbiter allows that.
+    if (zones.length < 2 || (isInOneCity && this.#inTwoCities.has(unit) && newest === null))
       note(
         this.wrongCommits,
         `unit ${unit}, entry ${index}: committed in ${zones.join(', ')} alone`,
@@ -50,6 +59,25 @@ export class Footing {
     if (entry.kind !== EntryKind.membership) return;
     if (decodeMembership(entry.payload).inTwoCities) this.#inTwoCities.add(unit);
     else this.#inTwoCities.delete(unit);
+  }
+
+  recorded(world: World, record: ArbiterRecord): void {
+    if (record === world.bucket.newest)
+      for (const unit of this.#last.keys()) this.#judgeBoth(world, record, unit);
+  }
+
+  /** While the newest record of the arbiter in force says `both`, the far server has every commit. */
+  #judgeBoth(
+    world: World,
+    { says, after, far, number, generation }: ArbiterRecord,
+    unit: number,
+  ): void {
+    if ((after ?? says) !== 'both') return;
+    this.bothSeen += 1;
+    const last = this.#last.get(unit)!;
+    if (last.holds({ id: far }) || hasLeft(world, generation)) return;
+    const text = `server ${far} lacks it, and the newest record, ${number}, says ${says}`;
+    note(this.wrongBoth, `unit ${unit}, entry ${last.index} is committed, ${text}`);
   }
 
   /** A leader sends entries. Each change of members is judged when it first leaves its author. */
@@ -78,6 +106,15 @@ export class Footing {
         );
     }
   }
+}
+
+/** True if some server knows that the cluster has dropped or changed this setting of the arbiter. */
+function hasLeft({ machines, successor, topology }: World, generation: number): boolean {
+  const registries = machines.flatMap(({ id, server }) =>
+    id === successor || server === null ? [] : [server.registry],
+  );
+  const newest = registries.toSorted((a, b) => b.index - a.index)[0]?.topology ?? topology;
+  return newest.layout?.arbiter?.generation !== generation;
 }
 
 /** A leader sends no ack, so it is asked. One that has ended or leads no more is taken to hold all. */

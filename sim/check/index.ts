@@ -13,6 +13,7 @@ import { reads } from './reads.ts';
 import { sweepsEnd } from './sweeps.ts';
 import { trialBalances } from './trial-balances.ts';
 import {
+  bothIsTrue,
   commitsRest,
   deletedRemembers,
   keptPromises,
@@ -48,6 +49,7 @@ export const CHECKERS: readonly Checker[] = [
   keptPromises,
   sameLog,
   commitsRest,
+  bothIsTrue,
   levelFirst,
   deletedRemembers,
   oneCopyAtATime,

@@ -101,7 +101,9 @@ export function letsAllVote({ members }: World): boolean {
 
 function isSettled(world: World, membership: Membership): boolean {
   if (isJoint(membership)) return false;
-  return letsAllVote(world) || !hasHalfInOneZone(world, membership.voters);
+  return (
+    world.successor !== null || letsAllVote(world) || !hasHalfInOneZone(world, membership.voters)
+  );
 }
 
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {

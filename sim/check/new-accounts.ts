@@ -63,7 +63,8 @@ function askedFor(requests: Requests): ReadonlyMap<number, Asked> {
     const of = firstAskedBy(requests, row);
     const one = asked.get(of) ?? { told: [], isLeft: false };
     asked.set(of, one);
-    const outcome = requests.outcome[row];
+    const counts = requests.succession?.countsWhole(row) !== false;
+    const outcome = counts ? requests.outcome[row] : Outcome.failed;
     if (outcome === Outcome.ok) one.told.push(row);
     else if (outcome !== Outcome.refused && isOneByOne(requests, row)) one.isLeft = true;
   }

@@ -91,7 +91,7 @@ export function loseIdleLeader(world: World): readonly Finding[] {
       !isSecondCity(world, host.zone) &&
       !isHalfBesideOlder(world, host.zone),
   )?.zone;
-  if (zone === undefined) return [];
+  if (zone === undefined || world.successor !== null) return [];
   for (const host of world.hosts) if (host.zone === zone && host.isRunning) world.kill(host.id);
   const what = `all units led without zone ${zone}`;
   return take(world, { what, seconds: LED_SECONDS, done: () => allLed(world) });

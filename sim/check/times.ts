@@ -31,6 +31,16 @@ export class Times {
     timesUs.push(nowUs);
   }
 
+  /** A promotion has kept the unit's rows up to this timestamp, and later ones are the successor's. */
+  cut(unit: number, lastRowTimestamp: bigint, nowUs: number): void {
+    const { timestamps = [], timesUs = [] } = this.#marks.get(unit) ?? {};
+    const end = timestamps.findLastIndex((timestamp) => timestamp < lastRowTimestamp) + 1;
+    this.#marks.set(unit, {
+      timestamps: [...timestamps.slice(0, end), lastRowTimestamp],
+      timesUs: [...timesUs.slice(0, end), timesUs[end] ?? nowUs],
+    });
+  }
+
   timing({ faults }: Pick<Plan, 'faults'>, startUs: number): Timing {
     const sinceStart = (us: number) => (us - startUs) / 1_000;
     const serializableUs = () => this.#serializableUs;

@@ -44,7 +44,11 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
   const events = Array.from({ length: requests.transfers[row]! }, (_, i) =>
     unpackTransfer(records, i * RECORD_WORDS),
   );
-  const isAlone = requests.asked.get(row)?.isAlone === true;
+  // A request that is sent again after a promotion is not alone, and nor are those beside it.
+  const { succession } = requests;
+  const isUndisturbed =
+    succession === null || (succession.formerRows.has(row) && succession.countsWhole(row));
+  const isAlone = requests.asked.get(row)?.isAlone === true && isUndisturbed;
   const all: Sent[] = [];
   let first = 0;
   for (const [i, event] of events.entries()) {
@@ -69,6 +73,10 @@ function note(requests: Load['requests'], row: number, sent: Sent): void {
   sent.isUnknown ||= outcome === Outcome.open || outcome === Outcome.failed;
   if (outcome !== Outcome.ok && outcome !== Outcome.refused) return;
   const { first, events } = sent;
+  if (requests.succession?.counts(row, first) === false) {
+    sent.isUnknown = true;
+    return;
+  }
   const time = (BigInt(requests.timestampHi[row]!) << 32n) | BigInt(requests.timestampLo[row]!);
   sent.answers = sent.answers.concat({
     client: requests.client[row]!,

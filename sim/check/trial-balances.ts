@@ -1,5 +1,6 @@
 import { trialBalance } from '../../ledger/books/trial-balance.ts';
 import { slotOf } from '../../ledger/slot.ts';
+import type { World } from '../world/world.ts';
 import { type Checker, resultOf } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
@@ -12,19 +13,26 @@ const NAME = 'trial balances';
 export const trialBalances: Checker = {
   name: NAME,
   check({ world, balances }) {
-    const wrong = [...balances.wrong];
-    let made = balances.taken;
-    const unitOf = (words: Uint32Array, at: number) => machines[0]!.ownerOf(slotOf(words, at));
-    const machines = unitNumbers(world).map((unit) => copiesOf(world, unit)[0]!.unit.machine);
-    const newest = Math.min(...machines.map(({ epoch }) => epoch));
-    for (let epoch = 1; epoch <= newest; epoch += 1) {
-      const seals = machines.map((machine) => machine.sealOf(epoch));
-      const kept = seals.filter((seal) => seal instanceof Uint32Array);
-      if (kept.length < machines.length) continue;
-      made += 1;
-      const { wrong: found } = trialBalance(epoch, kept, unitOf);
-      wrong.push(...found.map((text) => `epoch ${epoch}, ${text}`));
-    }
-    return resultOf(NAME, made, wrong);
+    const epochs = new Set<number>();
+    const wrong = [...balances.wrong, ...wrongEpochs(world, epochs)];
+    return resultOf(NAME, balances.taken + epochs.size, wrong);
   },
 };
+
+/** Checks the epochs that all units keep, except those in `checked`, and adds them there. */
+export function wrongEpochs(world: World, checked: Set<number>): string[] {
+  const wrong: string[] = [];
+  const unitOf = (words: Uint32Array, at: number) => machines[0]!.ownerOf(slotOf(words, at));
+  const machines = unitNumbers(world).map((unit) => copiesOf(world, unit)[0]!.unit.machine);
+  const newest = Math.min(...machines.map(({ epoch }) => epoch));
+  for (let epoch = 1; epoch <= newest; epoch += 1) {
+    if (checked.has(epoch)) continue;
+    const seals = machines.map((machine) => machine.sealOf(epoch));
+    const kept = seals.filter((seal) => seal instanceof Uint32Array);
+    if (kept.length < machines.length) continue;
+    checked.add(epoch);
+    const { wrong: found } = trialBalance(epoch, kept, unitOf);
+    wrong.push(...found.map((text) => `epoch ${epoch}, ${text}`));
+  }
+  return wrong;
+}

@@ -1,6 +1,8 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
 import type { Results } from '../../ledger/machine/machine.ts';
+import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
+import type { Survivor } from '../../server/core/promotion/survivor.ts';
 import type { Host } from '../world/host.ts';
 import type { Watcher, World } from '../world/world.ts';
 import { Acks } from './acks.ts';
@@ -37,6 +39,9 @@ export class Watch implements Watcher {
   /** The world is known once an entry was applied in it. */
   #world: World | null = null;
   readonly #replicas = new Map<string, Seen>();
+  /** A promoted server writes other entries than the former cluster, under the same indexes. */
+  #successor: ServerId | null = null;
+  readonly #successorLogs = new Map<number, CommittedLog>();
 
   /** The list has all wrongs so far. */
   get wrong(): string[] {
@@ -89,12 +94,22 @@ export class Watch implements Watcher {
       this.promises(server, unit, { process: raft, term: raft.term, commit: raft.commit });
     }
     this.#world = world;
-    this.times.applied(world, server, unit);
-    if (this.logs.get(unit)?.at(entry.index) === undefined) {
+    if (this.#successor === null || server === this.#successor)
+      this.times.applied(world, server, unit);
+    if (server !== this.#successor && this.logs.get(unit)?.at(entry.index) === undefined) {
       const hasLed = (id: ServerId) => this.#hasLed(id, unit, entry.term);
       this.footing.committed(world, server, unit, entry, hasLed);
     }
     this.entry(server, unit, entry, results, world.scheduler.nowUs);
+  }
+
+  recorded(world: World, record: ArbiterRecord): void {
+    this.footing.recorded(world, record);
+  }
+
+  promoted({ self, units }: Survivor, nowUs: number): void {
+    this.#successor = self;
+    for (const { unit, machine } of units) this.times.cut(unit, machine.lastRowTimestamp, nowUs);
   }
 
   #hasLed(server: ServerId, unit: number, fromTerm: number): boolean {
@@ -111,7 +126,7 @@ export class Watch implements Watcher {
   started({ id, disk, server }: Host): void {
     const { lies, astray, damagedReads } = disk.counts;
     // A disk that lies, loses what it took or rots breaks promises that were kept.
-    if (server === null || lies + astray + damagedReads > 0) return;
+    if (server === null || id === this.#successor || lies + astray + damagedReads > 0) return;
     for (const { group } of [server.registry, ...server.units]) this.promised.started(id, group);
   }
 
@@ -142,10 +157,11 @@ export class Watch implements Watcher {
     results: Results | null,
     nowUs: number,
   ): void {
-    let log = this.logs.get(unit);
+    const logs = server === this.#successor ? this.#successorLogs : this.logs;
+    let log = logs.get(unit);
     if (log === undefined) {
       log = new CommittedLog();
-      this.logs.set(unit, log);
+      logs.set(unit, log);
     }
     this.entriesSeen += 1;
     const wrong = log.add(entry, results, nowUs);

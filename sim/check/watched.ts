@@ -61,6 +61,14 @@ export const commitsRest: Checker = {
   },
 };
 
+export const bothIsTrue: Checker = {
+  name: 'arbiter says both only if true',
+  appliesTo: ({ watch }) => watch.footing.bothSeen > 0,
+  check({ watch: { footing } }) {
+    return resultOf(this.name, footing.bothSeen, footing.wrongBoth);
+  },
+};
+
 /** No commit waits for a new voter, or for a second city, that has yet to catch up. */
 export const levelFirst: Checker = {
   name: 'level before it counts',

@@ -1,6 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { RESULT_WORDS, ResultWord } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
+import { readU64 } from '../../ledger/words.ts';
 import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, GatewayDone, RequestHandle } from '../../server/core/gateway/api.ts';
@@ -97,11 +98,12 @@ export class Calls {
   }
 
   #check(call: Call, attempt: Attempt, nowUs: number): void {
-    const { rhythm, world } = this.#options;
+    const { addresses, rhythm, world } = this.#options;
     const host = world.host(attempt.to);
     if (!host.isPaused) attempt.heardUs = nowUs;
     const isSilent = isDead(rhythm, attempt.to, nowUs - attempt.heardUs, nowUs);
-    if (host.server !== attempt.process || isSilent || nowUs >= attempt.endUs) {
+    const isGone = host.server !== attempt.process || !addresses.includes(attempt.to);
+    if (isGone || isSilent || nowUs >= attempt.endUs) {
       this.#failed(call, 0);
     }
   }
@@ -145,6 +147,7 @@ export class Calls {
       this.#failed(call, 2 * delayUs);
       return;
     }
+    this.#options.reached(to);
     const endUs = nowUs + stallTimeoutUs(call.failures, addresses.length);
     const times = { sentUs: nowUs, endUs, delayUs, heardUs: nowUs };
     const attempt: Attempt = { to, process, ...times, handle: null };
@@ -211,7 +214,7 @@ export class Calls {
 
   /** `take` notes an answer that is no error, and returns the outcome. */
   #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, take: () => number): void {
-    if (call.attempt !== attempt) return;
+    if (call.attempt !== attempt || !this.#options.addresses.includes(attempt.to)) return;
     attempt.handle = null;
     const { row } = call;
     if (error !== null) {
@@ -245,6 +248,9 @@ export class Calls {
     requests.timestampHi[row] = words[told + ResultWord.timestamp + 1]!;
     const statusOf = (_: unknown, i: number) => words[i * RESULT_WORDS + ResultWord.status]!;
     requests.statuses.set(row, Array.from({ length: requests.transfers[row]! }, statusOf));
+    const timeOf = (_: unknown, i: number) =>
+      readU64(words, i * RESULT_WORDS + ResultWord.timestamp);
+    requests.timestamps.set(row, Array.from({ length: words.length / RESULT_WORDS }, timeOf));
     return isThere ? Outcome.ok : Outcome.refused;
   }
 }

@@ -1,8 +1,8 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { Rhythm } from '../../proto/flow/rhythm.ts';
-import type { Plan } from '../plan/plan.ts';
+import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import { ZONES } from '../world/topologies.ts';
+import { cityOf as cityOfZone, ZONES } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import { Accounts } from './accounts.ts';
 import { type Arrivals, SteadyArrivals } from './arrivals.ts';
@@ -14,11 +14,14 @@ import { Opening } from './opening.ts';
 import { RETRY_WINDOW_MS } from './policy.ts';
 import type { Reading } from './readings.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
-import { Requests } from './requests.ts';
+import { type NewRequest, Requests } from './requests.ts';
 import { type ClientOptions, Stream } from './stream.ts';
+import { type Promised, Succession } from './succession.ts';
 import { Wire } from './wire.ts';
 
 const READY_MS_MAX = 60_000;
+/** The far city has all that is committed after this time, if nothing fails. */
+const FAR_MS = 50;
 const MS_US = 1_000;
 
 export interface RunningLoad {
@@ -45,6 +48,22 @@ export interface RunningLoad {
    * given up.
    */
   stop(): void;
+  /** So many requests were sent again after a promotion. */
+  readonly sentAgain: number;
+  /**
+   * A server was promoted. The clients of its city turn to it at once, and the others when they next
+   * reach it. None goes back. Reads that the former cluster answered from `lostMs` on prove nothing.
+   */
+  succeeded(server: ServerId, promised: Promised, lostMs: number): void;
+  /** The clients that have not reached the successor yet turn to it now. */
+  leaveFormer(): void;
+}
+
+interface Client {
+  readonly zone: number;
+  readonly stream: Stream;
+  readonly calls: Calls;
+  readonly addresses: ServerId[];
 }
 
 /**
@@ -58,6 +77,8 @@ export function startLoad(world: World, plan: Plan): RunningLoad {
   const isReady = () => opening.isDone && areAllLed(world);
   scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);
   if (!isReady()) throw new Error(`not all accounts and leaders within ${READY_MS_MAX} ms`);
+  // Nobody would create the load's accounts again if a promotion lost them.
+  if (isAboutCities(plan)) scheduler.run(scheduler.nowUs + FAR_MS * MS_US);
   return beginLoad(world, plan, accounts);
 }
 
@@ -82,7 +103,13 @@ class Load implements RunningLoad {
   readonly #mix: RequestSource;
   /** This stream of random numbers draws the client of each request. */
   readonly #random: Random;
-  readonly #clients: readonly { readonly zone: number; stream: Stream; calls: Calls }[];
+  readonly #clients: readonly Client[];
+  #successor: { readonly server: ServerId; readonly lostMs: number } | null = null;
+  /** These clients have turned to the successor. */
+  readonly #turned = new Set<number>();
+  /** These repetitions fall due at the end of the millisecond. */
+  readonly #again: NewRequest[] = [];
+  sentAgain = 0;
   #nextUsualMs: number;
   #unanswered = 0;
   /** The event for the next millisecond comes at this time. Infinity means that there is none. */
@@ -107,6 +134,7 @@ class Load implements RunningLoad {
     const random = new Random(seed, 'retries');
     this.#clients = Array.from({ length: CLIENTS }, (_, client) => {
       const zone = zoneOfClient(client);
+      const addresses = nearestFirst(world.topology, zone, Math.floor(client / ZONES.length));
       const options: ClientOptions = {
         peer: `client ${client}`,
         rhythm: new Rhythm(),
@@ -117,13 +145,17 @@ class Load implements RunningLoad {
         retryWindowMs: load.patienceMs ?? RETRY_WINDOW_MS,
         balances: load.balances ?? 0,
         batchMs: load.batchMs ?? 1,
-        addresses: nearestFirst(world.topology, zone, Math.floor(client / ZONES.length)),
+        addresses,
+        reached: (server) => {
+          if (server === this.#successor?.server) this.#turn(client);
+        },
         delayUs: (server) => delayUs(world, zone, server),
         nowMs: () => this.#nowMs(),
         settle: (row, outcome, afterUs) => this.#settle(row, outcome, afterUs),
       };
       const stream = new Stream(options);
-      return { zone, stream, calls: new Calls(options, this.readings, () => stream.preferred) };
+      const calls = new Calls(options, this.readings, () => stream.preferred);
+      return { zone, stream, calls, addresses };
     });
   }
 
@@ -136,7 +168,7 @@ class Load implements RunningLoad {
   }
 
   get idle(): boolean {
-    return this.#unanswered === 0;
+    return this.#unanswered === 0 && this.#again.length === 0;
   }
 
   get nextDueMs(): number {
@@ -152,6 +184,36 @@ class Load implements RunningLoad {
     this.#nextOfSurgeMs = Infinity;
   }
 
+  succeeded(server: ServerId, promised: Promised, lostMs: number): void {
+    this.requests.succession = new Succession(this.requests, promised);
+    this.#successor = { server, lostMs };
+    const city = cityOfZone(this.#world.host(server).zone);
+    for (const [client, { zone }] of this.#clients.entries())
+      if (ZONES[zone]!.city === city) this.#turn(client);
+  }
+
+  leaveFormer(): void {
+    for (const client of this.#clients.keys()) this.#turn(client);
+  }
+
+  #turn(client: number): void {
+    if (this.#successor === null || this.#turned.has(client)) return;
+    this.#turned.add(client);
+    const { server, lostMs } = this.#successor;
+    const { client: clientOf, answeredMs, succession } = this.requests;
+    this.#clients[client]!.addresses.splice(0, Infinity, server);
+    for (const row of succession!.leave(client)) {
+      const again = succession!.toSendAgain(row);
+      if (again !== null) this.#again.push(again);
+    }
+    let kept = 0;
+    for (const reading of this.readings)
+      if (clientOf[reading.row] !== client || answeredMs[reading.row]! < lostMs)
+        this.readings[kept++] = reading;
+    this.readings.length = kept;
+    this.#schedule();
+  }
+
   /**
    * One event a millisecond hands over all that falls due in it, at its end. There are none while
    * all is quiet.
@@ -159,7 +221,7 @@ class Load implements RunningLoad {
   #schedule(): void {
     const { scheduler } = this.#world;
     const sinceMs = this.#nowMs();
-    const nextMs = this.#unanswered > 0 ? Math.floor(sinceMs) + 1 : Math.ceil(this.nextDueMs);
+    const nextMs = this.idle ? Math.ceil(this.nextDueMs) : Math.floor(sinceMs) + 1;
     if (nextMs === Infinity) return;
     const atUs = this.startUs + Math.max(nextMs, Math.floor(sinceMs)) * MS_US;
     if (this.#tickUs <= atUs) return;
@@ -170,8 +232,8 @@ class Load implements RunningLoad {
     };
     const inUs = Math.max(0, atUs - scheduler.nowUs);
     const what = `clients ${this.#hash}`;
-    if (this.#unanswered > 0) scheduler.after(inUs, what, tick);
-    else scheduler.appoint(inUs, what, tick);
+    if (this.idle) scheduler.appoint(inUs, what, tick);
+    else scheduler.after(inUs, what, tick);
   }
 
   #tick(): void {
@@ -185,6 +247,8 @@ class Load implements RunningLoad {
         this.#nextUsualMs = this.#arrivals.next();
       }
     }
+    this.sentAgain += this.#again.length;
+    for (const again of this.#again.splice(0)) this.#add(nowMs, CLIENTS, again);
     for (const { stream, calls } of this.#clients) {
       stream.tick();
       calls.tick();
@@ -197,8 +261,7 @@ class Load implements RunningLoad {
   }
 
   /** The request comes from one of the first `clients`, unless it names its own. */
-  #add(dueMs: number, clients: number): void {
-    const request = this.#mix.next(dueMs);
+  #add(dueMs: number, clients: number, request = this.#mix.next(dueMs)): void {
     const unit = this.accounts.unitOf[request.debit]!;
     const number = request.client ?? this.#random.below(clients);
     const { zone, stream, calls } = this.#clients[number]!;

@@ -1,4 +1,5 @@
 import type { RequestLog } from './request-log.ts';
+import type { Succession } from './succession.ts';
 
 export const RequestKind = {
   /** A plain transfer may go over two units. */
@@ -133,6 +134,10 @@ export class Requests {
   timestampHi = new Uint32Array(ROWS_AT_FIRST);
   /** Requests of several transfers were told these statuses. */
   readonly statuses = new Map<number, readonly number[]>();
+  /** Requests of several events were told these timestamps. */
+  readonly timestamps = new Map<number, readonly bigint[]>();
+  /** Null until a server was promoted. */
+  succession: Succession | null = null;
   /** Requests with their own events, and consistent reads, have more than the columns hold. */
   readonly asked = new Map<number, NewRequest>();
 
@@ -171,6 +176,12 @@ export class Requests {
   origin(row: number): number {
     const again = this.again[row]!;
     return again === NONE ? row : again;
+  }
+
+  /** Gives the timestamp that was told for each event of a request. */
+  timestampsOf(row: number): readonly bigint[] {
+    const one = (BigInt(this.timestampHi[row]!) << 32n) | BigInt(this.timestampLo[row]!);
+    return this.timestamps.get(row) ?? [one];
   }
 
   isConsistent(row: number): boolean {

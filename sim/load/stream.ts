@@ -44,8 +44,10 @@ export interface ClientOptions {
    * soon as it is due.
    */
   readonly batchMs: number;
-  /** The nearest server comes first. */
+  /** The nearest server comes first. After a promotion the successor replaces all others here. */
   readonly addresses: readonly ServerId[];
+  /** The client has found a process at this address. */
+  reached(server: ServerId): void;
   /** The delay is that of one way. */
   delayUs(server: ServerId): number;
   nowMs(): number;
@@ -141,6 +143,7 @@ export class Stream {
       this.#failed(2 * delayUs);
       return;
     }
+    this.#options.reached(to);
     this.#connection = {
       to,
       process,
@@ -154,9 +157,9 @@ export class Stream {
   }
 
   #checkConnection(connection: Connection, nowUs: number): void {
-    const { rhythm, world } = this.#options;
+    const { addresses, rhythm, world } = this.#options;
     const host = world.host(connection.to);
-    if (host.server !== connection.process) {
+    if (host.server !== connection.process || !addresses.includes(connection.to)) {
       this.#failed(0);
       return;
     }
@@ -180,7 +183,7 @@ export class Stream {
     if (oldest === undefined) return;
     const silentUs = nowUs - this.#progressUs;
     const overtakenUs = connection.answeredSentUs - oldest.sentUs;
-    const stallUs = stallTimeoutUs(this.#failures, this.#options.addresses.length);
+    const stallUs = stallTimeoutUs(this.#failures, addresses.length);
     if (Math.max(silentUs, overtakenUs) > stallUs) this.#failed(0);
   }
 
@@ -298,7 +301,7 @@ export class Stream {
     error: EvenkeelError | null,
     words: Uint32Array,
   ): void {
-    if (this.#connection !== connection) return;
+    if (this.#connection !== connection || !this.#options.addresses.includes(connection.to)) return;
     const { requests, world } = this.#options;
     sent.handle = null;
     if (error !== null) {

@@ -12,7 +12,7 @@ export const DEPOSED_MS = 2_600;
 export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[] {
   const atMs = durationMs - 200 - random.below(Math.floor(durationMs / 5));
   const lostMs = atMs - random.below(random.chance(0.5) ? 20 : 200);
-  const faults = [slowLine(random), ...farTrouble(random, lostMs)];
+  const faults = [slowLine(random, oneOf(random, [60, 60, 250])), ...farTrouble(random, lostMs)];
   if (random.chance(0.3)) {
     // No round ends without this line, while the other leaders go on.
     const what: Fault = { kind: 'cut', from: nearZone(random), to: FAR };
@@ -31,9 +31,10 @@ export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[
  * split both ask the arbiter at about the same time.
  */
 export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
-  const splitMs = durationMs - 900 - random.below(200);
-  const faults = [slowLine(random), ...farTrouble(random, splitMs)];
-  for (let left = random.below(3); left > 0; left -= 1) {
+  const splitMs = durationMs - 500 - random.below(100);
+  const faults = [slowLine(random, 20), ...farTrouble(random, splitMs)];
+  // It takes most of a second until the arbiter says `both` again.
+  for (let left = splitMs > 1_000 ? 1 + random.below(2) : 0; left > 0; left -= 1) {
     const what = oneOf<Fault>(random, [
       { kind: 'cut', ...BETWEEN },
       { kind: 'cut', ...BETWEEN, oneWay: true },
@@ -43,8 +44,8 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
       { kind: 'stalled disk', at: FAR },
     ]);
     faults.push({
-      atMs: random.below(Math.floor(splitMs / 2)),
-      forMs: 200 + random.below(600),
+      atMs: random.below(splitMs - 1_000),
+      forMs: 150 + random.below(350),
       what,
     });
   }
@@ -58,18 +59,37 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
     const atMs = random.below(durationMs);
     faults.push({ atMs, forMs: random.below(durationMs - atMs), what });
   }
+  const isLost = random.chance(0.2);
+  if (isLost)
+    faults.push({
+      atMs: splitMs + random.below(300),
+      forMs: null,
+      what: { kind: 'crash', at: FIRST_CITY },
+    });
   const when = random.chance(0.15) ? { whenAloneMs: 1 + random.below(200) } : {};
   const what: Fault = { kind: 'promote', ...stopOf(random), ...when };
   return [
     ...faults,
     { atMs: splitMs, forMs: null, what: { kind: 'cut', ...BETWEEN } },
-    { atMs: splitMs + random.below(500), forMs: null, what },
+    { atMs: splitMs - 50 + random.below(oneOf(random, [100, 200, 400])), forMs: null, what },
   ];
 }
 
+/** Operators may drop the arbiter, and set it again, in the midst of all that. */
+export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFault[] {
+  const changes: Fault[] = [
+    { kind: 'survive', survives: oneOf(random, ['zone', 'city']) },
+    { kind: 'survive', survives: 'city', arbiter: true },
+  ];
+  const thirdMs = Math.floor(durationMs / 3);
+  return changes
+    .slice(0, random.below(3))
+    .map((what, i) => ({ atMs: i * thirdMs + random.below(thirdMs), forMs: thirdMs, what }));
+}
+
 /** With equal lines all logs of the far server end at about the same moment, which hides most bugs. */
-function slowLine(random: Random): TimedFault {
-  const ms = 10 + random.below(oneOf(random, [60, 60, 250]));
+function slowLine(random: Random, spreadMs: number): TimedFault {
+  const ms = 10 + random.below(spreadMs);
   const what: Fault = { kind: 'delay', from: nearZone(random), to: FAR, ms, jitterMs: 0 };
   return { atMs: 0, forMs: null, what: random.chance(0.5) ? what : { ...what, oneWay: true } };
 }

@@ -1,6 +1,6 @@
 import { Random } from '../world/random.ts';
 import { FIVE_ROOMS, isSpread, TOPOLOGIES } from '../world/topologies.ts';
-import { DEPOSED_MS, drawPromotion, drawSplits } from './draw-cities.ts';
+import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
 import { drawOrders } from './draw-orders.ts';
 import { isOrder } from './faults.ts';
@@ -40,7 +40,8 @@ export function drawPlan(seed: number): Plan {
     plan.faults.every(({ what }) => !isOrder(what));
   let more = plan;
   if (random.chance(PROMOTION_SHARE)) more = withFaults(plan, drawPromotion(random, plan));
-  else if (mayHaveArbiter && random.chance(SPLIT_SHARE)) more = withSplits(random, plan);
+  else if (mayHaveArbiter && random.chance(SPLIT_SHARE))
+    more = withFaults(withSplits(random, plan), drawRuleChanges(random, plan));
   return unsurvivable(more) === null ? more : plan;
 }
 
@@ -54,7 +55,7 @@ export type SmallPlans = keyof typeof SMALL_PLANS;
 
 function drawPromotionPlan(seed: number): Plan {
   const random = new Random(seed, 'promotion plan');
-  const durationMs = random.chance(0.15) ? Math.ceil(1.35 * DEPOSED_MS) : 1_500;
+  const durationMs = random.chance(0.1) ? Math.ceil(1.4 * DEPOSED_MS) : 1_300;
   const plan: Plan = {
     ...drawSmall(random, seed, durationMs),
     // A server that leads is not promotable, but a promotion that is not refused must still be right.
@@ -66,7 +67,10 @@ function drawPromotionPlan(seed: number): Plan {
 
 function drawSplitPlan(seed: number): Plan {
   const random = new Random(seed, 'split plan');
-  return withSplits(random, drawSmall(random, seed, oneOf(random, [1_500, 2_500, 2_500])));
+  const plan = drawSmall(random, seed, oneOf(random, [900, 2_000]));
+  // The arbiter is about commits, whatever they hold. Holds would only make the run wait for their expiry.
+  const load = { ...plan.load, perSecond: 80, twoPhase: 0, special: 0, wideChains: 0, imports: 0 };
+  return withSplits(random, { ...plan, load });
 }
 
 /** Many crossings, under any faults by which no server loses data or changes its release. */
@@ -77,7 +81,7 @@ function drawSmall(random: Random, seed: number, durationMs: number): Plan {
   const others = random.chance(0.4) ? drawFaults(new Random(seed, 'faults'), base) : [];
   return {
     ...base,
-    load: { ...(random.chance(0.6) ? base.load : mixed), perSecond: oneOf(random, [100, 200]) },
+    load: { ...(random.chance(0.6) ? base.load : mixed), perSecond: oneOf(random, [100, 150]) },
     faults: others.filter(({ what }) => ![...DAMAGE, 'upgrade', 'downgrade'].includes(what.kind)),
   };
 }

@@ -118,7 +118,7 @@ const ORDERS = [
   fault('limit', { unit: UNIT, zones: z.array(z.string()) }),
   // The server takes the place of one of the two that keep all units.
   fault('keeper', SERVER),
-  fault('survive', { survives: z.enum(['zone', 'city']) }),
+  fault('survive', { survives: z.enum(['zone', 'city']), arbiter: z.literal(true).optional() }),
 ] as const;
 
 /** These need a plan with an arbiter, and meet the calls that some servers make to its bucket. */
@@ -176,6 +176,7 @@ export type Promote = Extract<Fault, { kind: 'promote' }>;
 
 export function needsArbiter(what: Fault): boolean {
   if (what.kind === 'promote') return what.whenAloneMs !== undefined || what.acceptLoss === true;
+  if (what.kind === 'survive') return what.arbiter === true;
   return BUCKET.some(({ shape }) => shape.kind.safeParse(what.kind).success);
 }
 

@@ -164,6 +164,8 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
 function placeProblem({ what }: TimedFault, { topology, units, arbiter }: Plan): string | null {
   if (!arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
   if (what.kind === 'promote') return null;
+  if (what.kind === 'survive' && what.arbiter && what.survives !== 'city')
+    return 'an arbiter needs "survives": "city"';
   if ('at' in what) return targetProblem(what.at, topology, units);
   if ('from' in what) return directionProblem(what, topology, units);
   if (isOrder(what)) return orderProblem(what, topology, units);

@@ -36,7 +36,7 @@ function orderText(order: Order): string {
     case 'keeper':
       return `server ${order.server} as a keeper`;
     case 'survive':
-      return `survive ${order.survives}`;
+      return `survive ${order.survives}${order.arbiter ? ' with an arbiter' : ''}`;
   }
 }
 

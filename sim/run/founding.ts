@@ -10,14 +10,14 @@ const START_MS_MAX = 60_000;
 const LOOK_MS = 10;
 
 /** Runs a world that was started until each unit is where it belongs, and is led from there. */
-export function goHome(world: World, survives?: 'city'): void {
+export function goHome(world: World, survives?: 'city', arbiter?: true): void {
   const { copies = Number.POSITIVE_INFINITY, servers } = world.topology;
   const canSpread = world.hosts.every(({ release }) => release.ruleVersion >= RuleVersion.layout);
   if (canSpread && copies < servers.length)
     until(world, 'all units spread', () => world.topology.layout !== undefined);
   if (survives !== undefined) {
     new Orders(world, 'founding').give(
-      { kind: 'survive', survives },
+      { kind: 'survive', survives, ...(arbiter && { arbiter }) },
       { isWanted: () => true, taken: () => {} },
     );
     until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
@@ -25,6 +25,8 @@ export function goHome(world: World, survives?: 'city'): void {
     world.scheduler.run(world.scheduler.nowUs + 2 * MEMBERS_STEP_MS * 1_000);
     world.followRegistry();
   }
+  if (arbiter)
+    until(world, "the arbiter's first record", () => world.bucket.newest?.says === 'both');
   const isPlaced = () => world.topology.layout === undefined || membersAreThere(world);
   until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
 }

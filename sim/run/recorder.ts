@@ -28,6 +28,7 @@ export class Recorder {
   readonly #coverage = new Map<RarePath, number>();
   readonly #led: Led[] = [];
   readonly #run: RecordedRun;
+  #successor: ServerId | null = null;
   /** The load has not started while this is null. */
   #startMs: number | null = null;
 
@@ -50,7 +51,7 @@ export class Recorder {
 
   said(server: ServerId, level: string, text: string): void {
     const led = LED.exec(text);
-    if (led !== null) {
+    if (led !== null && (this.#successor ?? server) === server) {
       const unit = Number(led[1]);
       if (led[2] === 'leading') this.#leads(unit, server);
       else this.#leadsNoMore(unit, server);
@@ -72,6 +73,15 @@ export class Recorder {
     const last = this.candidacies.findLast((candidacy) => candidacy.unit === unit);
     if (last?.server === server && last.term === term) return;
     this.candidacies.push({ atMs, unit, server, term });
+  }
+
+  /** From now on only the promoted server counts as a leader, and its terms are its own. */
+  promoted(successor: ServerId): void {
+    this.#successor = successor;
+    this.#led.forEach(({ server }, unit) => {
+      if (server !== 0) this.#change(unit, 0, 0);
+      else this.#led[unit] = { server, term: 0 };
+    });
   }
 
   /** Units that the server led have no leader now. */

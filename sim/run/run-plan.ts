@@ -1,5 +1,6 @@
 import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
+import { CitiesWatch } from '../check/cities.ts';
 import {
   acknowledgedProof,
   CHECKERS,
@@ -16,7 +17,7 @@ import { TrialBalances } from '../load/trial-balances.ts';
 import { PlanFaults } from '../plan/apply/apply.ts';
 import { SWARM } from '../plan/draw.ts';
 import { isOrder } from '../plan/faults.ts';
-import type { Plan } from '../plan/plan.ts';
+import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { COSTS } from '../world/costs.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
 import { foundingOf } from '../world/topologies.ts';
@@ -42,6 +43,8 @@ const SLICE_MS = 1_000;
 const IDLE_SLICE_MS = 100;
 const IDLE_SLICES = 50;
 const CUT_OFF_POLL_MS = 100;
+/** A promotion that faults have held up must end so soon after them. */
+const PROMOTED_MS = 10_000;
 
 /** The plan alone decides all that happens and is seen. */
 export function runPlan(plan: Plan): RunRecord {
@@ -77,6 +80,7 @@ class Run {
   readonly #balances: TrialBalances;
   readonly #faults: PlanFaults;
   readonly #watch = new Watch();
+  readonly #cities: CitiesWatch | null;
   readonly #recorder: Recorder;
   readonly #findings: Finding[] = [];
   readonly #checksMade: Record<string, number> = {};
@@ -109,10 +113,21 @@ class Run {
     this.#watch.campaigns = (unit, term, server) => recorder.campaigns(unit, term, server);
     this.#faults = new PlanFaults(world, plan.seed, plan.faults);
     world.start();
-    goHome(world, plan.survives);
+    goHome(world, plan.survives, plan.arbiter);
     this.#load = startLoad(world, plan);
     const everyMs = plan.drill === SWARM ? BALANCE_MS.swarm : BALANCE_MS.drill;
     this.#balances = new TrialBalances(world, everyMs);
+    const cities = isAboutCities(plan)
+      ? new CitiesWatch(plan, world, this.#load, this.#watch)
+      : null;
+    this.#cities = cities;
+    this.#faults.promotion.events = cities && {
+      refused: (host, code, text) => cities.refused(host, code, text),
+      promoted: (survivor, cut) => {
+        recorder.promoted(survivor.self);
+        cities.promoted(survivor, cut);
+      },
+    };
     recorder.start();
     this.#faults.schedule();
     this.#pollCutOff();
@@ -150,15 +165,24 @@ class Run {
 
   settle(): boolean {
     return this.#simulate(() => {
+      this.#endPromotion();
       const { findings, made } = settle(this.#checked);
       this.#findings.push(...findings);
       this.#checksMade[LIVENESS] = made;
     });
   }
 
+  #endPromotion(): void {
+    const { scheduler } = this.#world;
+    const isOver = () => this.#faults.promotion.state !== 'under way';
+    if (!isOver()) scheduler.run(scheduler.nowUs + PROMOTED_MS * 1_000, isOver);
+    if (!isOver()) throw new Error(`the promotion has not ended within ${PROMOTED_MS} ms`);
+    this.#load.leaveFormer();
+  }
+
   *check(): Generator<RunProgress, void> {
     const run = this.#checked;
-    for (const checker of CHECKERS) {
+    for (const checker of [...CHECKERS, ...(this.#cities?.checkers ?? [])]) {
       if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
       const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));
@@ -202,9 +226,14 @@ class Run {
       log: this.#recorder.log,
       findings: this.#findings,
       checksMade: this.#checksMade,
-      coverage: { ...this.#recorder.coverage, [ENDED_OVER_UNITS]: endedOverUnits(this.#load) },
+      coverage: {
+        ...this.#recorder.coverage,
+        [ENDED_OVER_UNITS]: endedOverUnits(this.#load),
+        ...this.#cities?.coverage,
+      },
       acknowledged: this.#acknowledged ?? acknowledgedProof(this.#world, this.#load),
       money: moneyProofs(this.#world),
+      ...(this.#cities && { cities: this.#cities.seen }),
     };
   }
 
@@ -233,7 +262,8 @@ class Run {
   #pollCutOff(): void {
     this.#world.followRegistry();
     this.#watch.moves.decided(this.#world, this.#world.topology);
-    for (const host of this.#world.hosts) host.sendClientsAwayIfCutOff();
+    for (const host of this.#world.machines) host.sendClientsAwayIfCutOff();
+    this.#cities?.look();
     this.#world.scheduler.after(CUT_OFF_POLL_MS * 1_000, 'cut off?', () => this.#pollCutOff());
   }
 

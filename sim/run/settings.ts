@@ -1,7 +1,7 @@
 import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import { OTHER_LEDGER } from '../load/accounts.ts';
-import type { Plan } from '../plan/plan.ts';
+import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 import type { WorldOptions } from '../world/world.ts';
@@ -19,7 +19,8 @@ export function ledgersOf({ load }: Plan): Pick<WorldOptions, 'moreLedgers'> {
     : {};
 }
 
-function sizesOf({ drill, seed }: Plan): Partial<ServerOptions> {
+function sizesOf(plan: Plan): Partial<ServerOptions> {
+  const { drill, seed } = plan;
   if (drill !== 'swarm') return USUAL;
   const random = new Random(seed, 'settings');
   const oneOf = (values: readonly number[]) => values[random.below(values.length)]!;
@@ -30,6 +31,13 @@ function sizesOf({ drill, seed }: Plan): Partial<ServerOptions> {
     segmentBytes: (16 << 10) << random.below(6),
     logCacheBytes: (4 << 10) << random.below(8),
     logKeepBytes: (4 << 10) << (3 * random.below(5)),
+    ...(isAboutCities(plan) &&
+      random.chance(0.25) && {
+        holdLimits: { bytes: oneOf([1, 16 << 10]), stallMs: oneOf([100, 400]) },
+      }),
+    ...(plan.arbiter && {
+      arbiterTimes: { aloneMs: oneOf([100, 300]), steadyMs: oneOf([100, 300]), readMs: 200 },
+    }),
   };
 }
 

@@ -13,6 +13,7 @@ import {
 import { TransferStatus } from '../../ledger/status.ts';
 import { IN_FLIGHT_ENTRIES_MAX, UNFOLDED_BYTES_SLOW } from '../../server/core/limits.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
+import { SimBucket } from '../world/bucket.ts';
 import { Host } from '../world/host.ts';
 import { Random } from '../world/random.ts';
 import { Scheduler } from '../world/scheduler.ts';
@@ -49,6 +50,8 @@ class Load {
       units: 1,
     };
     this.host = new Host({
+      bucket: new SimBucket(this.#scheduler, new Random(5, 'bucket'), () => {}).from(1),
+      promoted: () => {},
       scheduler: this.#scheduler,
       seed: 5,
       server: serverOptions(1, 'hz1', topology),

@@ -1,5 +1,6 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
 import type { Results } from '../../ledger/machine/machine.ts';
+import type { ArbiterHost, ArbiterRecord, Bucket } from '../../server/core/arbiter/records.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import type { Gateway } from '../../server/core/gateway/api.ts';
 import { Doors } from '../../server/core/gateway/doors.ts';
@@ -7,8 +8,10 @@ import { LATE_LOOK_MS } from '../../server/core/limits.ts';
 import { LOG_FORMAT_VERSION, Log, LogError } from '../../server/core/log/log.ts';
 import { messageProblem } from '../../server/core/peers/message-problem.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../server/core/peers/messages.ts';
+import type { Promotability } from '../../server/core/promotion/hold.ts';
 import type { Release } from '../../server/core/release.ts';
 import { Server, type ServerOptions } from '../../server/core/server/server.ts';
+import type { Topology } from '../../server/core/topology.ts';
 import { SimulatedBooks } from '../books/books.ts';
 import { quantile } from '../report/quantile.ts';
 import type { Cores } from './cores.ts';
@@ -42,6 +45,9 @@ export interface HostOptions {
   readonly busy: Busy | null;
   /** A power cut takes back what the books have not synced. */
   readonly booksForget: boolean;
+  readonly bucket: Bucket;
+  /** The server has read of a promotion in the bucket. The call is an event of its own. */
+  promoted(record: ArbiterRecord): void;
   /** The server has said this to a peer on a lane in one turn. */
   send(from: ServerId, to: ServerId, lane: Lane, frame: readonly PeerMessage[]): void;
   log(server: ServerId, level: string, text: string): void;
@@ -104,7 +110,7 @@ export interface HostCounts {
 export class Host {
   readonly id: ServerId;
   readonly zone: string;
-  readonly #options: HostOptions;
+  #options: HostOptions;
   readonly disk: SimDisk;
   readonly #books = new Map<number, SimulatedBooks>();
   /** Processes are counted, so that events of an ended one do nothing. */
@@ -147,6 +153,8 @@ export class Host {
   release: Release;
   /** Some process on this machine knew the rules of this version. */
   newestRulesRun = 0;
+  /** The last process showed this when it ended. */
+  lastShown: Promotability | null = null;
   readonly #clock: HostClock;
   readonly counts: HostCounts = {
     held: 0,
@@ -245,8 +253,25 @@ export class Host {
       log: (level, text) => this.#options.log(this.id, level, text),
       ...(applied && { applied: (unit, entry, results) => applied(this.id, unit, entry, results) }),
       fatal: (error) => this.#fatal(error),
+      arbiter: this.#arbiter(),
     });
     this.#tick();
+  }
+
+  /** The bucket's answers are inputs of the process that has asked. */
+  #arbiter(): ArbiterHost {
+    const { bucket, promoted } = this.#options;
+    const process = this.#process;
+    const asInput =
+      <Result>(done: (error: Error | null, result: Result) => void): typeof done =>
+      (error, result) => {
+        if (process === this.#process) this.#input(() => done(error, result));
+      };
+    return {
+      read: (url, name, done) => bucket.read(url, name, asInput(done)),
+      create: (url, name, text, done) => bucket.create(url, name, text, asInput(done)),
+      promoted: (record) => this.#later(0, this.#whats.fatal, () => promoted(record)),
+    };
   }
 
   /**
@@ -285,6 +310,7 @@ export class Host {
   }
 
   #processEnded(): void {
+    this.lastShown = this.#server?.promotability ?? null;
     this.#server = null;
     this.#doors = null;
     this.#readers.clear();
@@ -326,6 +352,25 @@ export class Host {
 
   /** Reads the log back from a copy of the disk, as a process would that started now. */
   readLog(): Log {
+    return this.#openLog(this.disk.fork(() => {}));
+  }
+
+  /** The server is down. It becomes the only founder of another cluster, with the log that `fill` writes. */
+  refound(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
+    const server = { ...this.#options.server, clusterId, topology, founders: [this.id] };
+    this.#options = { ...this.#options, server };
+    const steps: (() => void)[] = [];
+    const disk = new SimDisk((_kind, _bytes, done) => steps.push(done));
+    const log = this.#openLog(disk);
+    fill(log);
+    log.flush((error) => {
+      if (error !== null) throw error;
+    });
+    for (const step of steps) step();
+    this.disk.putBack(disk);
+  }
+
+  #openLog(disk: SimDisk): Log {
     const { clusterId, segmentBytes, logCacheBytes } = this.#options.server;
     const identity = {
       clusterId,
@@ -333,11 +378,7 @@ export class Host {
       zone: this.zone,
       formatVersion: LOG_FORMAT_VERSION,
     };
-    return Log.open(
-      this.disk.fork(() => {}),
-      identity,
-      { segmentBytes, cacheBytes: logCacheBytes },
-    );
+    return Log.open(disk, identity, { segmentBytes, cacheBytes: logCacheBytes });
   }
 
   neverFails(): void {

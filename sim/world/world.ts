@@ -1,11 +1,13 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
 import type { Results } from '../../ledger/machine/machine.ts';
+import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import { isLogLost } from '../../server/core/catch-up/start-log.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { type ClusterChange, changedTopology } from '../../server/core/registry/cluster-change.ts';
 import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
+import { SimBucket } from './bucket.ts';
 import { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
 import type { Choose } from './disk-file.ts';
@@ -73,11 +75,15 @@ export interface Watcher {
   started(host: Host): void;
   /** The server has deleted its copy of the unit. */
   deleted(host: Host, unit: number): void;
+  /** The arbiter's bucket has got a new record. */
+  recorded(world: World, record: ArbiterRecord): void;
 }
 
 export interface ZoneLink extends LinkModel {
   readonly zones: readonly [string, string];
 }
+
+export const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
 /** These delays are those of one way. */
 const CITY_DELAY_US = 500;
@@ -93,10 +99,14 @@ const DOWN_SEEN_WAYS = 3;
 export class World {
   readonly scheduler: Scheduler;
   readonly network: Network;
+  readonly bucket: SimBucket;
   /** All threads run on these cores. */
   readonly cores: Cores;
   readonly #options: WorldOptions;
   #hosts: readonly Host[];
+  /** After a promotion the hosts are the successor alone, and these members wait to be fenced. */
+  #former: readonly Host[] = [];
+  #successor: ServerId | null = null;
   #topology: Topology;
   /** The topology has followed the registry's log up to this entry. */
   #followedIndex = 0;
@@ -144,11 +154,15 @@ export class World {
       random: new Random(seed, 'network'),
       link: (from, to) => this.#link(from, to),
       deliver: (from, to, frame) => {
-        if (!this.#refused.has(`${from} ${to}`)) this.host(to).receive(from, frame);
+        if (this.#areApart(from, to)) this.#heardFormer(from, to);
+        else if (!this.#refused.has(`${from} ${to}`)) this.host(to).receive(from, frame);
       },
       isUp: (server) => this.host(server).server !== null,
       broken: (from, to) => this.reconnect(from, to),
     });
+    this.bucket = new SimBucket(this.scheduler, new Random(seed, 'bucket'), (record) =>
+      options.watch?.recorded(this, record),
+    );
     const { costs, sharedCores } = options;
     this.cores = new Cores(this.scheduler, sharedCores ?? Number.POSITIVE_INFINITY);
     const sharedDisk = sharedCores === undefined ? null : new Cores(this.scheduler, 1);
@@ -171,6 +185,10 @@ export class World {
       seed,
       server: { ...serverOptions(id, zone, topology), founders, ...settings },
       busy: this.#busy,
+      bucket: this.bucket.from(id),
+      promoted: ({ far }) => {
+        if (far !== id) this.#fence(id);
+      },
       booksForget: this.#options.booksForget ?? false,
       send: (from, to, lane, frame) => {
         watch?.sent(from, frame);
@@ -198,6 +216,21 @@ export class World {
   /** Machines ascend, with those that wait to be added. */
   get hosts(): readonly Host[] {
     return this.#hosts;
+  }
+
+  /** The promoted server, or null. */
+  get successor(): ServerId | null {
+    return this.#successor;
+  }
+
+  /** These servers of the cluster before a promotion don't know yet that they are superseded. */
+  get former(): readonly Host[] {
+    return this.#former;
+  }
+
+  /** Faults meet the former servers too. */
+  get machines(): readonly Host[] {
+    return [...this.#hosts, ...this.#former];
   }
 
   /** The topology follows all changes of the cluster. */
@@ -230,6 +263,43 @@ export class World {
     this.host(id).start();
   }
 
+  /** The server, which is down, has founded a successor. The other servers go on among themselves. */
+  succeed(id: ServerId, topology: Topology): void {
+    this.#successor = id;
+    this.#former = this.members.filter((host) => host.id !== id);
+    for (const host of this.#hosts) if (host.id !== id) this.#retired.set(host.id, host);
+    this.#hosts = [this.host(id)];
+    // Clients and former servers still stand in the other zones.
+    const zones = this.#topology.zones.map(
+      (zone) =>
+        topology.zones.find(({ name }) => name === zone.name) ?? { ...zone, leaderWeight: 0 },
+    );
+    this.#topology = { ...topology, zones };
+  }
+
+  /** The successor answers a former server with its notice, as server/node does, and that one ends. */
+  #heardFormer(from: ServerId, to: ServerId): void {
+    if (to !== this.#successor || this.host(to).server === null) return;
+    this.scheduler.after(this.#link(to, from).delayUs, `server ${from} is told`, () => {
+      if (!this.#isCut(from, to) && !this.host(from).isPaused) this.#fence(from);
+    });
+  }
+
+  /** A former server has learnt that it is superseded. It ends, and never starts again. */
+  #fence(id: ServerId): void {
+    this.#members.delete(id);
+    this.#former = this.#former.filter((host) => host.id !== id);
+    if (this.host(id).isRunning) this.#die(id);
+  }
+
+  #areApart(a: ServerId, b: ServerId): boolean {
+    return (a === this.#successor) !== (b === this.#successor);
+  }
+
+  #peersOf(id: ServerId): Host[] {
+    return this.machines.filter((peer) => peer.id !== id && !this.#areApart(id, peer.id));
+  }
+
   /** Peers find out a little later that the process has ended. */
   kill(id: ServerId, booksInFlight: 'lost' | 'kept' = 'lost', choose?: Choose): void {
     const host = this.host(id);
@@ -249,8 +319,7 @@ export class World {
   #processEnded(id: ServerId): void {
     this.#ended(id);
     this.network.processEnded(id);
-    for (const peer of this.#hosts) {
-      if (peer.id === id) continue;
+    for (const peer of this.#peersOf(id)) {
       const seenUs = DOWN_SEEN_WAYS * this.#link(id, peer.id).delayUs;
       this.scheduler.after(seenUs, `server ${peer.id} sees ${id} down`, () => {
         if (this.host(id).server === null && !this.#isCut(id, peer.id)) peer.serverDown(id);
@@ -275,7 +344,7 @@ export class World {
       throw error;
     }
     this.#options.watch?.started(this.host(id));
-    for (const peer of this.#hosts) if (peer.id !== id) this.#greet(id, peer.id);
+    for (const peer of this.#peersOf(id)) this.#greet(id, peer.id);
   }
 
   /** A release that is too old says so, and its operator puts the newer one back. */
@@ -331,6 +400,7 @@ export class World {
    * moves copies by itself. Zones that were removed stay, since machines may still stand there.
    */
   followRegistry(): void {
+    if (this.#successor !== null) return;
     for (const { server } of this.#hosts) {
       const registry = server?.registry;
       if (registry === undefined || registry.index <= this.#followedIndex) continue;
@@ -363,6 +433,7 @@ export class World {
 
   /** Both ends find a new connection between them, or that the other has no process. */
   reconnect(a: ServerId, b: ServerId): void {
+    if (this.#areApart(a, b)) return;
     for (const [from, to] of [[a, b] as const, [b, a] as const]) {
       if (this.host(to).server === null) this.host(from).serverDown(to);
       else this.host(from).serverReconnected(to);
@@ -416,7 +487,7 @@ export function serverOptions(self: ServerId, zone: string, topology: Topology):
   return {
     self,
     zone,
-    clusterId: '0123456789abcdef0123456789abcdef',
+    clusterId: CLUSTER_ID,
     topology,
     founders: topology.servers.map(({ id }) => id),
     tickMs: 5,

@@ -32,7 +32,11 @@ export interface HoldOptions {
   readonly siteOf: SiteOf;
   readonly arbiter: () => ArbiterView | null;
   readonly nowMs: () => number;
+  /** A fold of so many bytes goes on once no round has ended for this long. */
+  readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
+
+const LIMITS = { bytes: UNFOLDED_BYTES_SLOW, stallMs: HOLD_STALL_MS };
 
 interface Round {
   readonly number: number;
@@ -136,11 +140,12 @@ export class FoldHold implements FoldGate {
       this.#fitDueMs = nowMs + HOLD_IDLE_ROUND_MS;
       this.releaseIfFitting();
     }
-    const hasWaitedEnough = nowMs - this.#progressMs >= HOLD_STALL_MS;
+    const { bytes, stallMs } = this.#options.limits ?? LIMITS;
+    const hasWaitedEnough = nowMs - this.#progressMs >= stallMs;
     for (const unit of this.#held.keys()) {
       const { machine, leads } = this.#options.units[unit - 1]!;
       // A follower that stops applying for a while holds up no client, but a leader would.
-      if (machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW && (leads || hasWaitedEnough)) {
+      if (machine.unfoldedBytes >= bytes && (leads || hasWaitedEnough)) {
         this.bypass(unit);
       }
     }

@@ -45,5 +45,7 @@ export interface ServerOptions {
   readonly idFilterWindow?: number;
   /** The default is COPY_PART_ROWS; simulated runs use less. */
   readonly copyPartRows?: number;
+  /** The defaults are UNFOLDED_BYTES_SLOW and HOLD_STALL_MS; simulated runs use less. */
+  readonly holdLimits?: { readonly bytes: number; readonly stallMs: number };
   readonly release: Release;
 }

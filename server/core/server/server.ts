@@ -172,6 +172,7 @@ export class Server implements PeerHandlers {
       self,
       units: replicas.units,
       groups: replicas.groups,
+      limits: options.holdLimits,
       // At a start the registry's log is applied anew, and passes through what held long ago.
       topology: () =>
         (this.registry.isReplaying ? this.registry.topologyAtStart : null) ?? cluster.topology,

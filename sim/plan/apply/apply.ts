@@ -4,9 +4,9 @@ import type { Host } from '../../world/host.ts';
 import { Random } from '../../world/random.ts';
 import { OLDER_RELEASE } from '../../world/releases.ts';
 import type { World } from '../../world/world.ts';
-import { type Fault, isOrder } from '../faults.ts';
+import { type Fault, isOrder, needsArbiter } from '../faults.ts';
 import type { FaultSeen, TimedFault } from '../plan.ts';
-import { type Link, linksOf, serversOf, unitsLedBy } from '../targets.ts';
+import { type Link, linksOf, type Standing, serversOf, unitsLedBy } from '../targets.ts';
 import { faultText } from '../text.ts';
 import { type ActiveFault, activeAt, sum } from './active.ts';
 import { misdirect, rot } from './damage.ts';
@@ -14,6 +14,7 @@ import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
 import { Orders } from './orders.ts';
 import { Processes } from './processes.ts';
+import { Promotion } from './promotion.ts';
 import { Zones } from './zones.ts';
 
 interface Begun extends ActiveFault {
@@ -36,6 +37,7 @@ interface Begun extends ActiveFault {
  * that are active there whenever one begins or ends, so that they may overlap in any way.
  */
 export class PlanFaults {
+  readonly promotion: Promotion;
   readonly #world: World;
   readonly #seed: number;
   readonly #faults: readonly TimedFault[];
@@ -52,6 +54,7 @@ export class PlanFaults {
     this.#seed = seed;
     this.#faults = faults;
     this.#processes = new Processes(world);
+    this.promotion = new Promotion(world, this.#processes);
     this.#zones = new Zones(world);
     this.#orders = new Orders(world, 'order');
   }
@@ -133,15 +136,19 @@ export class PlanFaults {
     }
   }
 
+  get #standing(): Standing {
+    return { hosts: this.#world.machines };
+  }
+
   #linksOf(what: Fault): Link[] {
-    return 'from' in what ? linksOf(this.#world, what) : [];
+    return 'from' in what ? linksOf(this.#standing, what) : [];
   }
 
   #serversOf(what: Fault): ServerId[] {
     if (isOrder(what) || what.kind === 'promote') return [];
-    if ('at' in what) return serversOf(this.#world, what.at);
+    if ('at' in what) return serversOf(this.#standing, what.at);
     if (what.kind === 'drain') return serversOf(this.#world, { zone: what.zone });
-    const both = [...serversOf(this.#world, what.from), ...serversOf(this.#world, what.to)];
+    const both = [...serversOf(this.#standing, what.from), ...serversOf(this.#standing, what.to)];
     return [...new Set(both)].sort((a, b) => a - b);
   }
 
@@ -167,6 +174,9 @@ export class PlanFaults {
     switch (what.kind) {
       case 'crash':
         fault.ended = this.#processes.crash(servers, what.books ?? 'lost');
+        return;
+      case 'promote':
+        this.promotion.begin(what, () => this.#active.includes(fault));
         return;
       case 'wipe':
         fault.ended = this.#processes.wipe(servers);
@@ -220,7 +230,7 @@ export class PlanFaults {
   #derive(): void {
     setLinks(this.#world, this.#active);
     setHosts(this.#world, this.#active);
-    for (const host of this.#world.hosts) {
+    for (const host of this.#world.machines) {
       if (activeAt(this.#active, host.id, 'failed sync').length === 0) host.neverFails();
     }
     this.#processes.startAll(this.#active);
@@ -230,12 +240,15 @@ export class PlanFaults {
 
   /** Tells how often what the fault does was done so far, at the places that it meets. */
   #count(fault: Begun): number {
+    if (fault.what.kind === 'promote') return Number(this.promotion.state === 'ended');
     if (fault.countAtEnd !== null) return fault.countAtEnd;
     const { what, servers, links } = fault;
     const { network } = this.#world;
     const ofLinks = countOfLinks(what);
     if (ofLinks !== null)
       return sum(links.map(({ from, to }) => ofLinks(network.counts(from, to))));
+    if ('at' in what && needsArbiter(what))
+      return sum(servers.map((id) => this.#world.bucket.met.get(id) ?? 0));
     const ofHost = countOfHost(what) ?? countOfDamage(what);
     if (ofHost !== null) return sum(servers.map((id) => ofHost(this.#world.host(id))));
     // A zone that leads nothing has nothing to give away.

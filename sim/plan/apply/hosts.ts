@@ -14,7 +14,7 @@ const SLOWNESS_MAX = 2_000;
 
 /** Derives each machine's disk, books, clocks and pauses from all faults together. */
 export function setHosts(world: World, active: readonly ActiveFault[]): void {
-  for (const host of world.hosts) {
+  for (const host of world.machines) {
     const here = active.filter(({ servers }) => servers.includes(host.id));
     setDisk(world, host, here);
     const { id } = host;
@@ -23,6 +23,11 @@ export function setHosts(world: World, active: readonly ActiveFault[]): void {
     host.clockOffsetMs = sum(activeAt(here, id, 'clock jump').map(({ ms }) => ms));
     const ppm = sum(activeAt(here, id, 'clock drift').map((drift) => drift.ppm));
     if (ppm !== host.driftPpm) host.drift(ppm);
+    world.bucket.faults.set(id, {
+      isAway: activeAt(here, id, 'bucket away').length > 0,
+      slowUs: Math.round(1_000 * sum(activeAt(here, id, 'slow bucket').map(({ ms }) => ms))),
+      loss: 1 - product(activeAt(here, id, 'lost bucket answers').map(({ share }) => 1 - share)),
+    });
     const pauses = activeAt(here, id, 'pause');
     host.swallowsConnections = pauses.some(({ swallows }) => swallows === true);
     if (pauses.length > 0) host.pause();

@@ -6,8 +6,8 @@ import type { ActiveFault } from './active.ts';
 
 /** Derives each direction of each link from all faults together. */
 export function setLinks(world: World, active: readonly ActiveFault[]): void {
-  for (const { id: from } of world.hosts) {
-    for (const { id: to } of world.hosts) {
+  for (const { id: from } of world.machines) {
+    for (const { id: to } of world.machines) {
       if (from === to) continue;
       const before = world.network.faults(from, to);
       const faults = linkFaults(active, { from, to });

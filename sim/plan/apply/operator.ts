@@ -48,7 +48,8 @@ export class Operator {
     this.#ask(change, (error) => {
       const isMade = error === null || MADE.includes(error.code);
       this.#refusals = isMade ? 0 : this.#refusals + 1;
-      if (isMade) {
+      // After a promotion the answer is about a cluster that nobody operates any more.
+      if (isMade && this.#world.successor === null) {
         this.#world.changed(change);
         this.#made(change);
       }

@@ -5,6 +5,7 @@ import type { LayoutChange } from '../../../server/core/placement/request.ts';
 import type { ClusterChange } from '../../../server/core/registry/cluster-change.ts';
 import { zoneSafeVoters } from '../../../server/core/replication/voters.ts';
 import { placementOf, type ServerPlace } from '../../../server/core/topology.ts';
+import { BUCKET_URL } from '../../world/bucket.ts';
 import { cityOf } from '../../world/topologies.ts';
 import type { World } from '../../world/world.ts';
 import type { Order } from '../faults.ts';
@@ -74,7 +75,11 @@ export class Orders {
           return { change: 'setKeepers', keepers: [kept, order.server] };
         };
       case 'survive':
-        return () => ({ change: 'survive', survives: order.survives });
+        return () => ({
+          change: 'survive',
+          survives: order.survives,
+          ...(order.arbiter && { arbiter: BUCKET_URL }),
+        });
     }
   }
 
@@ -138,7 +143,7 @@ export class Orders {
 
   /** A request without an answer is repeated as it was, so that the change is made once. */
   #insist(wish: Wish, giver: Giver, refusals = 0, open?: { id: string; change: Change }): void {
-    if (!giver.isWanted()) return;
+    if (!giver.isWanted() || this.#world.successor !== null) return;
     const again = (count: number, same?: typeof open) =>
       this.#world.scheduler.after(AGAIN_US, 'order again', () =>
         this.#insist(wish, giver, count, same),
@@ -190,6 +195,7 @@ export class Orders {
   #lookLater(): void {
     const world = this.#world;
     world.scheduler.after(AGAIN_US, 'operator looks at machines', () => {
+      if (world.successor !== null) return;
       world.followRegistry();
       for (const { id } of world.topology.servers)
         if (this.#coming.delete(id)) world.startLater(id);

@@ -24,6 +24,7 @@ export class Processes {
   readonly #stopping = new Set<ServerId>();
   /** Any process on a damaged disk may find the damage, and end. */
   readonly #damaged = new Set<ServerId>();
+  readonly #keptDown = new Set<ServerId>();
   readonly #wiped = new Set<ServerId>();
 
   constructor(world: World) {
@@ -69,6 +70,16 @@ export class Processes {
     }
   }
 
+  /** Nothing starts the server until `letStart`. */
+  keepDown(id: ServerId): void {
+    this.#keptDown.add(id);
+  }
+
+  letStart(id: ServerId): void {
+    this.#keptDown.delete(id);
+    this.startAll(this.#active);
+  }
+
   damaged(id: ServerId): void {
     this.#damaged.add(id);
     this.#world.mayFail(id);
@@ -77,7 +88,7 @@ export class Processes {
   /** Starts every server that no fault keeps down. */
   startAll(active: readonly ActiveFault[]): void {
     this.#active = active;
-    for (const { id, isRunning } of this.#world.members) {
+    for (const { id, isRunning } of [...this.#world.members, ...this.#world.former]) {
       if (isRunning) continue;
       this.#stopping.delete(id);
       if (this.#isHeldDown(id)) continue;
@@ -105,7 +116,7 @@ export class Processes {
   #isHeldDown(id: ServerId): boolean {
     const at = (kinds: readonly string[]) =>
       this.#active.some(({ what, servers }) => kinds.includes(what.kind) && servers.includes(id));
-    if (at(DOWN) || this.replacements.isLost(id)) return true;
+    if (at(DOWN) || this.#keptDown.has(id) || this.replacements.isLost(id)) return true;
     const untilUs = this.#endedUntilUs.get(id);
     if (untilUs === undefined) return false;
     return at(FATAL) || this.#world.scheduler.nowUs < untilUs;

@@ -53,6 +53,7 @@ export class Replacements {
   }
 
   #next(): ClusterChange | null {
+    if (this.#world.successor !== null) return null;
     const [id] = this.#waiting;
     // Limits and commit rules may not allow for one server less, so there the new one comes first.
     const isPlaced = this.#world.topology.layout !== undefined;

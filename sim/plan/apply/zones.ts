@@ -54,6 +54,7 @@ export class Zones {
 
   /** The registry's leader knows the zones. There are none while nobody leads it. */
   #zones(): Topology['zones'] {
+    if (this.#world.successor !== null) return [];
     const leader = this.#world.hosts.find(({ server }) => server?.registry.group.serving);
     return leader?.server?.registry.topology?.zones ?? [];
   }

@@ -1,0 +1,184 @@
+import type { ServerId } from '../../consensus/types.ts';
+import type { Cut } from '../../server/core/promotion/cut.ts';
+import type { Survivor } from '../../server/core/promotion/survivor.ts';
+import type { RunningLoad } from '../load/load.ts';
+import type { PromotionEvents } from '../plan/apply/promotion.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { CitiesSeen } from '../run/record.ts';
+import type { Host } from '../world/host.ts';
+import type { World } from '../world/world.ts';
+import { type Checker, resultOf } from './checker.ts';
+import { type Loss, lossOf } from './loss.ts';
+import { wrongEpochs } from './trial-balances.ts';
+import type { Watch } from './watch.ts';
+
+/** The loss that a server shows follows a change of its lines within this time. */
+const SHOWN_LAG_MS = 600;
+
+interface Promoted {
+  readonly server: ServerId;
+  readonly cut: Cut;
+  readonly atMs: number;
+}
+
+/**
+ * Holds a promotion against what operators and programs were promised. That the successor's books are
+ * whole, and have all that was answered before `resendFrom`, is shown by the usual checks.
+ */
+export class CitiesWatch implements PromotionEvents {
+  readonly #plan: Plan;
+  readonly #world: World;
+  readonly #load: RunningLoad;
+  readonly #watch: Watch;
+  /** Each server has shown that it would keep all that was acknowledged before this time. */
+  readonly #keepsUntilMs = new Map<ServerId, number>();
+  readonly #epochs = new Set<number>();
+  readonly #wrongEpochs: string[] = [];
+  readonly #wrongRefusals: string[] = [];
+  readonly #paths: string[] = [];
+  #promoted: Promoted | null = null;
+  #refusal: string | null = null;
+  #loss: Loss | null = null;
+
+  constructor(plan: Plan, world: World, load: RunningLoad, watch: Watch) {
+    this.#plan = plan;
+    this.#world = world;
+    this.#load = load;
+    this.#watch = watch;
+  }
+
+  /** Call this every 100 ms. */
+  look(): void {
+    const world = this.#world;
+    if (this.#promoted !== null) {
+      // Machines keep only their newest seals, so the epochs across the cut can't wait for the end.
+      if (world.host(this.#promoted.server).server !== null)
+        this.#wrongEpochs.push(...wrongEpochs(world, this.#epochs));
+      return;
+    }
+    const isDrifting = this.#plan.faults.some(({ what }) => what.kind === 'clock drift');
+    for (const { id, server, isPaused } of world.hosts) {
+      const shown = isPaused ? undefined : server?.promotability;
+      if (shown?.state !== 'promotable' || shown.lossMs === null) continue;
+      // Whether the first city has just gone on alone only the bucket knows, which a promotion asks.
+      if (shown.lossMs > 0 ? isDrifting : this.#plan.arbiter) continue;
+      const untilMs = this.#nowMs - (shown.lossMs === 0 ? 0 : shown.lossMs + SHOWN_LAG_MS);
+      this.#keepsUntilMs.set(id, Math.max(untilMs, this.#keepsUntilMs.get(id) ?? -Infinity));
+    }
+  }
+
+  refused({ id, lastShown }: Host, code: string, text: string): void {
+    this.#refusal = code;
+    this.#paths.push(`promotion refused with ${code}`);
+    if (lastShown?.state === 'promotable' && code !== 'city_went_on_alone')
+      this.#wrongRefusals.push(`server ${id} called itself promotable until it ended: ${text}`);
+  }
+
+  promoted(survivor: Survivor, cut: Cut): void {
+    this.#promoted = { server: survivor.self, cut, atMs: this.#nowMs };
+    const lostUs = this.#firstLostUs(survivor, cut);
+    this.#paths.push(...this.#pathsOf(survivor, cut));
+    this.#watch.promoted(survivor, this.#world.scheduler.nowUs);
+    this.#load.succeeded(survivor.self, cut, (lostUs - this.#load.startUs) / 1_000);
+  }
+
+  get checkers(): Checker<unknown>[] {
+    const checker = (name: string, wrong: () => readonly string[]): Checker<unknown> => ({
+      name,
+      check: () => resultOf(name, 1, wrong()),
+    });
+    const promoted = this.#promoted;
+    if (promoted === null && this.#refusal === null) return [];
+    const refusals = checker('promotable is never refused', () => this.#wrongRefusals);
+    if (promoted === null) return [refusals];
+    return [
+      refusals,
+      checker('loss as shown', () => this.#wrongLoss(promoted)),
+      checker('epochs across the cut', () => this.#wrongEpochs),
+      checker('one bank', () => this.#secondBank(promoted)),
+    ];
+  }
+
+  /** Call this once the run has settled. */
+  get seen(): CitiesSeen {
+    const { fromMs: _, ...loss } = this.#lost;
+    return {
+      promotedMs: this.#promoted && Math.ceil(this.#promoted.atMs),
+      refusal: this.#refusal,
+      ...loss,
+      sentAgain: this.#load.sentAgain,
+      unfenced: this.#world.former.filter(({ isRunning }) => isRunning).length,
+    };
+  }
+
+  get coverage(): Record<string, number> {
+    const { lost, twoBanksMs } = this.#lost;
+    const said = this.#world.bucket.records.slice(1).map(({ says }) => says);
+    return {
+      ...Object.fromEntries(this.#paths.map((path) => [path, 1])),
+      'first city alone': said.filter((says) => says === 'alone').length,
+      'both cities again': said.filter((says) => says === 'both').length,
+      'transfer lost by a promotion': lost,
+      'two banks': Number(twoBanksMs > 0),
+    };
+  }
+
+  get #lost(): Loss {
+    this.#loss ??= lossOf({ world: this.#world, load: this.#load }, this.#promoted?.atMs ?? 0);
+    return this.#loss;
+  }
+
+  get #nowMs(): number {
+    return (this.#world.scheduler.nowUs - this.#load.startUs) / 1_000;
+  }
+
+  /** A read may have shown something that is lost from the time at which any server applied it. */
+  #firstLostUs({ units }: Survivor, cut: Cut): number {
+    const times = units.map(({ unit, log, commit }) => {
+      const [committed, end] = [this.#watch.logs.get(unit)!, cut.units[unit - 1]!.index];
+      let index = Math.min(commit, end) + 1;
+      while (index <= end && committed.at(index)?.term === log.term(index)) index += 1;
+      return committed.at(index)?.appliedUs ?? Infinity;
+    });
+    return Math.min(this.#world.scheduler.nowUs, ...times);
+  }
+
+  #pathsOf({ self, units }: Survivor, cut: Cut): string[] {
+    const isDeposed = units.some(({ unit, log }) => {
+      const committed = this.#watch.logs.get(unit)!.at(log.lastIndex());
+      return committed !== undefined && committed.term !== log.term(log.lastIndex());
+    });
+    const paths = {
+      promoted: true,
+      'promoted without loss': cut.isLossless,
+      [`promoted while it showed ${this.#world.host(self).lastShown?.state}`]: true,
+      'promoted with entries cut off': cut.units.some(({ entriesCutOff }) => entriesCutOff > 0),
+      'promoted with open crossings': cut.units.some(({ openCrossings }) => openCrossings > 0),
+      'promoted with entries of a deposed leader': isDeposed,
+    };
+    return Object.entries(paths).flatMap(([path, isTaken]) => (isTaken ? [path] : []));
+  }
+
+  #wrongLoss({ server }: Promoted): string[] {
+    const [{ fromMs }, untilMs] = [this.#lost, this.#keepsUntilMs.get(server) ?? -Infinity];
+    if (fromMs >= untilMs) return [];
+    return [
+      `a transfer that was acknowledged at ${fromMs.toFixed(1)} ms is lost, and server ${server} had shown that it would keep all before ${untilMs.toFixed(1)} ms`,
+    ];
+  }
+
+  /** If a promotion is called lossless, or an arbiter has allowed it, the former cluster has committed nothing else. */
+  #secondBank({ cut }: Promoted): string[] {
+    const mayLose = this.#plan.faults.some(
+      ({ what }) => 'acceptLoss' in what || what.kind === 'survive',
+    );
+    if (!cut.isLossless && (!this.#plan.arbiter || mayLose)) return [];
+    return cut.units.flatMap(({ unit, index }) => {
+      const { lastIndex } = this.#watch.logs.get(unit)!;
+      if (lastIndex <= index) return [];
+      return [
+        `unit ${unit}: the former cluster committed up to ${lastIndex}, and ${index} is kept`,
+      ];
+    });
+  }
+}

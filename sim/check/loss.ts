@@ -1,0 +1,53 @@
+import { unpackTransfer } from '../../ledger/model/unpack.ts';
+import { TransferStatus } from '../../ledger/status.ts';
+import type { CitiesSeen } from '../run/record.ts';
+import type { CheckedBooks } from './checker.ts';
+import { isBookedAs, namesAny, sharedIdsOf, transactionsOf } from './transactions.ts';
+import { copiesOf } from './unit-copies.ts';
+
+export interface Loss extends Pick<CitiesSeen, 'lost' | 'rpoMs' | 'refusedAgain' | 'twoBanksMs'> {
+  /** The first lost transfer was acknowledged at this time. Infinity means that none is lost. */
+  readonly fromMs: number;
+}
+
+/**
+ * Finds what a promotion has lost, from the successor's final books. A transfer is lost unless they
+ * have it with the timestamp that the former cluster told: one that was booked anew has a later one.
+ */
+export function lossOf({ world, load }: CheckedBooks, promotedMs: number): Loss {
+  const { requests, accounts, wire } = load;
+  const shared = sharedIdsOf(load);
+  const byOrigin = Map.groupBy(requests.succession?.formerRows ?? [], (row) =>
+    requests.origin(row),
+  );
+  const id = new Uint32Array(4);
+  let [lost, refusedAgain, fromMs, toMs, lastMs] = [0, 0, Infinity, -Infinity, -Infinity];
+  for (const sent of transactionsOf(load)) {
+    const { row: origin, first, events } = sent;
+    const told = (byOrigin.get(origin) ?? []).filter((row) => {
+      const status = requests.statuses.get(row)?.[first] ?? requests.status[row];
+      return status === TransferStatus.created || status === TransferStatus.exists;
+    });
+    if (told.length === 0 || namesAny(sent, shared)) continue;
+    const atMs = Math.min(...told.map((row) => requests.answeredMs[row]!));
+    lastMs = Math.max(lastMs, atMs);
+    wire.putId(origin, id, 0, first);
+    const [copy] = copiesOf(world, accounts.unitOf[wire.debitOf(origin, first)]!);
+    const [row] = copy?.unit.books.lookUp(id) ?? [];
+    const stored = row instanceof Uint32Array ? unpackTransfer(row, 0) : null;
+    const isThere = stored !== null && isBookedAs(events[0]!, stored);
+    if (isThere && stored.timestamp === requests.timestampsOf(told[0]!)[first]) continue;
+    lost += events.length;
+    if (!isThere) refusedAgain += events.length;
+    fromMs = Math.min(fromMs, atMs);
+    toMs = Math.max(toMs, atMs);
+  }
+  const rpoMs = Math.ceil(Math.max(0, lastMs - fromMs));
+  return {
+    lost,
+    refusedAgain,
+    fromMs,
+    rpoMs,
+    twoBanksMs: Math.ceil(Math.max(0, toMs - promotedMs)),
+  };
+}
