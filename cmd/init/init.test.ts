@@ -109,6 +109,26 @@ it('adds the files of a server that joins in a new zone, and refuses what could 
   expect(statSync(join(root, 'bank/c1-4/audit-secret.txt')).mode & 0o777).toBe(0o600);
 });
 
+it('models a server that joins after a promotion on the promoted one, with an unused id', async () => {
+  await init('bank', '--server a/a1=10.0.0.1 --server a/a2=10.0.0.2 --server b/b1=10.0.0.3');
+  const { zones, servers, ...former } = config('bank/a1-1');
+  const [clusterId, secret] = ['c'.repeat(32), 'audit-secret-cccccccc.txt'];
+  const audit = { secretFile: `/etc/evenkeel/${secret}` };
+  const promoted = { ...former, clusterId, zones: [zones[0]], servers: [servers[0]], audit };
+  writeFileSync(join(root, 'bank/a1-1/config.json'), JSON.stringify(promoted));
+  await expect(init('bank', '--join b/b1=10.0.0.4')).rejects.toThrow(`lacks ${secret}`);
+  writeFileSync(join(root, 'bank/a1-1', secret), 'new');
+  const trusted = `the former CA\n${read('bank/certs/ca.crt')}`;
+  writeFileSync(join(root, 'bank/a1-1/ca.crt'), trusted);
+  await expect(init('bank', '--join b/b1=10.0.0.4 --id 3')).rejects.toThrow('never used again');
+  await init('bank', '--join b/b1=10.0.0.4');
+  await init('bank', '--join a/a2=10.0.0.2');
+  expect(config('bank/a2-5')).toMatchObject({ clusterId, audit, server: 5 });
+  expect([read(`bank/a2-5/${secret}`), read('bank/a2-5/ca.crt')]).toEqual(['new', trusted]);
+  const addresses = [1, 4, 2].map((host) => `10.0.0.${host}:7401`);
+  expect(JSON.parse(read('bank/client.json')).servers).toEqual(addresses);
+});
+
 const TOKENS = '--token-issuer https://id.example --token-audience ledger';
 
 it('gives each server a console and the settings of tokens, also one that joins', async () => {

@@ -1,5 +1,5 @@
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { certNameOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
@@ -9,13 +9,14 @@ import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.t
 import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { issueServer } from '../../server/node/tls/issue.ts';
 import { readPair, writePair } from '../../server/node/tls/pem.ts';
-import { CERTS_FOLDER, CONFIG_FILE } from '../../tools/init/cluster-files.ts';
+import { CLIENT_FILE, CONFIG_FILE } from '../../tools/init/cluster-files.ts';
 import {
   parsePlace,
   SECRET_FILE,
   SERVER_PAIR,
   type ServiceFlags,
 } from '../../tools/init/configs.ts';
+import { type Model, modelIn } from '../../tools/init/model.ts';
 import { CONFIG_DIR, UNIT_FILE } from '../../tools/init/systemd-unit.ts';
 import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -30,24 +31,29 @@ export interface JoinFlags extends ServiceFlags {
 
 /** Adds the files of one more server to a folder that `init` wrote: all of them, or none. */
 export async function initJoiner(root: string, flags: JoinFlags): Promise<void> {
-  const model = newestIn(root);
-  const config = joinerConfig(model.config, flags);
-  const row = config.servers.at(-1)!;
+  const model = modelIn(root);
+  const modelled = joinerConfig(model, flags);
+  const row = modelled.servers.at(-1)!;
   const folder = join(root, `${row.zone}-${row.id}`);
-  const caFiles = tlsFilesIn(join(root, CERTS_FOLDER), 'ca');
-  const ca = await readPair(caFiles.certFile, caFiles.keyFile);
+  const secret = secretOf(model);
+  const config = model.isLocal ? runningIn(resolve(folder), modelled, secret) : modelled;
+  const caFiles = tlsFilesIn(model.certsFolder, 'ca');
+  const ca = config.tls && (await readPair(caFiles.certFile, caFiles.keyFile));
   const tokenFiles = tokenFilesOf(flags);
   mkdirSync(folder);
   try {
-    for (const file of [SECRET_FILE, UNIT_FILE, ...Object.values(TOKEN_FILES)].filter((one) =>
+    for (const file of [secret, UNIT_FILE, ...Object.values(TOKEN_FILES)].filter((one) =>
       existsSync(join(model.folder, one)),
     ))
       copyFileSync(join(model.folder, file), join(folder, file));
     for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
-    const files = tlsFilesIn(folder, SERVER_PAIR);
-    writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
-    copyFileSync(caFiles.certFile, files.caFile);
+    if (ca !== undefined) {
+      const files = tlsFilesIn(folder, SERVER_PAIR);
+      writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
+      copyFileSync(trustOf(model, caFiles.certFile), files.caFile);
+    }
     writeWhole(folder, CONFIG_FILE, config);
+    if (model.isSuccessor) nameServers(root, config);
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     throw error;
@@ -58,7 +64,7 @@ export async function initJoiner(root: string, flags: JoinFlags): Promise<void> 
       ({ name, city, leaderWeight }) =>
         `evenkeel zone add ${name} --city '${city.replaceAll("'", "'\\''")}' --leader-weight ${leaderWeight}`,
     ),
-    `evenkeel member add ${row.id} --zone ${row.zone} --address ${row.address} --peer-address ${row.peerAddress} --cert-name ${row.certName}`,
+    `evenkeel member add ${row.id} --zone ${row.zone} --address ${row.address} --peer-address ${row.peerAddress}${row.certName === undefined ? '' : ` --cert-name ${row.certName}`}`,
     'evenkeel unit balance --apply',
   ];
   const text = `server ${row.id} in ${row.zone}: ${folder}
@@ -69,33 +75,48 @@ export async function initJoiner(root: string, flags: JoinFlags): Promise<void> 
   console.log(flags.json ? toJson({ server: { ...row, folder }, commands }) : text);
 }
 
-/** The server with the highest id knows of all that were written before it. */
-function newestIn(root: string): { folder: string; config: ConfigInput } {
-  const found = (existsSync(join(root, CERTS_FOLDER)) ? readdirSync(root) : [])
-    .map((name) => join(root, name))
-    .filter((folder) => existsSync(join(folder, CONFIG_FILE)))
-    .map((folder) => ({ folder, config: readConfig(join(folder, CONFIG_FILE)) }));
-  const [newest] = found.toSorted((a, b) => b.config.server - a.config.server);
-  if (newest !== undefined) return newest;
-  throw new MisuseError(`--join: ${root} is not a folder that 'evenkeel init' has written`);
+/** Names the file of the audit secret. A promotion writes one of its own, which must be there. */
+function secretOf({ folder, config }: Model): string {
+  const name = basename(config.audit?.secretFile ?? SECRET_FILE);
+  if (!name.startsWith('audit-secret-')) return SECRET_FILE;
+  if (existsSync(join(folder, name))) return name;
+  throw new MisuseError(`--join: ${folder} lacks ${name}: copy it from the promoted server`);
 }
 
-function readConfig(file: string): ConfigInput {
-  try {
-    const config = readJsonFile(file) as ConfigInput;
-    const { zones } = checkConfig(config, file);
-    return { ...config, zones: [...zones] };
-  } catch (cause) {
-    throw new MisuseError(`--join: ${file} can't be read: ${(cause as Error).message}`, { cause });
-  }
+/** While the CA is being changed, the servers trust the former one too. */
+function trustOf({ folder }: Model, caFile: string): string {
+  const trusted = tlsFilesIn(folder, SERVER_PAIR).caFile;
+  const hasCa =
+    existsSync(trusted) && readFileSync(trusted, 'utf8').includes(readFileSync(caFile, 'utf8'));
+  return hasCa ? trusted : caFile;
 }
 
-function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
+/** Servers in a folder of `up` share a machine, so each needs paths and ports of its own. */
+function runningIn(folder: string, config: ConfigInput, secret: string): ConfigInput {
+  const { drill: _, controlPort: __, tls, audit, ...shared } = config;
+  return {
+    ...shared,
+    dataDir: join(folder, 'data'),
+    ...(tls && { tls: { ...tls, ...tlsFilesIn(folder, SERVER_PAIR) } }),
+    ...(audit && {
+      audit: { ...audit, ...(audit.secretFile && { secretFile: join(folder, secret) }) },
+    }),
+  };
+}
+
+/** After a promotion client.json still names the lost servers. */
+function nameServers(root: string, { servers }: ConfigInput): void {
+  if (!existsSync(join(root, CLIENT_FILE))) return;
+  const client = readJsonFile(join(root, CLIENT_FILE)) as object;
+  writeWhole(root, CLIENT_FILE, { ...client, servers: servers.map(({ address }) => address) });
+}
+
+function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): ConfigInput {
   const place = parsePlace(flags.join, '--join');
   const { city, zone, address, peerAddress, metricsListen } = place;
-  const id = flags.id === undefined ? model.server + 1 : parseServerId('--id', flags.id);
-  if (id <= model.server)
-    throw new MisuseError(`--id: ids are never used again, so take one above ${model.server}`);
+  const id = flags.id === undefined ? lastId + 1 : parseServerId('--id', flags.id);
+  if (id <= lastId)
+    throw new MisuseError(`--id: ids are never used again, so take one above ${lastId}`);
   const zones = model.zones!;
   const known = zones.find(({ name }) => name === zone);
   if (known === undefined && city === undefined)
@@ -103,6 +124,7 @@ function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
   if (known !== undefined && city !== undefined && city !== known.city)
     throw new MisuseError(`--join: zone ${zone} is in ${known.city}, not in ${city}`);
   const leaderWeight = zones.find((one) => one.city === city)?.leaderWeight ?? 0;
+  const certName = model.tls && { certName: certNameOf(id) };
   const config = {
     ...model,
     server: id,
@@ -111,7 +133,7 @@ function joinerConfig(model: ConfigInput, flags: JoinFlags): ConfigInput {
     ...consoleOf(model, place.consoleListen, address, flags),
     access: accessOf(model, flags),
     zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
-    servers: [...model.servers, { id, zone, address, peerAddress, certName: certNameOf(id) }],
+    servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
   };
   try {
     checkConfig(config, '--join makes no server of this cluster');

@@ -8,7 +8,7 @@ import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import { readJsonFile } from '../../server/node/text/text-file.ts';
 
-const CLUSTER_FILE = 'cluster.json';
+export const CLUSTER_FILE = 'cluster.json';
 const SECRET_FILE = 'audit-secret.txt';
 const CONFIG_FILE = 'config.json';
 /** The layout of the folder and cluster.json share this version. */

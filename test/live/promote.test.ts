@@ -12,12 +12,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
 import { parseVerifierKey } from '../../ledger/audit/key.ts';
-import { configFileOf } from '../../live/cluster/cluster-folder.ts';
+import { configFileOf, secretFileOf } from '../../live/cluster/cluster-folder.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { verifyBooks } from '../../server/node/books/verify/verify.ts';
 import { loadConfig } from '../../server/node/config/config.ts';
 import { clusterIdOf } from '../../server/node/files/data-folder.ts';
+import { formerFolderOf } from '../../server/node/files/promoted-folder.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { type Outcome, promote } from '../../tools/promote/promote.ts';
 import { readReport, signersOfReport } from '../../tools/promote/report.ts';
@@ -27,8 +28,11 @@ import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
 import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
+import { freePortRange } from './support/ports.ts';
+import { lackOfRelease, RELEASE_0_2, SETTINGS_0_2, unpackRelease } from './support/releases.ts';
 
 const ALL_UNITS = Array.from({ length: UNITS }, (_, i) => i + 1);
+const BATCH = 8_000;
 const SMALL_LOG = { limits: { segmentBytes: 4 << 20 } };
 const REASON = 'flooded\n\u001b[2J "both zones"';
 
@@ -86,10 +90,11 @@ function copyOf(configFile: string): string {
 }
 
 const dataOf = (configFile: string): string => join(dirname(configFile), 'data');
+const clusterIdIn = (configFile: string): string => loadConfig(configFile, {}, {}).clusterId;
 
 /** The sums in `meta` cover all rows. */
 function booksOf(configFile: string): unknown[] {
-  const { clusterId } = loadConfig(configFile, {}, {});
+  const clusterId = clusterIdIn(configFile);
   return ALL_UNITS.map((unit) => {
     const meta = metaOf(dataOf(configFile), unit)!;
     return { ...meta, clusterId: meta.clusterId === clusterId };
@@ -270,4 +275,115 @@ test('the far server carries on after the first city is killed under load', asyn
     .map(parseVerifierKey);
   expect(signersOfReport(report, trusted)).toHaveLength(2);
   expect(() => signersOfReport({ ...report, reason: 'a drill' }, trusted)).toThrow('is wrong');
+});
+
+test('a server of the first city carries on without the far one, and without an audit log', async () => {
+  const root = tempFolder(onTestFinished);
+  const overrides = { ...SMALL_LOG, audit: { enabled: false } };
+  const cluster = await startCluster(onTestFinished, root, overrides);
+  rmSync(secretFileOf(root));
+  await evenkeel(`survive city --servers ${cluster.addresses.join()}`);
+  const client = connect(onTestFinished, cluster.addresses.slice(0, 2));
+  const answered = startLoad(client, await openAccounts(client));
+  await until('some transfers', 30_000, () => answered.length > 100);
+  await kill(cluster, 3);
+  const configFile = configFileOf(cluster.server(1).folder);
+  // Both zones of the city get to hold the same entries.
+  await sleep(1_000);
+  await kill(cluster, 1);
+  await expectRefusal('former_server_answers', configFile, '0');
+  await kill(cluster, 2);
+  client.close();
+  const outcome = await promoteNow(configFile);
+  expect(outcome).toMatchObject({ state: 'promoted', report: { hasSecret: false } });
+  await serve(configFile);
+  const successor = connect(onTestFinished, [cluster.server(1).address]);
+  const ids = answered.map(({ transfer }) => transfer.id);
+  expect(await successor.lookupTransfers(ids)).toHaveLength(ids.length);
+  expect((await successor.trialBalance()).wrong).toEqual([]);
+});
+
+test('a folder of 0.2.0 is promoted, and a server that joins it later in its turn', async ({
+  skip,
+}) => {
+  const lack = lackOfRelease(RELEASE_0_2);
+  skip(lack !== null, lack ?? '');
+  const [root, port] = [tempFolder(onTestFinished), await freePortRange(103)];
+  const old = unpackRelease(RELEASE_0_2, join(tempFolder(onTestFinished), 'old'));
+  const command = [...old, 'server'];
+  const cluster = await startCluster(onTestFinished, root, SETTINGS_0_2, { command });
+  const client = connect(onTestFinished, cluster.addresses);
+  const [from, to] = await openAccounts(client);
+  const first = payment(from!, to!, 5n);
+  expectAllOk(await client.createTransfers([first]));
+  await cluster.stop();
+  const configFile = configFileOf(cluster.server(3).folder);
+  const saved = join(root, 'saved.json');
+  cpSync(configFile, saved);
+  await promoteNow(configFile);
+  const refused = new Command(onTestFinished, ['server', '--config', saved], {}, root, old);
+  await refused.says('stderr', /data_folder_foreign/, 60_000);
+
+  const servers = [await serve(configFile)];
+  const at = `--servers ${cluster.server(3).address}`;
+  const joining = `init ${root} --join beijing/bj1=127.0.0.1:${port} --json`;
+  const { server: joiner, commands } = JSON.parse(await evenkeel(joining));
+  const joinerConfig = configFileOf(joiner.folder);
+  servers.push(new Command(onTestFinished, ['server', '--config', joinerConfig]));
+  for (const line of commands.slice(0, 2)) {
+    await evenkeel(`${line.replace(/^evenkeel |'/g, '')} ${at}`);
+  }
+  const second = payment(from!, to!, 7n);
+  const successor = connect(onTestFinished, [cluster.server(3).address]);
+  expectAllOk(await successor.createTransfers([second]));
+  await evenkeel(`audit export ${join(root, 'held')} --servers ${joiner.address}`);
+  for (const server of servers) server.signal('SIGKILL');
+  await Promise.all(servers.map(({ ended }) => ended));
+
+  const { report } = await promoteNow(joinerConfig);
+  expect(report).toMatchObject({ server: 4, formerServers: [{ id: 3 }] });
+  await serve(joinerConfig);
+  const third = connect(onTestFinished, [joiner.address]);
+  expect(await third.lookupTransfers([first.id, second.id])).toHaveLength(2);
+  const [policy, bundle] = [join(root, 'third-policy.txt'), join(root, 'bundle')];
+  writeFileSync(policy, await evenkeel(`audit policy --servers ${joiner.address}`));
+  const firstFolder = formerFolderOf(dataOf(configFile), clusterIdIn(saved));
+  const since = `--since ${join(firstFolder, 'former-checkpoint')}`;
+  await evenkeel(`audit export ${bundle} ${since} --servers ${joiner.address}`);
+  const policies = `--policy ${policy} --former-policy ${join(root, 'policy.txt')}`;
+  expect(await evenkeel(`audit verify ${bundle} ${policies} ${since}`)).toMatch(/^VERIFIED$/m);
+});
+
+/** `PROMOTE_ACCOUNTS=1000000` gives the figure of docs/reference/performance.md. */
+test('the first transfer follows the confirmation within 15 s', async ({ skip }) => {
+  const count = Number(process.env.PROMOTE_ACCOUNTS ?? 0);
+  skip(count === 0, 'it is a measurement: set PROMOTE_ACCOUNTS');
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+  const client = connect(onTestFinished, cluster.addresses.slice(0, 2));
+  const accounts = await openAccounts(client);
+  for (let first = 1; first <= count; first += BATCH) {
+    const ids = Array.from({ length: Math.min(BATCH, count - first + 1) }, (_, i) => first + i);
+    const batch = ids.map((id) => ({ id: BigInt(id), ledger: EUR, code: 1 }));
+    expectAllOk(await client.createAccounts(batch));
+  }
+  const answered = startLoad(client, accounts);
+  await until('some transfers', 60_000, () => answered.length > 1_000);
+  await kill(cluster, 1, 2, 3);
+  client.close();
+  const configFile = configFileOf(cluster.server(3).folder);
+  const { confirmation, units } = JSON.parse(
+    await evenkeel(`promote --config ${configFile} --json`),
+  );
+  const kept = (units as { accounts: number }[]).reduce((sum, unit) => sum + unit.accounts, 0);
+  expect(kept).toBeGreaterThan(count);
+
+  const startMs = performance.now();
+  await evenkeel(`promote --config ${configFile} --confirm ${confirmation} --reason measured`);
+  const promotedMs = performance.now() - startMs;
+  await serve(configFile);
+  const successor = connect(onTestFinished, [cluster.server(3).address]);
+  expectAllOk(await successor.createTransfers([payment(accounts[0]!, accounts[1]!, 1n)]));
+  const tookMs = performance.now() - startMs;
+  console.log(`promote: ${promotedMs.toFixed(0)} ms; first transfer: ${tookMs.toFixed(0)} ms`);
+  expect(tookMs).toBeLessThan(15_000);
 });

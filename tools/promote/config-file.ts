@@ -3,6 +3,7 @@ import {
   chmodSync,
   chownSync,
   constants,
+  existsSync,
   readFileSync,
   realpathSync,
   renameSync,
@@ -11,7 +12,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
@@ -59,12 +60,16 @@ export function writeSecret(file: string, config: ServerConfig, { report, secret
 export function successorConfig(file: string, { report, secret }: Plan): string {
   const { clusterId, server, zone, city } = report;
   const { join: _, ...former } = readJsonFile(file) as ConfigInput;
+  // The folder is spelt as before, so that the files of a server that joins can be modelled on these.
+  const [before, path] = [dirname(former.audit?.secretFile ?? '/'), secretFileOf(file, report)];
+  const isBeside = existsSync(before) && realpathSync(before) === dirname(path);
+  const secretFile = isBeside ? join(before, basename(path)) : path;
   const config: ConfigInput = {
     ...former,
     clusterId,
     zones: [{ name: zone, city, leaderWeight: 1 }],
     servers: former.servers.filter(({ id }) => id === server),
-    ...(secret !== null && { audit: { ...former.audit, secretFile: secretFileOf(file, report) } }),
+    ...(secret !== null && { audit: { ...former.audit, secretFile } }),
   };
   return `${JSON.stringify(config, null, 2)}\n`;
 }
