@@ -59,6 +59,13 @@ async function kill(cluster: LocalCluster, ...ids: number[]): Promise<void> {
   await until('the servers to end', 10_000, () => ids.every((id) => !cluster.server(id).pid));
 }
 
+async function untilBothLead(cluster: LocalCluster): Promise<void> {
+  await until('both near servers to lead', 60_000, async () => {
+    const near = (await cluster.statuses()).slice(0, 2);
+    return near.every(({ work }) => work.units.filter(({ leads }) => leads).length === UNITS / 2);
+  });
+}
+
 async function openAccounts(client: EvenkeelClient): Promise<bigint[]> {
   const ids = await Promise.all(ALL_UNITS.map((unit) => idIn(client, unit)));
   expectAllOk(await client.createAccounts(ids.map((id) => ({ id, ledger: EUR, code: 1 }))));
@@ -133,6 +140,10 @@ async function expectBadInputRefused(configFile: string, code: string): Promise<
   );
   writeFileSync(segment, readFileSync(segment).fill(0xa5, 64 << 10, 96 << 10));
   await expectRefusal('log_damaged', damaged, code);
+  const superseded = copyOf(configFile);
+  const identity = join(dataOf(superseded), 'identity.json');
+  writeFileSync(identity, readFileSync(identity, 'utf8').replace('{', '{"superseded":"by one",'));
+  await expectRefusal('superseded', superseded, code);
   const otherSecret = copyOf(configFile);
   const secretFile = join(dirname(otherSecret), 'secret');
   writeFileSync(secretFile, '7'.repeat(64));
@@ -193,9 +204,8 @@ async function killPromotions(configFile: string, code: string): Promise<void> {
 
 test('the far server carries on after the first city is killed under load', async () => {
   const root = tempFolder(onTestFinished);
-  // With equal lines all units end at the same moment, and nothing has to be cut.
-  const links = [{ from: 1, to: 3, delayMs: 80 }];
-  const cluster = await startCluster(onTestFinished, root, { ...SMALL_LOG, links });
+  const cluster = await startCluster(onTestFinished, root, SMALL_LOG, { drill: true });
+  await untilBothLead(cluster);
   const client = connect(onTestFinished, cluster.addresses.slice(0, 2));
   const answered = startLoad(client, await openAccounts(client));
   const configFile = configFileOf(cluster.server(3).folder);
@@ -204,6 +214,10 @@ test('the far server carries on after the first city is killed under load', asyn
   await expect(promote({ configFile })).rejects.toMatchObject({ code: 'server_running' });
   const sealed = answered.length;
   await until('more transfers', 30_000, () => answered.length > sealed + 300);
+  // With equal lines all units end at the same moment, and nothing has to be cut.
+  await cluster.setLinks([{ from: 1, to: 3, cut: true }]);
+  const reached = answered.length;
+  await until('transfers beyond the cut', 30_000, () => answered.length > reached + 100);
   await kill(cluster, 3);
   await expectRefusal('former_server_answers', configFile, '0');
   await kill(cluster, 1, 2);
@@ -253,9 +267,11 @@ test('the far server carries on after the first city is killed under load', asyn
   expect(await successor.lookupTransfers(kept)).toHaveLength(kept.length);
   const cutOff = readFileSync(files.cutOff, 'utf8').split('\n').slice(0, -1);
   expect(cutOff).toHaveLength(report.cutOff.requests);
-  const cutOffIds = cutOff.map((line) => BigInt(JSON.parse(line).transfer.id));
-  expect(cutOffIds.filter((id) => kept.includes(id))).toEqual([]);
   const later = answered.filter((one) => !isKept(one)).map(({ transfer }) => transfer);
+  const { transfer: dropped } = JSON.parse(cutOff[0]!);
+  const sent = later.find(({ id }) => `${id}` === dropped.id)!;
+  expect(dropped).toMatchObject({ amount: '1', creditAccountId: `${sent.creditAccountId}` });
+  expect(await successor.lookupTransfers([sent.id])).toEqual([]);
   expectAllOk(await successor.createTransfers(later));
 
   const at = `--servers ${cluster.server(3).address}`;
@@ -275,6 +291,34 @@ test('the far server carries on after the first city is killed under load', asyn
     .map(parseVerifierKey);
   expect(signersOfReport(report, trusted)).toHaveLength(2);
   expect(() => signersOfReport({ ...report, reason: 'a drill' }, trusted)).toThrow('is wrong');
+});
+
+test('an epoch that only some units have sealed is completed by the successor', async () => {
+  const root = tempFolder(onTestFinished);
+  const cluster = await startCluster(onTestFinished, root, SMALL_LOG, { drill: true });
+  const client = connect(onTestFinished, cluster.addresses.slice(0, 2));
+  const [from, to] = await openAccounts(client);
+  expectAllOk(await client.createTransfers([payment(from!, to!, 5n)]));
+  await untilBothLead(cluster);
+  await cluster.seal(30_000);
+  await cluster.setLinks([{ from: 1, to: 3, cut: true }]);
+  const { epoch } = await client.trialBalance();
+  // The units that server 2 leads bring their seals to the far server.
+  await sleep(1_000);
+  await kill(cluster, 1, 2, 3);
+  const configFile = configFileOf(cluster.server(3).folder);
+  const outcome = await promoteNow(configFile);
+  const epochs = ALL_UNITS.map((unit) => metaOf(dataOf(configFile), unit)!.epoch);
+  expect(epochs.filter((sealed) => sealed === epoch)).toHaveLength(UNITS / 2);
+
+  await serve(configFile);
+  const at = `--servers ${cluster.server(3).address}`;
+  const [policy, bundle] = [join(root, 'new-policy.txt'), join(root, 'bundle')];
+  const since = `--since ${'files' in outcome && outcome.files.formerCheckpoint}`;
+  writeFileSync(policy, await evenkeel(`audit policy ${at}`));
+  await evenkeel(`audit export ${bundle} ${since} ${at}`);
+  const policies = `--policy ${policy} --former-policy ${join(root, 'policy.txt')}`;
+  expect(await evenkeel(`audit verify ${bundle} ${policies} ${since}`)).toMatch(/^VERIFIED$/m);
 });
 
 test('a server of the first city carries on without the far one, and without an audit log', async () => {

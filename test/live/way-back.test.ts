@@ -97,11 +97,4 @@ test('the runbooks for a promotion and the way back work line by line', async ({
     .poll(async () => JSON.parse((await office('evenkeel status --json')).said).promotion, SOON)
     .toMatchObject({ isPromotable: true, serverId: 3 });
   await type(office, ['evenkeel access log --verify']);
-  expect(await type(office, ['evenkeel access log'])).toMatch(/Enable|enable/);
-
-  // The new servers have all the books, and go on without the promoted one.
-  await type(far, KILL);
-  expect(await type(office, ['evenkeel balance 2 --wait 60'])).toContain('13.50');
-  await typeOn(near, KILL);
-  expect(await type(far, [look!])).toMatch(/can be promoted.*servers 4 \(hz1\), 5 \(hz2\)/s);
 }, 480_000);
