@@ -12,8 +12,9 @@ import { type Loss, lossOf } from './loss.ts';
 import { wrongEpochs } from './trial-balances.ts';
 import type { Watch } from './watch.ts';
 
-/** The loss that a server shows follows a change of its lines within this time. */
-const SHOWN_LAG_MS = 600;
+/** The loss that a server shows follows a change of its lines within this time, and some more a unit. */
+const SHOWN_LAG_MS = 550;
+const SHOWN_LAG_MS_PER_UNIT = 5;
 
 interface Promoted {
   readonly server: ServerId;
@@ -56,13 +57,14 @@ export class CitiesWatch implements PromotionEvents {
         this.#wrongEpochs.push(...wrongEpochs(world, this.#epochs));
       return;
     }
+    const lagMs = SHOWN_LAG_MS + SHOWN_LAG_MS_PER_UNIT * this.#plan.units;
     const isDrifting = this.#plan.faults.some(({ what }) => what.kind === 'clock drift');
     for (const { id, server, isPaused } of world.hosts) {
       const shown = isPaused ? undefined : server?.promotability;
       if (shown?.state !== 'promotable' || shown.lossMs === null) continue;
       // Whether the first city has just gone on alone only the bucket knows, which a promotion asks.
       if (shown.lossMs > 0 ? isDrifting : this.#plan.arbiter) continue;
-      const untilMs = this.#nowMs - (shown.lossMs === 0 ? 0 : shown.lossMs + SHOWN_LAG_MS);
+      const untilMs = this.#nowMs - (shown.lossMs === 0 ? 0 : shown.lossMs + lagMs);
       this.#keepsUntilMs.set(id, Math.max(untilMs, this.#keepsUntilMs.get(id) ?? -Infinity));
     }
   }

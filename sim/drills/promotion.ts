@@ -9,7 +9,8 @@ const CUT: Fault = { kind: 'cut', from: FIRST_CITY, to: { city: 'sh' } };
 const DECIDED_MS = 1_000;
 const PROMOTED_MS = 15_000;
 const WHEN_ALONE_MS = 30_000;
-const GONE_ALONE_MS = 5_000;
+/** Reads go on while commits wait, so only the longest answer shows that all units book again. */
+const GOES_ON = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
 
 /** A single server must work off all that has fallen due while no city could book. */
 const FRAME = {
@@ -52,7 +53,7 @@ export const arbiterFarCityLost: Drill = {
   hypothesis:
     'Commits need two cities, and the far one is lost. With an arbiter the first city books again in all units within 5 s, and no acknowledged transfer is lost.',
   faults: (durationMs) => loseZone('sh1', Math.round(durationMs / 3), null),
-  bounds: { banks: 1, rpoMs: 0, rtoMs: GONE_ALONE_MS, longestGapMs: GONE_ALONE_MS, failed: 0 },
+  bounds: { banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
 };
 
 export const arbiterFirstCityLost: Drill = {
@@ -76,7 +77,7 @@ export const arbiterCityCutOff: Drill = {
     const cut = between(durationMs, 1 / 6, 5 / 6, CUT);
     return [cut, promoteWhenAlone(cut.atMs, durationMs)];
   },
-  bounds: { promoted: false, banks: 1, rpoMs: 0, rtoMs: GONE_ALONE_MS, failed: 0 },
+  bounds: { promoted: false, banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
 };
 
 function loseFirstCity(atMs: number): TimedFault[] {

@@ -1,6 +1,7 @@
 import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import { OTHER_LEDGER } from '../load/accounts.ts';
+import { oneOf } from '../plan/draw.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
@@ -23,21 +24,26 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
   const { drill, seed } = plan;
   if (drill !== 'swarm') return USUAL;
   const random = new Random(seed, 'settings');
-  const oneOf = (values: readonly number[]) => values[random.below(values.length)]!;
   return {
-    residentTransfersMax: oneOf([0, 8, 64, 512]),
+    residentTransfersMax: oneOf(random, [0, 8, 64, 512]),
     idFilterWindow: 64,
     copyPartRows: 64,
     segmentBytes: (16 << 10) << random.below(6),
     logCacheBytes: (4 << 10) << random.below(8),
     logKeepBytes: (4 << 10) << (3 * random.below(5)),
-    ...(isAboutCities(plan) &&
-      random.chance(0.25) && {
-        holdLimits: { bytes: oneOf([1, 16 << 10]), stallMs: oneOf([100, 400]) },
-      }),
-    ...(plan.arbiter && {
-      arbiterTimes: { aloneMs: oneOf([100, 300]), steadyMs: oneOf([100, 300]), readMs: 200 },
-    }),
+    ...(isAboutCities(plan) && citySettings(random)),
+  };
+}
+
+/** Short runs must reach the limits of the hold, and several of the arbiter's records. */
+function citySettings(random: Random): Partial<ServerOptions> {
+  const holdLimits = { bytes: oneOf(random, [1, 16 << 10]), stallMs: oneOf(random, [100, 400]) };
+  const [aloneMs, steadyMs] = [oneOf(random, [100, 300]), oneOf(random, [100, 300])];
+  return {
+    ...(random.chance(0.25) && { holdLimits }),
+    arbiterTimes: { aloneMs, steadyMs, readMs: 200 },
+    // Idle ticks are much of what a small run costs.
+    tickMs: 10,
   };
 }
 

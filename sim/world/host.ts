@@ -153,7 +153,7 @@ export class Host {
   release: Release;
   /** Some process on this machine knew the rules of this version. */
   newestRulesRun = 0;
-  /** The last process showed this when it ended. */
+  /** The last process showed this when others last saw it. */
   lastShown: Promotability | null = null;
   readonly #clock: HostClock;
   readonly counts: HostCounts = {
@@ -204,6 +204,7 @@ export class Host {
 
   /** The process closes its connections, so that what it still does it does for itself. */
   disconnect(): void {
+    this.lastShown = this.#server?.promotability ?? null;
     this.#isLeaving = true;
   }
 
@@ -310,7 +311,9 @@ export class Host {
   }
 
   #processEnded(): void {
-    this.lastShown = this.#server?.promotability ?? null;
+    // A small limit of memory may let folds go even in the last moments of an orderly stop.
+    if (!this.#isLeaving || this.#options.server.holdLimits !== undefined)
+      this.lastShown = this.#server?.promotability ?? null;
     this.#server = null;
     this.#doors = null;
     this.#readers.clear();

@@ -1,3 +1,5 @@
+import type { SmallPlans } from '../../sim/plan/draw.ts';
+
 /**
  * A bug is planted in a copy of the checkout, one at a time, to show that a test or the swarm finds
  * it.
@@ -39,8 +41,8 @@ export interface SwarmBug extends Bug {
   readonly quick?: true;
   /** Few plans have what this bug needs, so its hunt begins at a seed whose plan has. */
   readonly firstSeed?: number;
-  /** The hunt has the plans of `drill swarm --contended`. */
-  readonly contended?: true;
+  /** The hunt has the small plans that `drill swarm` draws with this flag. */
+  readonly plans?: SmallPlans;
 }
 
 type ByTopic<T> = Readonly<Record<string, readonly T[]>>;

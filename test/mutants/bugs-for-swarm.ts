@@ -1,4 +1,5 @@
 import { allOf, type SwarmBug } from './bug.ts';
+import { CITY_SWARM_BUGS } from './bugs-of-cities.ts';
 
 /**
  * A tired engineer could write any of these. Each needs a situation or a check that no other one
@@ -293,7 +294,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'counts[at + E.newSides]! += sign; earmarks.move(at + side.lowers, sign, words, amount)',
       replace:
         'counts[at + E.newSides]! += sign; if (isDebit || kind !== CrossingKind.chain) earmarks.move(at + side.lowers, sign, words, amount)',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'chain-let-go-at-start',
@@ -348,21 +349,21 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'return InternalStatus.undecided',
       replace:
         'return debit !== NO_ACCOUNT && !state.accounts.isClearing(debit) && flags === 0 && earmarks.count(debit, 0) > 0 ? TransferStatus.exceeds_credits : InternalStatus.undecided',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'sweep-does-not-wait',
       fault: 'A sweep takes its amount while an open crossing may still change the balance.',
       in: 'isUndecided',
       find: 'if (within(least, asked) !== within(most, asked))',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'closing-does-not-wait',
       fault: 'An account is closed while an open crossing may still pay into it or out of it.',
       in: 'isUndecided',
       find: 'if ((flags & side.closing) !== 0 && !isQuiet)',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'swept-account-not-pinned',
@@ -370,7 +371,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
         'Money comes into an account whose sweep is under way, so opposite sweeps miss each other.',
       in: 'isUndecided',
       find: 'if (count(E.sweeps) > 0 &&',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'request-out-of-order',
@@ -378,7 +379,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'RequestOrder.add',
       find: 'debit | (credit << 16)',
       replace: '0',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'crossing-shows-as-pending',
@@ -386,7 +387,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'reserve',
       find: 'state.isSerializable || isEarmarked(words, at)',
       replace: 'isEarmarked(words, at)',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'open-id-exists',
@@ -394,7 +395,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
         'An id that is only open in the far unit counts as taken, so two transfers refuse each other.',
       in: 'crossings/outcomeOf',
       find: 'if (known === Known.open && state.isSerializable)',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'first-unit-names-the-reason',
@@ -402,7 +403,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'toTell',
       find: '!mayDoubt || isFirstFailure(state, members, member, status)',
       replace: '!mayDoubt || isFirstFailure(state, members, member, status) || members.count > 1',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'sweep-starves',
@@ -420,7 +421,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'areQuiet',
       find: '&& !machine.hasOpenCrossing(handle)',
       replace: '',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'late-post-left-out',
@@ -429,7 +430,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'UnitView.hasLateRow',
       find: 'isTransfer(row) &&',
       replace: 'isTransfer(row) && row[TransferWord.pendingId] === 0 &&',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'look-up-without-a-cut',
@@ -438,7 +439,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'if (accountIds === null) this.#takeCut()',
       replace:
         'if (accountIds === null) read(context, (error, words) => { this.cancel(); done(error, words); })',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'cut-without-decisions',
@@ -446,7 +447,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
         'A consistent read leaves out the sides that are booked after its cut, so its total never was.',
       in: 'consistentCut',
       find: 'if (has(decision))',
-      contended: true,
+      plans: 'contended',
     },
     {
       name: 'far-side-not-found',
@@ -463,7 +464,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       find: 'sidesIn(units, answers, ids, count)',
       replace:
         'sidesIn(units, answers, ids, count).map((sides) => sides.some((side) => side.unit === unit && !isFar(side.row)) ? sides.filter((side) => side.unit === unit || isFar(side.row)) : sides)',
-      contended: true,
+      plans: 'contended',
     },
   ],
   'ids and expiry': [
@@ -566,4 +567,5 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       quick: true,
     },
   ],
+  'the loss of a city': CITY_SWARM_BUGS,
 });

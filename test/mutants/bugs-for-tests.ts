@@ -1,4 +1,5 @@
 import { allOf, type TestBug } from './bug.ts';
+import { CITY_TEST_BUGS } from './bugs-of-cities.ts';
 
 /** Others met these faults in the field, and a line of ours could bring each of them about. */
 export const TEST_BUGS = allOf<TestBug>({
@@ -447,4 +448,5 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'keeps what a copy of the books goes on from',
     },
   ],
+  'the loss of a city': CITY_TEST_BUGS,
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Finding } from '../../sim/check/checker.ts';
-import { drawContendedPlan, drawPlan } from '../../sim/plan/draw.ts';
+import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
@@ -11,7 +11,7 @@ import { runPlan } from '../../sim/run/run-plan.ts';
 export interface HuntRun {
   readonly seed: number;
   readonly calm: boolean;
-  readonly contended: boolean;
+  readonly plans: SmallPlans | null;
 }
 
 export interface Caught {
@@ -29,8 +29,8 @@ for (const run of runs) {
 }
 
 /** Returns what the run's first check saw, or null. */
-function hunt({ seed, calm, contended }: HuntRun): Caught | null {
-  const plan = contended ? drawContendedPlan(seed) : drawPlan(seed);
+function hunt({ seed, calm, plans }: HuntRun): Caught | null {
+  const plan = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
   const [first] = findingsOf(calm ? { ...plan, faults: [] } : plan);
   if (first === undefined) return null;
   const [text = ''] = first.text.split('\n');

@@ -46,7 +46,7 @@ export async function huntOne(
     return { bug, verdict: 'not_applicable', ...none };
   }
   const mend = await plant(place, copy);
-  const runs = runsOf({ ...options, firstSeed: bug.firstSeed ?? options.firstSeed }, bug.contended);
+  const runs = runsOf({ ...options, firstSeed: bug.firstSeed ?? options.firstSeed }, bug.plans);
   const hunted = await runUntilCaught(copy, runs, options.budgetMs);
   await mend();
   if (hunted.run === null) return { bug, verdict: 'survived', ...hunted };
@@ -61,9 +61,9 @@ export async function huntNone(copy: string, options: HuntOptions): Promise<Hunt
   return { bug: null, verdict, ...hunted };
 }
 
-function runsOf({ firstSeed, calmSeeds }: HuntOptions, contended = false): HuntRun[] {
+function runsOf({ firstSeed, calmSeeds }: HuntOptions, plans: HuntRun['plans'] = null): HuntRun[] {
   const all = (seeds: number, calm: boolean) =>
-    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, contended }));
+    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, plans }));
   return [...all(calmSeeds, true), ...all(SEEDS_MAX, false)];
 }
 

@@ -23,6 +23,9 @@ interface Report {
   }[];
 }
 
+/** Tests that start real servers have a configuration of their own, and take this much longer. */
+const LIVE_MS = 240_000;
+
 /** Runs the tests of a copy whose titles hold one of `names`. */
 export async function runTests(
   copy: string,
@@ -30,11 +33,27 @@ export async function runTests(
   names: readonly string[],
   msMax: number,
 ): Promise<TestResult[] | 'timeout'> {
+  const results: TestResult[] = [];
+  for (const [isLive, some] of Map.groupBy(files, (file) => file.startsWith('test/live/'))) {
+    const args = isLive ? ['--config=vitest.live.config.ts', ...some] : some;
+    const ended = await runTier(copy, args, names, msMax + (isLive ? LIVE_MS : 0));
+    if (ended === 'timeout') return ended;
+    results.push(...ended);
+  }
+  return results;
+}
+
+async function runTier(
+  copy: string,
+  args: readonly string[],
+  names: readonly string[],
+  msMax: number,
+): Promise<TestResult[] | 'timeout'> {
   const reportPath = join(copy, 'report.tmp');
   rmSync(reportPath, { force: true });
   const pattern = `(${names.map((name) => name.replaceAll(/[^\w ]/g, '\\$&')).join('|')})`;
   const ended = await vitest(copy, msMax, [
-    ...files,
+    ...args,
     '--testNamePattern',
     pattern,
     '--reporter=json',

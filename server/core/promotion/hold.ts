@@ -105,7 +105,10 @@ export class FoldHold implements FoldGate {
     if (this.#whole === null) return { state: 'promotable', lossMs: null };
     // While rounds follow each other, the length of one bounds how far the logs lag.
     const { beganMs, tookMs } = this.#whole;
-    const lossMs = this.#isStalled(nowMs()) ? nowMs() - beganMs : tookMs;
+    const ageMs = nowMs() - beganMs;
+    // A process that stood still has begun no round that could stall.
+    const overdueMs = tookMs + HOLD_ROUND_MS_PER_UNIT * groups.length + 2 * HOLD_IDLE_ROUND_MS;
+    const lossMs = this.#isStalled(nowMs()) || ageMs >= overdueMs ? ageMs : tookMs;
     return { state: 'promotable', lossMs: Math.ceil(lossMs) };
   }
 

@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import { votersOnly } from '../../../consensus/membership.ts';
+import { TwoUnits } from '../../../ledger/testing/two-units.ts';
+import { HOLD_IDLE_ROUND_MS, HOLD_STALL_MS } from '../limits.ts';
+import type { Topology } from '../topology.ts';
+import { FoldHold, type HoldOptions } from './hold.ts';
+
+const TOPOLOGY: Topology = {
+  zones: [
+    { name: 'hz1', city: 'hz', leaderWeight: 1 },
+    { name: 'sh1', city: 'sh', leaderWeight: 0 },
+  ],
+  servers: [
+    { id: 1, zone: 'hz1' },
+    { id: 3, zone: 'sh1' },
+  ],
+  ledgers: [],
+  units: 3,
+};
+
+/** The server has a crossing's decision and not its opening, so that only a round lets a fold go. */
+class FarServer {
+  readonly hold: FoldHold;
+  readonly units = new TwoUnits();
+  isFolded = false;
+  nowMs = 0;
+  readonly #askers: ((index: number) => void)[] = [];
+  readonly #group = {
+    loggedCommit: 1,
+    membership: votersOnly([1, 3]),
+    raft: { membership: votersOnly([1, 3]) },
+    askCommit: (answered: (index: number) => void) => this.#askers.push(answered),
+  };
+
+  constructor(limits?: HoldOptions['limits']) {
+    this.units.of(2).applyEntry(new TwoUnits().book(1n).decide().lastEntry(2));
+    this.hold = new FoldHold({
+      ...{ self: 3, limits, topology: () => TOPOLOGY, arbiter: () => null },
+      units: this.units.machines.map((machine) => ({ machine, leads: false })),
+      groups: [this.#group],
+      siteOf: () => undefined,
+      nowMs: () => this.nowMs,
+    } as unknown as HoldOptions);
+    this.run(5);
+    this.answer();
+  }
+
+  run(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; this.hold.step(this.nowMs))
+      this.nowMs += 5;
+  }
+
+  /** The leader answers the round that is under way. */
+  answer(commit = 1): void {
+    this.#askers.shift()!(commit);
+    this.run(5);
+  }
+
+  logged(index: number): void {
+    this.#group.loggedCommit = index;
+    this.run(5);
+  }
+
+  fold(): void {
+    this.hold.admit(2, () => {
+      this.isFolded = true;
+    });
+  }
+}
+
+describe('a fold of the far server', () => {
+  it('waits for a round that begins after it, and until the log has what the leaders had committed', () => {
+    const far = new FarServer();
+    far.run(HOLD_IDLE_ROUND_MS);
+    far.fold();
+    far.answer();
+    far.run(50);
+    far.answer(7);
+    expect(far.isFolded).toBe(false);
+    far.logged(7);
+    expect(far.isFolded).toBe(true);
+  });
+
+  it('goes on without a round only once the machines fit together, however long it waits', () => {
+    const far = new FarServer();
+    far.fold();
+    far.run(10 * HOLD_STALL_MS);
+    expect([far.hold.releaseIfFitting(), far.isFolded]).toEqual([false, false]);
+    far.units.book(1n);
+    far.run(HOLD_IDLE_ROUND_MS);
+    expect([far.hold.view.state, far.isFolded]).toEqual(['promotable', true]);
+  });
+
+  it('gives way to memory, and the server is not promotable until a later round has ended', () => {
+    const far = new FarServer({ bytes: 1, stallMs: 100 });
+    far.fold();
+    far.run(95);
+    expect([far.hold.view.state, far.isFolded]).toEqual(['promotable', false]);
+    far.run(5);
+    far.answer();
+    expect([far.hold.view.state, far.isFolded]).toEqual(['catching_up', true]);
+    far.run(HOLD_IDLE_ROUND_MS);
+    far.answer();
+    expect(far.hold.view.state).toBe('promotable');
+  });
+});
+
+describe('the loss that the far server shows', () => {
+  it('grows while no round ends', () => {
+    const far = new FarServer();
+    expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 5 });
+    far.run(3_000);
+    expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 3_005 });
+  });
+
+  it('includes the time in which the process stood still', () => {
+    const far = new FarServer();
+    far.nowMs += 3_000;
+    expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 3_005 });
+    far.run(5);
+    expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 3_010 });
+  });
+});
