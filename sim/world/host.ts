@@ -261,7 +261,7 @@ export class Host {
 
   /** The bucket's answers are inputs of the process that has asked. */
   #arbiter(): ArbiterHost {
-    const { bucket, promoted } = this.#options;
+    const { bucket } = this.#options;
     const process = this.#process;
     const asInput =
       <Result>(done: (error: Error | null, result: Result) => void): typeof done =>
@@ -271,7 +271,7 @@ export class Host {
     return {
       read: (url, name, done) => bucket.read(url, name, asInput(done)),
       create: (url, name, text, done) => bucket.create(url, name, text, asInput(done)),
-      promoted: (record) => this.#later(0, this.#whats.fatal, () => promoted(record)),
+      promoted: (record) => this.#later(0, this.#whats.fatal, () => this.#options.promoted(record)),
     };
   }
 

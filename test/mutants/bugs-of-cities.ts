@@ -17,6 +17,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: '> finishedThrough(home)) return false',
     replace: '> Infinity) return false',
     plans: 'promotions',
+    firstSeed: 31,
   },
   {
     name: 'completes-unchecked',
@@ -33,6 +34,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: 'this.#rounds + 1',
     replace: 'this.#rounds',
     plans: 'promotions',
+    firstSeed: 31,
   },
   {
     name: 'stop-passes-hold',
@@ -49,6 +51,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: 'this.releaseIfFitting();',
     replace: 'for (const unit of this.#held.keys()) this.#release(unit);',
     plans: 'promotions',
+    firstSeed: 31,
   },
   {
     name: 'halves-fit',
@@ -79,6 +82,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: '? ageMs : tookMs',
     replace: '? tookMs : tookMs',
     plans: 'promotions',
+    firstSeed: 31,
   },
   {
     name: 'both-before-last-group',
