@@ -514,9 +514,15 @@ export class EvenkeelClient {
     return this.#change('SetKeepers', () => encodeKeepers(ids), options);
   }
 
-  /** Sets whether a commit must be stored in two zones or in two cities. */
-  survive(survives: Survives, options: CallOptions = {}): Promise<void> {
-    const encode = () => encodeRequest(SurviveRequestSchema, { survives }, ['survives']);
+  /**
+   * Sets whether a commit must be stored in two zones or in two cities. With `city`, `arbiter` may name
+   * a bucket that decides which of two cities goes on alone. Without it any arbiter is dropped.
+   */
+  survive(
+    survives: Survives,
+    { arbiter, ...options }: CallOptions & { readonly arbiter?: string | undefined } = {},
+  ): Promise<void> {
+    const encode = () => encodeRequest(SurviveRequestSchema, { survives, arbiter }, ['survives']);
     return this.#change('Survive', encode, options);
   }
 

@@ -1,6 +1,24 @@
 /** A commit outlives the loss of any one zone, or of any one city. */
 export type Survives = 'zone' | 'city';
 
+/** The bucket that decides between two cities, and what the answering server has last read from it. */
+export interface ArbiterStatus {
+  readonly url: string;
+  /** This city may go on alone. */
+  readonly city: string;
+  /** True while the arbiter is being dropped, or replaced by another. */
+  readonly isChanging: boolean;
+  /** The newest record says `both`, `alone` or `promoted`. This is empty if none was read. */
+  readonly state: string;
+  /** The number of that record, and the far server that it names. */
+  readonly record: number;
+  readonly farServerId: number;
+  /** Says why the last request to the bucket failed. It is empty if that did not. */
+  readonly problem: string;
+  /** The answering server has heard no other one for so long. */
+  readonly aloneMs: number;
+}
+
 /** A zone is a data centre. */
 export interface NewZone {
   /** The name has up to 32 of a-z, 0-9 and -, and begins with a letter. */

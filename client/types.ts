@@ -1,4 +1,4 @@
-import type { Placement, Survives } from './layout-types.ts';
+import type { ArbiterStatus, Placement, Survives } from './layout-types.ts';
 import type { PendingState } from './read-types.ts';
 import type { AccountStatus, TransferStatus } from './status.ts';
 
@@ -188,6 +188,8 @@ export interface Topology {
   readonly units: readonly TopologyUnit[];
   /** What commits are configured to survive. Each unit reports whether it has switched to this. */
   readonly survives: Survives;
+  /** This is absent if the cluster has no arbiter. */
+  readonly arbiter?: ArbiterStatus | undefined;
   /** A unit with a placement has this many voting replicas. A server of 0.1.0 says 0. */
   readonly copies: number;
   /** These two servers hold every unit. The list is empty while all servers do. */

@@ -18,6 +18,18 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "Several clusters are scraped as {{ $labels.job }} {{ $labels.cluster }} and mask each other's alerts: give each its own job or cluster label"
+      - alert: EvenkeelArbiterSilent
+        expr: evenkeel_arbiter_silent == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the arbiter, so the loss of a city may stop the bank"
+      - alert: EvenkeelFirstCityAlone
+        expr: min by (job, cluster) (evenkeel_arbiter_both unless on (instance) evenkeel_arbiter_silent == 1) == 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cluster }} commits without its far server"
       - alert: EvenkeelMoneyOnItsWay
         expr: max by (job, cluster, unit) (evenkeel_unit_oldest_crossing_age_seconds) > 5
         for: 10s

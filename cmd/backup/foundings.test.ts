@@ -81,7 +81,12 @@ test('all that the new cluster cannot have is named', () => {
       placements: [{ unit: 1, servers: [1, 2, 3], zones: ['a', 'b', 'c'] }],
     },
   );
-  const later = { ...settings, waitingRequests: 1, config: { ...settings.config, 'later.on': 1 } };
+  const later = {
+    ...settings,
+    arbiter: 's3://bank/retail',
+    waitingRequests: 1,
+    config: { ...settings.config, 'later.on': 1 },
+  };
   const server = TWO_CITIES.map((place) => place.replace('oslo', 'rome'));
   const { survives, dropped } = found(later, { server });
   expect(survives).toBe('zone');
@@ -89,6 +94,7 @@ test('all that the new cluster cannot have is named', () => {
     'access.administrators',
     'access.administrators',
     'access.tokenKeysFile',
+    'arbiter',
     'copies',
     'later.on',
     'leaderWeight',

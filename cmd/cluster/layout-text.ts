@@ -1,12 +1,14 @@
 import type { Survives, Topology } from '../../client/index.ts';
 import { registryViewOf, type UnitPlace, unitPlaces } from '../../live/checks/unit-places.ts';
 import { table } from '../../tools/terminal/show.ts';
+import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 
 /** Where units live and what their commits rest on, as `status` and `survive` show it. */
 export interface LayoutReport {
   readonly survives: Survives;
   /** This many units commit by the rule already. */
   readonly unitsGoneOver: number;
+  readonly arbiter: ArbiterReport | null;
   readonly keepers: readonly number[];
   readonly units: readonly {
     readonly id: number;
@@ -23,9 +25,11 @@ export function layoutReport(views: readonly Topology[]): LayoutReport {
   const registry = registryViewOf(views);
   const { survives, keepers } = registry;
   const places = unitPlaces(views);
+  const arbiter = arbiterReport(views);
   return {
     survives,
     unitsGoneOver: places.filter(({ latest }) => latest?.survives === survives).length,
+    arbiter,
     keepers,
     units: places.map(({ id, isPlaced, servers, zones, isMoving, goal }) => ({
       id,
@@ -33,13 +37,16 @@ export function layoutReport(views: readonly Topology[]): LayoutReport {
       zones,
       movingTo: isMoving ? goal : null,
     })),
-    warnings: [...cityWarnings(registry, places), ...copyWarnings(views, places)],
+    warnings: [
+      ...(arbiter === null ? cityWarnings(registry, places) : arbiterWarnings(arbiter)),
+      ...copyWarnings(views, places),
+    ],
   };
 }
 
-export function ruleText({ survives, unitsGoneOver, units }: LayoutReport): string {
+export function ruleText({ survives, unitsGoneOver, units, arbiter }: LayoutReport): string {
   const needs = survives === 'city' ? 'two cities' : 'two zones';
-  return `survive ${survives}: a commit needs servers of ${needs}; ${unitsGoneOver} of ${units.length} units commit by this rule`;
+  return `survive ${survives}: a commit needs servers of ${needs}; ${unitsGoneOver} of ${units.length} units commit by this rule${arbiter === null ? '' : `\n${arbiterText(arbiter)}`}`;
 }
 
 /** Gives no line for a cluster that has all units on all servers under the default rule. */
@@ -71,7 +78,7 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
   const cities = citiesOf(registry.servers.map(({ id }) => id));
   if (cities.length < 3)
     return [
-      `the servers are only in ${cities.join(' and ')}: the loss of one city may stop the bank until operators decide; add a third city`,
+      `the servers are only in ${cities.join(' and ')}: the loss of one city may stop the bank until operators decide; add a third city, or an arbiter with 'evenkeel survive city --arbiter'`,
     ];
   const narrow = places.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
   if (narrow.length === 0) return [];

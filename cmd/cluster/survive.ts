@@ -1,6 +1,8 @@
 import { Argument, type Command } from 'commander';
 import type { EvenkeelClient, Survives, Topology } from '../../client/index.ts';
+import { arbiterProblem } from '../../server/core/placement/request.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { askViews } from './ask-servers.ts';
 import {
   type ChangeFlags,
@@ -12,50 +14,92 @@ import {
 import { layoutReport, ruleText } from './layout-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
+interface Flags extends ChangeFlags {
+  readonly arbiter?: string;
+}
+
 export function register(program: Command): void {
   const loss = new Argument(
     '[loss]',
     'the loss to survive; without it, the current setting is shown',
   );
   withChange(
-    program.command('survive').addArgument(loss.choices(['zone', 'city'])),
+    program
+      .command('survive')
+      .addArgument(loss.choices(['zone', 'city']))
+      .option(
+        '--arbiter <url>',
+        'with city: a bucket that decides which of two cities goes on alone, as s3://BUCKET/PREFIX',
+      ),
     'all units have switched',
     COPY_TIMEOUT_SECONDS,
-  ).action(async (survives: Survives | undefined, flags: ChangeFlags) => {
+  ).action(async (survives: Survives | undefined, flags: Flags) => {
+    const arbiter = arbiterOf(survives, flags);
     if (survives === undefined) show(await askViews(flags), flags);
-    else await changingLayout(flags, (client) => change(client, survives, flags));
+    else await changingLayout(flags, (client) => change(client, survives, arbiter, flags));
   });
 }
 
-async function change(client: EvenkeelClient, survives: Survives, flags: ChangeFlags) {
-  await client.survive(survives);
+function arbiterOf(survives: Survives | undefined, { arbiter }: Flags): string | undefined {
+  if (arbiter === undefined) return undefined;
+  if (survives !== 'city') throw new MisuseError("--arbiter goes with 'survive city'");
+  const url = arbiter.replace(/\/$/, '');
+  const problem = arbiterProblem(url);
+  if (problem !== null) throw new MisuseError(`--${problem}`);
+  return url;
+}
+
+async function change(
+  client: EvenkeelClient,
+  survives: Survives,
+  arbiter: string | undefined,
+  flags: ChangeFlags,
+) {
+  await client.survive(survives, { arbiter });
   const last = await followRule(client, survives, flags);
   if (last !== null) show(last.views, flags);
   else
     report(flags, { survives }, `the units are switching: 'evenkeel survive' shows how many have`);
 }
 
-/** Waits until all units commit by the new rule. Gives null if it was told not to wait. */
+/**
+ * Waits until all units commit by the new rule, and an arbiter has recorded that. Gives null if it was
+ * told not to wait.
+ */
 export function followRule(
   client: EvenkeelClient,
   survives: string,
   flags: ChangeFlags,
 ): Promise<Look | null> {
-  return watchCluster(client, flags, `units are switching to survive ${survives}`, (look) =>
-    unitsLeft(
-      look,
-      'are left',
-      (unit) =>
-        look.registry.survives !== survives ||
-        unit.latest?.survives !== survives ||
-        !isSettledIn(look, unit),
-    ),
+  return watchCluster(
+    client,
+    flags,
+    `units are switching to survive ${survives}`,
+    (look) =>
+      unitsLeft(
+        look,
+        'are left',
+        (unit) =>
+          look.registry.survives !== survives ||
+          unit.latest?.survives !== survives ||
+          !isSettledIn(look, unit),
+      ) || arbiterLeft(look),
   );
+}
+
+function arbiterLeft({ registry: { arbiter } }: Look): string {
+  if (arbiter?.isChanging) return 'the former arbiter is being dropped';
+  if (arbiter === undefined || arbiter.state === 'both') return '';
+  return arbiter.problem === '' ? 'the arbiter has yet to say both' : 'the arbiter does not answer';
 }
 
 function show(views: readonly Topology[], flags: ChangeFlags): void {
   const layout = layoutReport(views);
-  const { survives, unitsGoneOver, units, warnings } = layout;
+  const { survives, unitsGoneOver, units, arbiter, warnings } = layout;
   const lines = [ruleText(layout), ...warnings.map((text) => coloured('yellow', text))];
-  report(flags, { survives, unitsGoneOver, units: units.length, warnings }, lines.join('\n'));
+  report(
+    flags,
+    { survives, unitsGoneOver, units: units.length, arbiter, warnings },
+    lines.join('\n'),
+  );
 }

@@ -135,9 +135,10 @@ export const CLUSTER: Readonly<Record<string, HelpText>> = {
   ],
   survive: [
     'choose to survive the loss of a zone or a city',
-    "Show or set the loss that every commit must survive. With 'zone' a commit needs servers in two zones. With 'city' it needs servers in two cities, which adds their round trip to every transfer.",
+    "Show or set the loss that every commit must survive. With 'zone' a commit needs servers in two zones. With 'city' it needs servers in two cities, which adds their round trip to every transfer. With --arbiter, either of two cities can go on without the other; without the option, an arbiter that was set is dropped.",
     'survive',
     'survive city',
+    'survive city --arbiter s3://bank-arbiter/retail',
   ],
   completion: [
     'print a completion script for your shell',

@@ -165,6 +165,7 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     'Make a stopped server that holds all units the founder of a new cluster, after all other servers are lost. Without --confirm it prints what would be kept and lost, with a code, and changes nothing. If it is interrupted, run the same command again.',
     'promote --config /etc/evenkeel/config.json',
     "promote --config /etc/evenkeel/config.json --confirm 3f9c2a71d04e --reason 'Hangzhou is flooded'",
+    'promote --config /etc/evenkeel/config.json --when-alone 30s',
   ],
   'verify-books': [
     "check a unit's books on disk",

@@ -1,14 +1,23 @@
-import type { Command } from 'commander';
-import { type PromoteOptions, promote } from '../../tools/promote/promote.ts';
+import { type Command, Option } from 'commander';
+import { createLogger } from '../../server/node/text/logger.ts';
+import { type Outcome, type PromoteOptions, promote } from '../../tools/promote/promote.ts';
 import { outcomeText, REASON_CHARS_MAX } from '../../tools/promote/text.ts';
+import { WhenAlone } from '../../tools/promote/when-alone.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseDuration } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
+
+/** The first city needs some seconds to go on alone, and should win if only the line is cut. */
+const WHEN_ALONE_MS_MIN = 5_000;
 
 interface Flags {
   readonly config: string;
   readonly confirm?: string;
   readonly reason?: string;
+  readonly acceptLoss?: true;
+  readonly ignoreArbiter?: true;
+  readonly whenAlone?: string;
   readonly json?: true;
 }
 
@@ -19,18 +28,54 @@ export function register(program: Command): void {
     .requiredOption('--config <file>', 'the configuration of the stopped server')
     .option('--confirm <code>', 'carry out the promotion whose report has this code')
     .option('--reason <text>', 'why, for the signed report; required with --confirm')
+    .option('--accept-loss', 'with an arbiter: promote although the first city went on alone')
+    .option(
+      '--ignore-arbiter',
+      'promote without the arbiter, whose bucket is lost; this may make two banks',
+    )
+    .addOption(
+      new Option(
+        '--when-alone <time>',
+        'with an arbiter: keep running, and promote the running server once it has heard no other for so long and nothing would be lost',
+      ).conflicts(['confirm', 'reason', 'acceptLoss', 'ignoreArbiter']),
+    )
     .option('--json', 'print JSON')
     .action(run);
 }
 
 async function run(flags: Flags): Promise<void> {
+  if (flags.whenAlone !== undefined) return watch(flags, flags.whenAlone);
   const confirm = confirmOf(flags);
+  const override = flags.ignoreArbiter ? 'ignore_arbiter' : flags.acceptLoss && 'accept_loss';
   const progress = new Progress();
   const onStep = (step: string): void => progress.update(step);
   progress.step(confirm === undefined ? 'examining the server' : 'promoting the server');
-  const outcome = await promote({ configFile: flags.config, confirm, onStep }).finally(() =>
-    progress.stop(),
+  const outcome = await promote({ configFile: flags.config, confirm, override, onStep }).finally(
+    () => progress.stop(),
   );
+  print(outcome, flags);
+}
+
+async function watch(flags: Flags, time: string): Promise<void> {
+  const aloneMs = parseDuration('--when-alone', time);
+  if (aloneMs < WHEN_ALONE_MS_MIN) {
+    const least = `${WHEN_ALONE_MS_MIN / 1_000}s`;
+    throw new MisuseError(
+      `--when-alone takes at least ${least}, so that the first city wins if only the line is cut`,
+    );
+  }
+  const ending = new AbortController();
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => ending.abort());
+  await new WhenAlone({
+    configFile: flags.config,
+    aloneMs,
+    log: createLogger('promote'),
+    onPromoted: (outcome) => print(outcome, flags),
+    signal: ending.signal,
+  }).run();
+}
+
+function print(outcome: Outcome, flags: Flags): void {
   const { report, ...rest } = outcome;
   const resendFromTime = timeText(BigInt(report.resendFrom));
   const facts = { ok: true, ...rest, ...report, resendFromTime };

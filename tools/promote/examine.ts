@@ -8,6 +8,7 @@ import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import { BooksDamage } from '../../server/node/books/file/checked-file.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
+import { askArbiter, type Override } from './arbiter.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
 import { cutOffLines } from './cut-off.ts';
 import { whereFormerAnswers } from './former-answers.ts';
@@ -30,6 +31,7 @@ export async function examine(
   config: ServerConfig,
   folder: StoppedFolder,
   onStep: (step: string) => void,
+  override?: Override,
 ): Promise<Examined> {
   const { clusterId, server } = config;
   const keys = keysOf(config);
@@ -38,8 +40,13 @@ export async function examine(
   const { topology, units } = survivor;
   if (keys !== null) assertSecret(folder.path, keys, clusterId, units.length);
   const others = membersOf(config, topology).filter(({ id }) => id !== server);
+  const url = topology.layout?.arbiter?.url;
+  if (url !== undefined) onStep('reading the arbiter');
+  const verdict = await askArbiter(clusterId, survivor, override);
+  const says = verdict === null ? 'ignored' : verdict.isLossless ? 'both' : 'alone';
   onStep('checking that the other servers are down');
-  await assertSilent(config, others);
+  // Once the arbiter has the promotion, the former cluster is over, and only finishing helps.
+  if (verdict?.isClaimed !== true) await assertSilent(config, others);
   onStep('finding the cut');
   const cut = findCut(survivor);
   const cityOf = (id: number): string => zoneOfServer(topology, id)!.city;
@@ -50,7 +57,8 @@ export async function examine(
     zone: config.zone,
     city: cityOf(server),
     survives: topology.layout?.survives ?? 'zone',
-    isLossless: cut.isLossless,
+    ...(url !== undefined && { arbiter: { url, says } }),
+    isLossless: verdict?.isLossless ?? cut.isLossless,
     resendFrom: `${cut.resendFrom}`,
     units: cut.units.map(({ unit, index, timestamp, entriesCutOff, openCrossings }) => {
       const { machine, log } = units[unit - 1]!;

@@ -22,6 +22,7 @@ import {
   formerFolderOf,
   PROMOTION_FILE,
 } from '../../server/node/files/promoted-folder.ts';
+import { claimArbiter, type Override } from './arbiter.ts';
 import { assertRewritable, secretFileOf } from './config-file.ts';
 import { asRefusal, examine } from './examine.ts';
 import { begin, FormerFile, finish } from './found.ts';
@@ -31,8 +32,9 @@ import { identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
 
 export interface PromoteOptions {
   readonly configFile: string;
-  /** Without this nothing is changed. */
-  readonly confirm?: { readonly code: string; readonly reason: string } | undefined;
+  /** Without this nothing is changed. Only the arbiter's `both` can take the place of a code. */
+  readonly confirm?: { readonly code?: string; readonly reason: string } | undefined;
+  readonly override?: Override | undefined;
   /** Is called before each step. If it throws, the folder is as after a crash. */
   readonly onStep?: (step: string) => void;
 }
@@ -73,7 +75,7 @@ export async function promote(options: PromoteOptions): Promise<Outcome> {
 }
 
 async function promoteAnew(
-  { configFile, confirm, onStep = () => {} }: PromoteOptions,
+  { configFile, confirm, override, onStep = () => {} }: PromoteOptions,
   config: ServerConfig,
   identity: LogIdentity,
 ): Promise<Outcome> {
@@ -91,16 +93,22 @@ async function promoteAnew(
       return outcomeOf('already_promoted', founded, configFile, path);
     }
     if (confirm !== undefined) assertRewritable(configFile, config);
-    const examined = await examine(config, stopped, onStep);
+    const examined = await examine(config, stopped, onStep, override);
     const confirmation = confirmationOf(examined.findings);
     if (confirm === undefined) {
       return { state: 'proposed', report: { ...examined.findings, confirmation } };
     }
-    if (confirm.code !== confirmation) throw confirmationDiffers(configFile);
+    const says = examined.findings.arbiter?.says ?? 'ignored';
+    if (confirm.code === undefined ? says !== 'both' : confirm.code !== confirmation)
+      throw confirmationDiffers(configFile);
     const plan = makePlan(examined, confirm.reason);
     const folds = examined.survivor.units.map((unit) => successorFold(config.server, unit));
     stopped.unlock();
     folder = lock(path, identity);
+    if (says !== 'ignored') {
+      onStep('recording the promotion at the arbiter');
+      await claimArbiter(identity.clusterId, examined.survivor, says === 'alone');
+    }
     const founding = { configFile, config, folder, plan, onStep };
     begin(founding);
     await finish(founding, { log: stopped.log, folds, close: () => stopped.close() });
@@ -120,7 +128,8 @@ async function resume(
   const isOwn = [report.formerClusterId, report.clusterId].includes(config.clusterId);
   checkIdentity(path, { ...identityFor(config), ...(isOwn && { clusterId: report.clusterId }) });
   if (confirm === undefined) return outcomeOf('unfinished', report, configFile, path);
-  if (confirm.code !== report.confirmation) throw confirmationDiffers(configFile);
+  if ((confirm.code ?? report.confirmation) !== report.confirmation)
+    throw confirmationDiffers(configFile);
   assertRewritable(configFile, config);
   const folder = lock(path, identityIn(path));
   try {

@@ -20,6 +20,8 @@ const findingsSchema = z.object({
   city: z.string(),
   /** The former cluster's commit rule. */
   survives: z.enum(['zone', 'city']),
+  /** The former cluster's arbiter, and whether it vouched for this server, did not, or was not asked. */
+  arbiter: z.object({ url: z.string(), says: z.enum(['both', 'alone', 'ignored']) }).optional(),
   /** These and the fields of `units` are those of `Cut`. */
   isLossless: z.boolean(),
   resendFrom: digits,

@@ -5,12 +5,14 @@ import type { Findings, Report } from './report.ts';
 
 export const REASON_CHARS_MAX = 1_000;
 const ACCOUNTS_NAMED = 20;
+const OVERRIDES = { both: '', alone: ' --accept-loss', ignored: ' --ignore-arbiter' } as const;
 
 /** Writes the report for people. */
 export function outcomeText(outcome: Outcome, configFile: string): string {
   const { report } = outcome;
   const config = `--config ${shellWord(configFile)}`;
-  const command = `  evenkeel promote ${config} --confirm ${report.confirmation} --reason 'WHY'`;
+  const override = OVERRIDES[report.arbiter?.says ?? 'both'];
+  const command = `  evenkeel promote ${config}${override} --confirm ${report.confirmation} --reason 'WHY'`;
   const body = [unitsText(report), lossText(report), fenceText(report)];
   const who = `Server ${report.server} (${report.zone}) of cluster ${report.formerClusterId}`;
   if (outcome.state === 'proposed') {
@@ -77,7 +79,7 @@ function lossText(findings: Findings): string {
     .join('\n');
 }
 
-function fenceText({ formerServers, hasSecret, isLossless }: Findings): string {
+function fenceText({ formerServers, hasSecret, isLossless, arbiter }: Findings): string {
   if (formerServers.length === 0) {
     return 'The cluster has no other server, so it needs no promotion: this one can run as it is.';
   }
@@ -87,7 +89,17 @@ function fenceText({ formerServers, hasSecret, isLossless }: Findings): string {
   const split = isLossless
     ? "If they are only cut off, they can't commit without this server."
     : "What can't be fenced: if they are only cut off and have a quorum, they go on booking for clients that reach only them, and there are two banks. Make sure that they are down, and stay down.";
-  return `No answer came from ${serversText(formerServers).toLowerCase()}. ${fenced}\n${split}`;
+  return `No answer came from ${serversText(formerServers).toLowerCase()}. ${fenced}\n${split}${arbiterText(arbiter)}`;
+}
+
+function arbiterText(arbiter: Findings['arbiter']): string {
+  if (arbiter === undefined) return '';
+  const said = {
+    both: 'says that this server has every commit. They stop when they read the promotion there',
+    alone: 'does not vouch for this server. They stop only when they read the promotion there',
+    ignored: 'was not asked, and is not told: it may still let them go on alone',
+  };
+  return `\nThe arbiter ${arbiter.url} ${said[arbiter.says]}. The new cluster has no arbiter.`;
 }
 
 function stepsText(report: Report, files: PromotionFiles, config: string): string {

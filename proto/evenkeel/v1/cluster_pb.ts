@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3Qi1gYKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbiJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiOQoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcyIRCg9TdXJ2aXZlUmVzcG9uc2UiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSI9CgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJGChNDcmVhdGVMZWRnZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGIp0BCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyEikKB3NldHRsZWQYBCADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZSKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi+QQKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUy4AoKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QigwcKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSKwoHYXJiaXRlchgbIAEoCzIaLmV2ZW5rZWVsLnYxLkFyYml0ZXJTdGF0dXMSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbiJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI0ChNQcm9iZUFyYml0ZXJSZXF1ZXN0EgsKA3VybBgBIAEoCRIQCghwcm9iZV9pZBgCIAEoCSI1ChRQcm9iZUFyYml0ZXJSZXNwb25zZRIMCgR3aW5zGAEgAygNEg8KB3Byb2JsZW0YAiABKAkimAEKDUFyYml0ZXJTdGF0dXMSCwoDdXJsGAEgASgJEgwKBGNpdHkYAiABKAkSEwoLaXNfY2hhbmdpbmcYAyABKAgSDQoFc3RhdGUYBCABKAkSDgoGcmVjb3JkGAUgASgNEhUKDWZhcl9zZXJ2ZXJfaWQYBiABKA0SDwoHcHJvYmxlbRgHIAEoCRIQCghhbG9uZV9tcxgIIAEoBCJDCgpMYXlvdXRQbGFuEiQKBW1vdmVzGAEgAygLMhUuZXZlbmtlZWwudjEuVW5pdE1vdmUSDwoHa2VlcGVycxgCIAMoDSJLCghVbml0TW92ZRIPCgd1bml0X2lkGAEgASgNEhcKD2Zyb21fc2VydmVyX2lkcxgCIAMoDRIVCg10b19zZXJ2ZXJfaWRzGAMgAygNIjIKDEFjY2Vzc1N0YXR1cxIQCghpbl9mb3JjZRgBIAEoCBIQCgh0cm91YmxlcxgCIAMoCSKDAQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCRIkCgVjaGFpbhgFIAMoCzIVLmV2ZW5rZWVsLnYxLlZhbGlkaXR5Ii0KCFZhbGlkaXR5Eg8KB2Zyb21fbXMYASABKAESEAoIdW50aWxfbXMYAiABKAEiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iSgoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCBIMCgRjaXR5GAQgASgJIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIj0KCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIkYKE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNIlAKFENyZWF0ZUxlZGdlclJlc3BvbnNlEicKBmxlZGdlchgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8SDwoHZXhpc3RlZBgCIAEoCCIUChJMaXN0TGVkZ2Vyc1JlcXVlc3QiPwoTTGlzdExlZGdlcnNSZXNwb25zZRIoCgdsZWRnZXJzGAEgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbyJKChBBZGRTZXJ2ZXJSZXF1ZXN0EiMKBnNlcnZlchgBIAEoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIRCgljZXJ0X25hbWUYAiABKAkiEwoRQWRkU2VydmVyUmVzcG9uc2UiPwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDRITCgthY2NlcHRfcmlzaxgCIAEoCCIXChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2UiIAoQRHJhaW5ab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhMKEURyYWluWm9uZVJlc3BvbnNlIiIKElJlc3RvcmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhUKE1Jlc3RvcmVab25lUmVzcG9uc2UiTgoYTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SEgoKbWluX2FnZV9tcxgCIAEoDRINCgVsaW1pdBgDIAEoDSJXChlMaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlEiwKCWNyb3NzaW5ncxgBIAMoCzIZLmV2ZW5rZWVsLnYxLk9wZW5Dcm9zc2luZxIMCgRtb3JlGAIgASgIIuMBCgxPcGVuQ3Jvc3NpbmcSCgoCaWQYASABKAwSGAoQZGViaXRfYWNjb3VudF9pZBgCIAEoDBIZChFjcmVkaXRfYWNjb3VudF9pZBgDIAEoDBIOCgZhbW91bnQYBCABKAwSDgoGbGVkZ2VyGAUgASgNEhQKDGhvbWVfdW5pdF9pZBgGIAEoDRITCgtmYXJfdW5pdF9pZBgHIAEoDRInCgRzdGVwGAggASgOMhkuZXZlbmtlZWwudjEuQ3Jvc3NpbmdTdGVwEg4KBmFnZV9ucxgJIAEoBhIOCgZoaWRkZW4YCiABKAgiWgoWR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBINCgVlcG9jaBgBIAEoDRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgMEg4KBmxlZGdlchgEIAEoDSKhAQoXR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USDQoFZXBvY2gYASABKA0SKwoHbGVkZ2VycxgCIAMoCzIaLmV2ZW5rZWVsLnYxLkxlZGdlckJhbGFuY2USDQoFd3JvbmcYAyADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgMEiIKBGN1dHMYBSADKAsyFC5ldmVua2VlbC52MS5Vbml0Q3V0IioKB1VuaXRDdXQSDAoEdW5pdBgBIAEoDRIRCgl0aW1lc3RhbXAYAiABKAYinQEKDUxlZGdlckJhbGFuY2USDgoGbGVkZ2VyGAEgASgNEicKBWNvZGVzGAIgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2USKAoFcGFpcnMYAyADKAsyGS5ldmVua2VlbC52MS5DbGVhcmluZ1BhaXISKQoHc2V0dGxlZBgEIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlIo0BCgtDb2RlQmFsYW5jZRIMCgRjb2RlGAEgASgNEhAKCGFjY291bnRzGAIgASgEEhYKDmRlYml0c19wZW5kaW5nGAMgASgMEhUKDWRlYml0c19wb3N0ZWQYBCABKAwSFwoPY3JlZGl0c19wZW5kaW5nGAUgASgMEhYKDmNyZWRpdHNfcG9zdGVkGAYgASgMIqkBCgxDbGVhcmluZ1BhaXISFAoMZnJvbV91bml0X2lkGAEgASgNEhIKCnRvX3VuaXRfaWQYAiABKA0SEQoJY3Jvc3NpbmdzGAMgASgEEhQKDHNlbnRfcGVuZGluZxgEIAEoDBITCgtzZW50X3Bvc3RlZBgFIAEoDBIYChByZWNlaXZlZF9wZW5kaW5nGAYgASgMEhcKD3JlY2VpdmVkX3Bvc3RlZBgHIAEoDCL5BAoEVW5pdBIKCgJpZBgBIAEoDRISCgpzbG90X2NvdW50GAIgASgNEiUKBXNsb3RzGAMgAygLMhYuZXZlbmtlZWwudjEuU2xvdFJhbmdlEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBCABKA0SDAoEdGVybRgFIAEoBBIUCgxjb21taXRfaW5kZXgYBiABKAQSFQoNYXBwbGllZF9pbmRleBgHIAEoBBITCgtib29rc19pbmRleBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhgKEGV4ZWN1dGlvbl9kaWdlc3QYCiABKAkSHwoEcm9sZRgLIAEoDjIRLmV2ZW5rZWVsLnYxLlJvbGUSDgoGdm90ZXJzGAwgAygNEhAKCGxlYXJuZXJzGA0gAygNEhQKDHJ1bGVfdmVyc2lvbhgOIAEoDRIVCg1kaWZmZXJzX2luZGV4GA8gASgEEhUKDXRyYW5zZmVyc19sZWQYECABKAQSGwoTdW5hbnN3ZXJlZF9yZXF1ZXN0cxgRIAEoDRIWCg5vcGVuX2Nyb3NzaW5ncxgSIAEoBBIeChZvbGRlc3RfY3Jvc3NpbmdfYWdlX21zGBMgASgEEhIKCnN0YW5kc3RpbGwYFCABKAkSFQoNdGltZV9haGVhZF9tcxgVIAEoBBIQCghzdGFuZGJ5cxgWIAMoDRIpCglwbGFjZW1lbnQYFyABKAsyFi5ldmVua2VlbC52MS5QbGFjZW1lbnQSJwoIc3Vydml2ZXMYGCABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxITCgtib29rc19ieXRlcxgZIAEoBBIQCghoYXNfY29weRgaIAEoCCIoCglTbG90UmFuZ2USDQoFZmlyc3QYASABKA0SDAoEbGFzdBgCIAEoDSpKCghTdXJ2aXZlcxIYChRTVVJWSVZFU19VTlNQRUNJRklFRBAAEhEKDVNVUlZJVkVTX1pPTkUQARIRCg1TVVJWSVZFU19DSVRZEAIqZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTK1CwoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USRAoHQWRkWm9uZRIbLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQWRkWm9uZVJlc3BvbnNlEkQKB1NldFpvbmUSGy5ldmVua2VlbC52MS5TZXRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXNwb25zZRJNCgpSZW1vdmVab25lEh4uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZW1vdmVab25lUmVzcG9uc2USRwoITW92ZVVuaXQSHC5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlcXVlc3QaHS5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlc3BvbnNlEkoKCVBsYWNlVW5pdBIdLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlcXVlc3QaHi5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXNwb25zZRJTCgxCYWxhbmNlVW5pdHMSIC5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVzcG9uc2USTQoKU2V0S2VlcGVycxIeLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1Jlc3BvbnNlEkQKB1N1cnZpdmUSGy5ldmVua2VlbC52MS5TdXJ2aXZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXNwb25zZRJTCgxQcm9iZUFyYml0ZXISIC5ldmVua2VlbC52MS5Qcm9iZUFyYml0ZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuUHJvYmVBcmJpdGVyUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -176,6 +176,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: uint64 room_bytes = 22;
    */
   roomBytes: bigint;
+
+  /**
+   * Absent if the cluster has no arbiter.
+   *
+   * @generated from field: evenkeel.v1.ArbiterStatus arbiter = 27;
+   */
+  arbiter?: ArbiterStatus | undefined;
 
   /**
    * The answering server's resources and their use. Absent from older releases.
@@ -730,6 +737,14 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
    * @generated from field: evenkeel.v1.Survives survives = 1;
    */
   survives: Survives;
+
+  /**
+   * A bucket that decides which of two cities may go on alone, as s3://BUCKET/PREFIX. Only with SURVIVES_CITY.
+   * Each server takes the endpoint and the credentials from its environment. Empty: any arbiter is dropped.
+   *
+   * @generated from field: string arbiter = 2;
+   */
+  arbiter: string;
 };
 
 /**
@@ -753,6 +768,122 @@ export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
+ * @generated from message evenkeel.v1.ProbeArbiterRequest
+ */
+export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
+  /**
+   * @generated from field: string url = 1;
+   */
+  url: string;
+
+  /**
+   * A UUID, which is the same for all servers in one check.
+   *
+   * @generated from field: string probe_id = 2;
+   */
+  probeId: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ProbeArbiterRequest.
+ * Use `create(ProbeArbiterRequestSchema)` to create a new message.
+ */
+export const ProbeArbiterRequestSchema: GenMessage<ProbeArbiterRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 24);
+
+/**
+ * @generated from message evenkeel.v1.ProbeArbiterResponse
+ */
+export type ProbeArbiterResponse = Message<"evenkeel.v1.ProbeArbiterResponse"> & {
+  /**
+   * For each name of the check, how many of this server's creates have succeeded.
+   *
+   * @generated from field: repeated uint32 wins = 1;
+   */
+  wins: number[];
+
+  /**
+   * Why this server cannot use the bucket. Empty if it can.
+   *
+   * @generated from field: string problem = 2;
+   */
+  problem: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ProbeArbiterResponse.
+ * Use `create(ProbeArbiterResponseSchema)` to create a new message.
+ */
+export const ProbeArbiterResponseSchema: GenMessage<ProbeArbiterResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 25);
+
+/**
+ * The arbiter, and what the answering server has last read from it.
+ *
+ * @generated from message evenkeel.v1.ArbiterStatus
+ */
+export type ArbiterStatus = Message<"evenkeel.v1.ArbiterStatus"> & {
+  /**
+   * @generated from field: string url = 1;
+   */
+  url: string;
+
+  /**
+   * The city that may go on alone.
+   *
+   * @generated from field: string city = 2;
+   */
+  city: string;
+
+  /**
+   * The arbiter is being dropped, or replaced by another.
+   *
+   * @generated from field: bool is_changing = 3;
+   */
+  isChanging: boolean;
+
+  /**
+   * What the newest record says: "both", "alone" or "promoted". Empty if none was read.
+   *
+   * @generated from field: string state = 4;
+   */
+  state: string;
+
+  /**
+   * The number of that record, and the far server that it names.
+   *
+   * @generated from field: uint32 record = 5;
+   */
+  record: number;
+
+  /**
+   * @generated from field: uint32 far_server_id = 6;
+   */
+  farServerId: number;
+
+  /**
+   * Why the last request to the bucket failed. Empty if it did not.
+   *
+   * @generated from field: string problem = 7;
+   */
+  problem: string;
+
+  /**
+   * How long the answering server has heard no other server.
+   *
+   * @generated from field: uint64 alone_ms = 8;
+   */
+  aloneMs: bigint;
+};
+
+/**
+ * Describes the message evenkeel.v1.ArbiterStatus.
+ * Use `create(ArbiterStatusSchema)` to create a new message.
+ */
+export const ArbiterStatusSchema: GenMessage<ArbiterStatus> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 26);
+
+/**
  * @generated from message evenkeel.v1.LayoutPlan
  */
 export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
@@ -774,7 +905,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -803,7 +934,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -829,7 +960,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -876,7 +1007,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * A certificate is valid between these times, in milliseconds since 1970.
@@ -900,7 +1031,7 @@ export type Validity = Message<"evenkeel.v1.Validity"> & {
  * Use `create(ValiditySchema)` to create a new message.
  */
 export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -919,7 +1050,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -952,7 +1083,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -976,7 +1107,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
@@ -1024,7 +1155,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * A group of servers that may fail together, usually one data centre.
@@ -1065,7 +1196,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -1101,7 +1232,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * A ledger holds one currency, or another countable quantity such as points or pledged goods.
@@ -1136,7 +1267,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1171,7 +1302,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1195,7 +1326,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1208,7 +1339,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1225,7 +1356,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1251,7 +1382,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1264,7 +1395,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1290,7 +1421,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1303,7 +1434,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1320,7 +1451,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1333,7 +1464,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1350,7 +1481,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1363,7 +1494,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1397,7 +1528,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1421,7 +1552,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
@@ -1493,7 +1624,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1533,7 +1664,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1577,7 +1708,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1601,7 +1732,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
@@ -1640,7 +1771,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 57);
 
 /**
  * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
@@ -1689,7 +1820,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 58);
 
 /**
  * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
@@ -1741,7 +1872,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 56);
+  messageDesc(file_evenkeel_v1_cluster, 59);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -1937,7 +2068,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 57);
+  messageDesc(file_evenkeel_v1_cluster, 60);
 
 /**
  * Both ends are included.
@@ -1961,7 +2092,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 58);
+  messageDesc(file_evenkeel_v1_cluster, 61);
 
 /**
  * The failure that a committed write survives.
@@ -2275,7 +2406,7 @@ export const Cluster: GenService<{
   },
   /**
    * Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
-   * `city_silent` or `too_few_cities`.
+   * `city_silent`, `too_few_cities`, `change_in_flight`, `arbiter_topology` or `arbiter_unfit`.
    *
    * @generated from rpc evenkeel.v1.Cluster.Survive
    */
@@ -2283,6 +2414,16 @@ export const Cluster: GenService<{
     methodKind: "unary";
     input: typeof SurviveRequestSchema;
     output: typeof SurviveResponseSchema;
+  },
+  /**
+   * Servers call this of each other before an arbiter is set. It creates a few small objects in the bucket.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.ProbeArbiter
+   */
+  probeArbiter: {
+    methodKind: "unary";
+    input: typeof ProbeArbiterRequestSchema;
+    output: typeof ProbeArbiterResponseSchema;
   },
   /**
    * Returns the transfers between units that have started in one unit and are not complete, oldest first.

@@ -36,7 +36,13 @@ import type { RegistryUnit } from '../registry/unit.ts';
 import type { CommitRule } from '../replication/commit-rule.ts';
 import type { Group } from '../replication/group.ts';
 import { MembersQuestions } from '../replication/members-report.ts';
-import { type ArbiterSetting, type SiteOf, type Topology, waiverOf } from '../topology.ts';
+import {
+  type ArbiterSetting,
+  REGISTRY_UNIT,
+  type SiteOf,
+  type Topology,
+  waiverOf,
+} from '../topology.ts';
 import {
   type ArbiterHost,
   type ArbiterRecord,
@@ -72,6 +78,8 @@ export interface ArbiterView {
   readonly newest: ArbiterRecord | null;
   /** Says why the last request to the bucket failed; null if it did not. */
   readonly problem: string | null;
+  /** This server has heard no other one for so long. */
+  readonly aloneMs: number;
 }
 
 /** One server's part in one generation of the arbiter. */
@@ -79,6 +87,7 @@ export class Arbiter implements ArbiterView {
   readonly generation: number;
   newest: ArbiterRecord | null = null;
   problem: string | null = null;
+  aloneMs = 0;
   /** The registry's leader is to give its group this rule; null if the group stays as it is. */
   rule: CommitRule | null = null;
   readonly #options: ArbiterOptions;
@@ -90,7 +99,8 @@ export class Arbiter implements ArbiterView {
   /** The far server has lacked this entry of a unit since `ms`. The map is only looked up by unit. */
   readonly #awaited = new Map<number, { readonly index: number; readonly ms: number }>();
   #isRead = false;
-  #isBusy = false;
+  /** A store may keep the loser of a race waiting for seconds, so reads go on beside a create. */
+  readonly #isOpen = { read: false, create: false };
   #isEnded = false;
   #nowMs = 0;
   #dueMs = 0;
@@ -111,7 +121,9 @@ export class Arbiter implements ArbiterView {
     this.#nowMs = nowMs;
     if (nowMs < this.#dueMs || this.#isEnded) return;
     this.#dueMs = nowMs + MEMBERS_STEP_MS;
-    const { registry, isFit } = this.#options;
+    const { self, registry, isFit, silentMs } = this.#options;
+    const silences = topology.servers.filter(({ id }) => id !== self).map(({ id }) => silentMs(id));
+    this.aloneMs = silences.length === 0 ? 0 : Math.min(...silences);
     const setting = topology.layout!.arbiter!;
     const far = farServersOf(topology, setting.city)[0] ?? 0;
     if (far === 0 || !isFit(far)) this.#wellSinceMs = nowMs;
@@ -183,8 +195,9 @@ export class Arbiter implements ArbiterView {
     const { peers, lastIndex } = raft.status();
     const reached = Math.max(raft.commit, peers.find(({ id }) => id === far)?.match ?? 0);
     const awaited = this.#awaited.get(unit);
-    if (awaited !== undefined && reached < awaited.index)
-      return this.#nowMs - awaited.ms >= this.#times.aloneMs;
+    // If the far server is silent, the registry's leader comes first, and has no race to win.
+    const waitMs = this.#times.aloneMs * (unit === REGISTRY_UNIT ? 1 : 1.5);
+    if (awaited !== undefined && reached < awaited.index) return this.#nowMs - awaited.ms >= waitMs;
     this.#awaited.set(unit, { index: lastIndex, ms: this.#nowMs });
     return false;
   }
@@ -228,24 +241,25 @@ export class Arbiter implements ArbiterView {
     const isIdle = isCalm && raft.role !== 'leader' && raft.hearsLeader;
     const pauseMs =
       isIdle && raft.membership.inTwoCities ? ARBITER_IDLE_READ_MS : this.#times.readMs;
-    if (this.#isBusy || this.#nowMs - this.#askedMs < pauseMs) return;
-    if (this.#isRead) this.#records.findAfter(this.newest, this.#ask());
-    else this.#records.findFromWaiver(raft.membership.waiver ?? 0, this.#ask());
+    if (this.#isOpen.read || this.#nowMs - this.#askedMs < pauseMs) return;
+    if (this.#isRead) this.#records.findAfter(this.newest, this.#ask('read'));
+    else this.#records.findFromWaiver(raft.membership.waiver ?? 0, this.#ask('read'));
   }
 
   /** After a failure the next create waits for a read that succeeds, which tells how it ended. */
   #append(statement: Statement): void {
-    if (this.#isBusy || !this.#isRead || this.problem !== null) return;
-    this.#records.append(this.newest, statement, this.#ask(true));
+    if (this.#isOpen.create || !this.#isRead || this.problem !== null) return;
+    this.#records.append(this.newest, statement, this.#ask('create'));
   }
 
-  #ask(isCreate = false): Found {
-    this.#isBusy = true;
+  #ask(kind: 'read' | 'create'): Found {
+    const known = this.newest?.number;
+    this.#isOpen[kind] = true;
     this.#askedMs = this.#nowMs;
     return (error, newest) => {
-      this.#isBusy = false;
+      this.#isOpen[kind] = false;
       if (this.#isEnded) return;
-      const isRefused = isCreate && newest?.number === this.newest?.number;
+      const isRefused = kind === 'create' && newest?.number === known;
       if (error !== null) this.#fail(error.message);
       else if (isRefused) this.#fail('it refuses to create a record that it does not have');
       else this.#learn(newest);
@@ -264,11 +278,10 @@ export class Arbiter implements ArbiterView {
   #learn(newest: ArbiterRecord | null): void {
     const { host, log, setting } = this.#options;
     if (this.problem !== null) log('info', 'the arbiter answers again', { arbiter: setting.url });
-    const isNews = newest !== null && newest.number !== this.newest?.number;
     this.problem = null;
     this.#isRead = true;
+    if (newest === null || newest.number <= (this.newest?.number ?? 0)) return;
     this.newest = newest;
-    if (!isNews) return;
     this.#dueMs = 0;
     log('info', `the arbiter's newest record says ${newest.says}`, { record: newest.number });
     if (newest.says === 'alone') this.#wellSinceMs = this.#nowMs;

@@ -1,4 +1,5 @@
-import type { Survivor } from '../promotion/survivor.ts';
+import type { Membership, ServerId } from '../../../consensus/types.ts';
+import type { Topology } from '../topology.ts';
 import { type ArbiterRecord, type Bucket, type Found, Records } from './records.ts';
 
 /** What the arbiter says about the promotion of one server. */
@@ -12,8 +13,12 @@ export interface Verdict {
 
 export type Judged = (error: Error | null, verdict: Verdict | null) => void;
 
-/** The topology must have an arbiter. */
-type Claimant = Pick<Survivor, 'self' | 'topology' | 'registryMemberships'>;
+/** A `Survivor` whose topology has an arbiter. */
+interface Claimant {
+  readonly self: ServerId;
+  readonly topology: Topology;
+  readonly registryMemberships: readonly Membership[];
+}
 
 /** A claim that accepts loss is tried this often while other records keep coming first. */
 const CLAIMS_MAX = 8;

@@ -18,7 +18,7 @@ export interface Bucket {
 }
 
 export interface ArbiterHost extends Bucket {
-  /** The far server was promoted, so this server must end. */
+  /** The far server is being promoted, so any other server must end. */
   promoted(record: ArbiterRecord): void;
 }
 

@@ -110,7 +110,7 @@ export function describe(asked: RightsChange | Operation): string {
     case 'setKeepers':
       return `keep all units on servers ${asked.keepers.join(' and ')}`;
     case 'survive':
-      return `make commits survive the loss of a ${asked.survives}`;
+      return `make commits survive the loss of a ${asked.survives}${asked.arbiter === undefined ? '' : `, with the arbiter ${asked.arbiter}`}`;
   }
 }
 

@@ -39,6 +39,7 @@ const TABLE = `
   Cluster/BalanceUnits         .      .     .      .      x        .       .             .
   Cluster/SetKeepers           .      .     .      .      x        .       .             .
   Cluster/Survive              .      .     .      .      x        .       .             .
+  Cluster/ProbeArbiter         .      .     .      .      .        .       .             x
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .
   Cluster/GetTrialBalance      .      .     .      x      x        x       .             .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x

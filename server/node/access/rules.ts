@@ -52,6 +52,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     balanceUnits: ['operator'],
     setKeepers: ['operator'],
     survive: ['operator'],
+    probeArbiter: ['server'],
     listOpenCrossings: ['operator'],
     getTrialBalance: ['operator', 'auditor', 'writer'],
   }),

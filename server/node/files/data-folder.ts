@@ -167,10 +167,10 @@ function writeIdentity(path: string, identity: Identity): void {
  * kernel ends the lock with the process, so no stale lock stays. Containers that share the folder
  * see it too.
  */
-function lock(path: string): () => void {
+export function lock(path: string, file = LOCK_FILE): () => void {
   let database: Database.Database | null = null;
   try {
-    const held = new Database(join(path, LOCK_FILE), { timeout: 0 });
+    const held = new Database(join(path, file), { timeout: 0 });
     database = held;
     held.pragma('locking_mode = EXCLUSIVE');
     held.exec('BEGIN EXCLUSIVE');
@@ -182,7 +182,7 @@ function lock(path: string): () => void {
       const text = `data_folder_locked: ${path} is in use by another process; stop that one first, or use another folder`;
       throw new EvenkeelError('data_folder_locked', text, { cause: error });
     }
-    const text = `disk_failed: ${join(path, LOCK_FILE)} can't be locked: ${message}; this process must be allowed to write in ${path}`;
+    const text = `disk_failed: ${join(path, file)} can't be locked: ${message}; this process must be allowed to write in ${path}`;
     throw new EvenkeelError('disk_failed', text, { cause: error });
   }
 }

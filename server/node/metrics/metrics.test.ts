@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import {
+  ArbiterStatusSchema,
   PromotionSchema,
   Role,
   ServerSchema,
@@ -18,6 +19,7 @@ const FIGURES: Figures = {
   topology: {
     ...TOPOLOGY,
     promotion: create(PromotionSchema, { farServerIds: [2], state: 'promotable', lossMs: 24n }),
+    arbiter: create(ArbiterStatusSchema, { state: 'alone', problem: 'timed out' }),
     tls: create(TlsSchema, {
       expiresAtMs: 1_800_000_000_000n,
       chain: [{ fromMs: 1_799_996_400_000, untilMs: 1_800_000_000_000 }],
@@ -93,6 +95,8 @@ it('and of the server itself', async () => {
     'evenkeel_tls_certificate_critical_timestamp_seconds 1799999775',
     'evenkeel_tls_files_refused{problem="\\"a\\" is not a CA"} 1',
     'evenkeel_token_keys_failing{issuer="id"} 1',
+    'evenkeel_arbiter_silent 1',
+    'evenkeel_arbiter_both 0',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',
     'evenkeel_far_servers 1',

@@ -199,6 +199,16 @@ export const METRICS = {
     samples: ({ issuers }) =>
       issuers.map(({ issuer, keys }) => [Number(keys.problem !== ''), issuer]),
   },
+  evenkeel_arbiter_silent: {
+    type: 'gauge',
+    help: "1 if this server's last request to the arbiter failed. Reported only with an arbiter.",
+    samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.problem !== '')]] : []),
+  },
+  evenkeel_arbiter_both: {
+    type: 'gauge',
+    help: '1 if the newest record that this server has read says that the far server has every commit. Reported only with an arbiter.',
+    samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.state === 'both')]] : []),
+  },
   evenkeel_ailing: {
     type: 'gauge',
     help: "1 while this server is unhealthy and hands its units to others. 'evenkeel status' says why.",

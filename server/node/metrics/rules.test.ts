@@ -103,6 +103,32 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelArbiterSilent: [
+    {
+      what: 'a bucket that answers',
+      series: { [`evenkeel_arbiter_silent{${a}}`]: '0' },
+      sounds: [],
+    },
+    {
+      what: 'one server of two',
+      series: { [`evenkeel_arbiter_silent{${a}}`]: '1', [`evenkeel_arbiter_silent{${b}}`]: '0' },
+      sounds: [
+        [
+          { ...AT_A, ...TICKET },
+          'a cannot use the arbiter, so the loss of a city may stop the bank',
+        ],
+      ],
+    },
+  ],
+  EvenkeelFirstCityAlone: [
+    {
+      what: 'a far server that stays away',
+      series: { [`evenkeel_arbiter_both{${a}}`]: '0' },
+      at: '6m',
+      sounds: [[{ ...JOB, ...TICKET }, 'evenkeel  commits without its far server']],
+    },
+    { what: 'both cities', series: { [`evenkeel_arbiter_both{${a}}`]: '1' }, at: '6m', sounds: [] },
+  ],
   EvenkeelMoneyOnItsWay: [
     {
       what: 'a crossing that is stuck in one cluster of two',

@@ -13,6 +13,10 @@ import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
 import { Issuers } from '../access/issuers.ts';
+import { PROBE_MS_MAX, probe } from '../arbiter/fitness.ts';
+import { arbiterHost, isPromotionDue } from '../arbiter/host.ts';
+import { assertNoStopRequest } from '../arbiter/stop-request.ts';
+import { ArbiterThread } from '../arbiter/thread.ts';
 import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
@@ -90,6 +94,7 @@ export class ServerProcess {
   readonly #audit: Audit | null;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
+  readonly #arbiter = new ArbiterThread();
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
@@ -120,6 +125,7 @@ export class ServerProcess {
     release: Release = RELEASE,
   ): Promise<ServerProcess> {
     const { clusterId, server, zone, audit } = config;
+    assertNoStopRequest(config.dataDir);
     assertNotPromoted(config.dataDir, clusterId);
     if (audit.enabled && audit.secretFile !== undefined) {
       assertRestoredBooks(config, AuditKeys.read(audit.secretFile));
@@ -259,6 +265,10 @@ export class ServerProcess {
       changes: this.#core.changes,
       topology: () => this.#topology(),
       askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
+      probeArbiter: (url, probeId, address) =>
+        address === undefined
+          ? probe(this.#arbiter, url, config.clusterId, probeId)
+          : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,
@@ -295,6 +305,7 @@ export class ServerProcess {
   }
 
   #lookAtHealth(): void {
+    if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
     this.#services.setServing(this.#readiness.whyNotServing() === null);
     if (this.#metrics !== null) this.#input(() => this.#readiness.askLeaders(performance.now()));
   }
@@ -332,6 +343,7 @@ export class ServerProcess {
     await this.#flushThread.close();
     this.#metrics?.close();
     this.#calls.close();
+    this.#arbiter.close();
     await this.#access.close();
     await this.#audit?.close();
     await this.#storage.close();
@@ -481,6 +493,13 @@ export class ServerProcess {
       random: () => randomInt(0, 2 ** 32),
       epoch,
       openBooks: (unit) => this.#storage.open(unit, folder, clusterId),
+      arbiter: arbiterHost({
+        self: this.#config.server,
+        objects: this.#arbiter,
+        input: (run) => this.#input(run),
+        supersede: (cause) => this.#peers.fence.supersede(cause),
+        log,
+      }),
       hasBooks: (unit) => existsSync(booksFile(folder, unit)),
       removeBooks: (unit, done) => {
         const removal = this.#removeCopy(unit)

@@ -14,6 +14,7 @@ import type { Server } from '../../core/server/server.ts';
 import { COPIES_BY_DEFAULT, type Placement, placementOf } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { Access } from '../access/access.ts';
+import { arbiterStatusOf } from '../arbiter/host.ts';
 import type { AuditTrouble } from '../audit/troubles.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { certNameOf, serversOf } from '../config/servers.ts';
@@ -40,6 +41,7 @@ export function topologyView(
   const servers = serversOf(config, topology);
   const { ailment, clockErrorMs } = core.health;
   const { slotOwners } = core.registry;
+  const arbiter = arbiterStatusOf(core);
   const unanswered = core.unansweredByUnit();
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
   const consoleAddress = consoleAddressOf(config);
@@ -81,6 +83,7 @@ export function topologyView(
       };
     }),
     survives: topology?.layout?.survives === 'city' ? Survives.CITY : Survives.ZONE,
+    ...(arbiter && { arbiter }),
     copies: topology?.copies ?? COPIES_BY_DEFAULT,
     keepers: [...(topology?.layout?.keepers ?? [])],
     roomBytes: BigInt(Math.floor(disk.roomBytes)),

@@ -2,9 +2,16 @@ import { randomUUID } from 'node:crypto';
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import type { LayoutChange, LayoutPlan, LayoutRequest } from '../../core/placement/request.ts';
+import { ARBITER_URL_CHARS_MAX } from '../../core/limits.ts';
+import {
+  arbiterProblem,
+  type LayoutChange,
+  type LayoutPlan,
+  type LayoutRequest,
+} from '../../core/placement/request.ts';
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
 import type { Caller } from '../access/caller.ts';
+import { assertFit, PROBE_ID } from '../arbiter/fitness.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 import { assertRoom } from './room.ts';
@@ -13,6 +20,7 @@ import { assertRoom } from './room.ts';
 export function layoutHandlers(deps: ServiceDeps) {
   const { method } = Cluster;
   const answer = asyncHandlers(deps.onDefect);
+  const answerWithUrl = asyncHandlers(deps.onDefect, ARBITER_URL_CHARS_MAX);
   const make = async (asked: LayoutChange, caller: Caller, left: AbortSignal) => {
     if (isLayoutOperation(asked)) await deps.access.administration.assertMayDoAlone(caller, asked);
     return changeLayout(deps, asked, randomUUID(), left);
@@ -63,10 +71,24 @@ export function layoutHandlers(deps: ServiceDeps) {
       change: 'setKeepers',
       keepers: serverIds,
     })),
-    Survive: change(method.survive, ({ survives }) => {
+    Survive: answerWithUrl(method.survive, async ({ survives, arbiter }, caller, left) => {
       if (survives !== Survives.ZONE && survives !== Survives.CITY)
         throw invalid('survives: must be zone or city');
-      return { change: 'survive', survives: survives === Survives.CITY ? 'city' : 'zone' };
+      const change: LayoutChange = {
+        change: 'survive',
+        survives: survives === Survives.CITY ? 'city' : 'zone',
+        ...(arbiter !== '' && { arbiter }),
+      };
+      // A server of an older release could approve the request, and would pass over the arbiter.
+      if (arbiter !== '') await ask(deps, { id: randomUUID(), change, isTrial: true }, left);
+      await make(change, caller, left);
+      return {};
+    }),
+    ProbeArbiter: answerWithUrl(method.probeArbiter, async ({ url, probeId }) => {
+      const wrong = PROBE_ID.test(probeId) ? arbiterProblem(url) : 'probe_id: must be a UUID';
+      if (wrong !== null) throw invalid(wrong);
+      const { wins, problem } = await deps.probeArbiter(url, probeId);
+      return { wins: [...wins], problem };
     }),
   };
 }
@@ -82,6 +104,13 @@ export async function changeLayout(
     // The registry's own refusals come first, for they say more than a lack of room.
     await ask(deps, { id, change, isTrial: true }, left);
     await assertRoom(deps.topology(), deps.askTopology, change.unit, change.to);
+  }
+  if (change.change === 'survive' && change.arbiter !== undefined) {
+    const { arbiter } = change;
+    await ask(deps, { id, change, isTrial: true }, left);
+    await assertFit(arbiter, deps.topology().servers, (address, probeId) =>
+      deps.probeArbiter(arbiter, probeId, address),
+    );
   }
   return ask(deps, { id, change, isTrial: false }, left);
 }

@@ -20,6 +20,7 @@ import { Slab } from '../../core/gateway/slab.ts';
 import { slotOwners } from '../../core/topology.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
+import type { Probed } from '../arbiter/fitness.ts';
 import type { Audit } from '../audit/audit.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
@@ -76,6 +77,8 @@ export interface ServiceDeps {
   readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
   readonly topology: () => GetTopologyResponse;
   readonly askTopology: AskTopology;
+  /** Runs this server's part in a check of an arbiter, or asks the server at an address for its part. */
+  readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;

@@ -76,6 +76,9 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'too_few_cities':
     case 'keeper_shut_out':
     case 'city_silent':
+    case 'arbiter_topology':
+    case 'arbiter_unfit':
+    case 'second_far_server':
     case 'release_too_old':
     case 'answer_too_long':
     case 'audit_off':

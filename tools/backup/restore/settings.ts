@@ -176,6 +176,10 @@ function carryLayout(
       "it was city, and all new servers are in one: add some in another city, and run 'evenkeel survive city'";
     dropped.push({ what: 'survive', text });
   }
+  if (settings.arbiter !== undefined) {
+    const text = `it was ${settings.arbiter}, and without one the loss of either city stops the cluster: 'evenkeel survive city --arbiter' sets it`;
+    dropped.push({ what: 'arbiter', text });
+  }
   if (servers === undefined && settings.copies > zones.length)
     dropped.push({
       what: 'copies',

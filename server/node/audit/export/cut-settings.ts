@@ -10,6 +10,7 @@ import { configFields, type ServerConfig } from '../../config/config.ts';
  */
 export const cutSettingsSchema = z.object({
   survives: z.enum(['zone', 'city']),
+  arbiter: z.string().optional(),
   copies: z.int(),
   zones: z.array(z.object({ name: z.string(), leaderWeight: z.int() })),
   unitLimits: z.array(z.object({ unit: z.int(), zones: z.array(z.string()).readonly() })),
@@ -50,6 +51,7 @@ export function cutSettingsOf(
   });
   return {
     survives: layout?.survives ?? 'zone',
+    ...(layout?.arbiter && { arbiter: layout.arbiter.url }),
     copies,
     zones: zones.map(({ name, leaderWeight }) => ({ name, leaderWeight })),
     unitLimits: (layout?.placements ?? []).flatMap(({ unit, zones: limit }) =>

@@ -110,6 +110,7 @@ export class Harness {
       changes: this.changes,
       topology: () => TOPOLOGY,
       askTopology: () => Promise.reject(new Error('no other server')),
+      probeArbiter: () => Promise.reject(new Error('no bucket')),
       feeds: this.feeds,
       audit: null,
       onWritten: (_, messages) => {

@@ -1,0 +1,47 @@
+import type { ArbiterStatus, Topology } from '../../client/index.ts';
+import { registryViewOf } from '../../live/checks/unit-places.ts';
+import { shortLine } from '../../server/node/text/plain-text.ts';
+
+const PROBLEM_CHARS_MAX = 500;
+
+/** The arbiter as all servers that answer see it together. */
+export interface ArbiterReport extends Omit<ArbiterStatus, 'problem' | 'aloneMs'> {
+  readonly silent: readonly { readonly serverId: number; readonly problem: string }[];
+}
+
+/** Gives null if the cluster has no arbiter. */
+export function arbiterReport(views: readonly Topology[]): ArbiterReport | null {
+  const { arbiter } = registryViewOf(views);
+  if (arbiter === undefined) return null;
+  const { url, city, isChanging } = arbiter;
+  const seen = views.flatMap(({ serverId, arbiter: one }) =>
+    one?.url === url ? [{ serverId, ...one }] : [],
+  );
+  const { state, record, farServerId } = seen.reduce((a, b) => (b.record > a.record ? b : a));
+  const silent = seen
+    .filter(({ problem }) => problem !== '')
+    .map(({ serverId, problem }) => ({ serverId, problem }));
+  return { url, city, isChanging, state, record, farServerId, silent };
+}
+
+export function arbiterText(report: ArbiterReport): string {
+  const { url, city, state, record, farServerId: far, isChanging } = report;
+  const meanings: Readonly<Record<string, string>> = {
+    both: `server ${far} has every commit`,
+    alone: `${city} may commit without the far server`,
+    promoted: `server ${far} goes on as a new cluster; 'evenkeel promote' there finishes that`,
+  };
+  const says = state === '' ? 'no record yet' : `${state} (record ${record}): ${meanings[state]}`;
+  return `arbiter ${url}: ${says}${isChanging ? '; it is being changed or dropped' : ''}`;
+}
+
+export function arbiterWarnings({ state, city, silent }: ArbiterReport): string[] {
+  const atRisk = `until the arbiter says both, the loss of ${city} may lose acknowledged writes`;
+  return [
+    ...(state === 'alone' || state === '' ? [atRisk] : []),
+    ...silent.map(
+      ({ serverId, problem }) =>
+        `arbiter_silent: server ${serverId} can't use the arbiter, so the loss of a city may stop the bank: ${shortLine(problem, PROBLEM_CHARS_MAX)}`,
+    ),
+  ];
+}

@@ -1,0 +1,155 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { MAIN } from '../../package/files.ts';
+import { Cluster, type GetTopologyResponse } from '../../proto/evenkeel/v1/cluster_pb.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import type { LogLine } from '../../server/core/log-line.ts';
+import { requestStop } from '../../server/node/arbiter/stop-request.ts';
+import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
+import { PROMOTION_FILE } from '../../server/node/files/promoted-folder.ts';
+import { ServerCalls } from '../../server/node/net/server-calls.ts';
+import { memberChannels, membersOf, openTls } from '../../server/node/process/members.ts';
+import { assertRewritable } from './config-file.ts';
+import { type Outcome, promote } from './promote.ts';
+
+const LOOK_MS = 500;
+/** The server gets this long to exit, and then its supervisor this long to start it again. */
+const STOP_MS_MAX = 15_000;
+const RESTART_MS_MAX = 6_000;
+/** After a promotion that has failed, the next one waits at least this long. */
+const RETRY_MS = 10_000;
+
+export interface WhenAloneOptions {
+  readonly configFile: string;
+  readonly aloneMs: number;
+  readonly log: LogLine;
+  readonly onPromoted: (outcome: Outcome) => void;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Watches the far server, and promotes it once it has heard no other server for so long while the
+ * arbiter says `both`. It never accepts loss. Runs until `signal` is aborted, and keeps no state: after
+ * a crash the data folder and the arbiter tell what is left to do.
+ */
+export class WhenAlone {
+  readonly #options: WhenAloneOptions;
+  /** The server runs as this child, if no supervisor has started it again. */
+  #child: ChildProcess | null = null;
+  #said = '';
+
+  constructor(options: WhenAloneOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { configFile, signal, log } = this.#options;
+    const first = loadConfig(configFile);
+    // What would hinder a promotion must show when the service starts, and not on the day.
+    assertRewritable(configFile, first);
+    const tls = await openTls(first, log);
+    tls?.watch();
+    const own = membersOf(first, null).filter(({ id }) => id === first.server);
+    const calls = new ServerCalls(memberChannels(() => own, tls));
+    const ask = () => calls.call(own[0]!.address, Cluster.method.getTopology, {}).catch(() => null);
+    try {
+      while (!signal.aborted) {
+        const isUnfinished = existsSync(join(first.dataDir, PROMOTION_FILE));
+        if (isUnfinished || this.#isDue(await ask())) {
+          const isPromoted = await this.#promote(first);
+          await this.#restart(first, ask);
+          if (!isPromoted) await this.#pause(RETRY_MS);
+        }
+        await this.#pause(LOOK_MS);
+      }
+    } finally {
+      calls.close();
+      tls?.close();
+      const child = this.#child;
+      if (child?.kill('SIGTERM')) await once(child, 'exit');
+    }
+  }
+
+  #isDue(view: GetTopologyResponse | null): boolean {
+    const hindrance = hindranceOf(view);
+    const { state, aloneMs = 0n } = view?.arbiter ?? {};
+    const said = hindrance ?? 'the arbiter says both, so this server can be promoted without loss';
+    if (said !== this.#said) this.#options.log(hindrance === null ? 'info' : 'warn', said);
+    this.#said = said;
+    return hindrance === null && (state === 'promoted' || aloneMs >= this.#options.aloneMs);
+  }
+
+  async #promote({ dataDir }: ServerConfig): Promise<boolean> {
+    const { configFile, aloneMs, log, onPromoted } = this.#options;
+    const reason = `promote --when-alone: no other server was heard for ${aloneMs / 1_000} s`;
+    log('warn', 'stopping the server in order to promote it');
+    let release = (): void => {};
+    try {
+      release = requestStop(dataDir);
+      onPromoted(await this.#onceStopped(() => promote({ configFile, confirm: { reason } })));
+      return true;
+    } catch (error) {
+      log('error', 'the server was not promoted', { error: (error as Error).message });
+      return false;
+    } finally {
+      release();
+    }
+  }
+
+  async #onceStopped(attempt: () => Promise<Outcome>): Promise<Outcome> {
+    const untilMs = performance.now() + STOP_MS_MAX;
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        const isRunning = error instanceof EvenkeelError && error.code === 'server_running';
+        if (!isRunning || performance.now() >= untilMs) throw error;
+        await sleep(LOOK_MS);
+      }
+    }
+  }
+
+  /** If a supervisor is only slow, the lock on the data folder lets one of the two servers run. */
+  async #restart(
+    { dataDir }: ServerConfig,
+    ask: () => Promise<GetTopologyResponse | null>,
+  ): Promise<void> {
+    const { configFile, signal, log } = this.#options;
+    const untilMs = performance.now() + RESTART_MS_MAX;
+    while (performance.now() < untilMs && !signal.aborted) {
+      if ((await ask()) !== null) return;
+      await this.#pause(LOOK_MS);
+    }
+    if (signal.aborted || this.#child !== null) return;
+    log('warn', 'no supervisor has started the server, so it runs as a child of this process');
+    const args = [fileURLToPath(MAIN), 'server', '--config', configFile, '--supervised'];
+    const { uid, gid } = statSync(dataDir);
+    const owner = process.getuid?.() === 0 && { uid, gid };
+    this.#child = spawn(process.execPath, args, { stdio: ['pipe', 2, 2], ...owner });
+    this.#child.on('error', ({ message }) => log('error', 'the server did not start', { message }));
+    this.#child.on('close', () => {
+      this.#child = null;
+    });
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await sleep(ms, null, { signal: this.#options.signal }).catch(() => {});
+  }
+}
+
+/** Says why the server could not be promoted without loss, or null. */
+function hindranceOf(view: GetTopologyResponse | null): string | null {
+  if (view === null) return 'the server does not answer, and is not promoted unless it runs';
+  const { arbiter, serverId } = view;
+  if (arbiter === undefined)
+    return "the cluster has no arbiter, so nothing is promoted; 'evenkeel survive city --arbiter' sets one";
+  if (arbiter.problem !== '') return `arbiter_silent: ${arbiter.problem}`;
+  if (arbiter.state !== 'both' && arbiter.state !== 'promoted')
+    return `${arbiter.city} may go on alone, so this server is not promoted`;
+  if (arbiter.farServerId === serverId) return null;
+  return `the far server is server ${arbiter.farServerId}; run this beside that one`;
+}
