@@ -81,9 +81,17 @@ describe('an arbiter', () => {
     rooms.pause(2);
     expect(books()).toBe(true);
     // A zone that could not commit alone must not stand in the way of a promotion.
-    world.kill(FAR);
+    world.host(FAR).diskSlowness = 10_000;
     rooms.pause(2);
     expect(world.bucket.records).toHaveLength(1);
+  });
+
+  it('lets the first city go on without a far server that answers and stores nothing', () => {
+    const { world, says, books, set } = bank();
+    set();
+    world.host(FAR).diskSlowness = 100_000;
+    says('alone');
+    expect(books()).toBe(true);
   });
 
   it('is never used by the far server, whatever that leads', () => {

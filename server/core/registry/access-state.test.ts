@@ -184,3 +184,8 @@ describe('four eyes', () => {
     expect(ask(revoke('ann', 'administrator'), { by: 'bob' })).toBe(APPROVALS_MAX + 1);
   });
 });
+
+it('tells whoever approves a commit rule of its arbiter', () => {
+  const asked = { change: 'survive', survives: 'city', arbiter: 's3://bank/retail' } as const;
+  expect(textOf(asked)).toContain('with the arbiter s3://bank/retail');
+});
