@@ -36,7 +36,7 @@ async function startProxy(endpoint: string): Promise<{ mode: Mode; readonly url:
     asked.pipe(passed.on('error', () => answer.destroy()));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const proxy = { mode: 'sound' as Mode, url };
   return proxy;

@@ -95,9 +95,9 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'waiver-before-record',
     fault: 'The first city goes on alone as soon as it has asked the bucket to record that.',
     in: 'Arbiter.#append',
-    find: 'this.#records.append(this.newest, statement, this.#ask(true));',
+    find: "this.#records.append(this.newest, statement, this.#ask('create'));",
     replace:
-      "this.#records.append(this.newest, statement, this.#ask(true)); if (statement.says === 'alone' && this.newest) this.#learn({ ...this.newest, ...statement, number: this.newest.number + 1 });",
+      "this.#records.append(this.newest, statement, this.#ask('create')); if (statement.says === 'alone' && this.newest) this.#learn({ ...this.newest, ...statement, number: this.newest.number + 1 });",
     plans: 'splits',
   },
   {
