@@ -5,6 +5,7 @@ import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
+import { zoneOfServer } from '../../core/topology.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { type ServerRow, serversOf } from '../config/servers.ts';
 import { ElsewhereError } from '../net/elsewhere.ts';
@@ -31,6 +32,8 @@ const POLL_MS = 10;
 const COVER_MS_MAX = 60_000;
 /** The second keeper stands in for a first one that is silent, or signs no epoch, for this long. */
 const STAND_IN_MS = 2_000;
+/** A server that has been silent for this long is not asked first to cosign. */
+const HEARD_MS = 500;
 
 /** A log has had leaves beyond its checkpoint of this size since `sinceMs`. */
 interface Unsigned {
@@ -105,6 +108,12 @@ export class Audit {
       led: () => this.#led(),
       others: this.#others,
       holds,
+      isFarAndHeard: (id) => {
+        const { topology } = core.registry;
+        const cityOf = (of: number) => topology && zoneOfServer(topology, of)?.city;
+        const heard = core.health.peers.find((peer) => peer.server === id)?.heardMsAgo ?? Infinity;
+        return cityOf(id) !== cityOf(server) && heard < HEARD_MS;
+      },
       log,
     });
     this.#missed = new MissedCheckpoints({
@@ -209,7 +218,10 @@ export class Audit {
   cosign(heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     for (const { log, size } of heads) {
       const own = this.progress.find((progress) => progress.log === log);
-      if (own === undefined || own.size + own.behind < size) this.#core.unit(log)?.foldNow();
+      if (own !== undefined && own.size + own.behind >= size) continue;
+      // The log of epochs grows once the books of all units have the seal.
+      if (log === EPOCHS_LOG) for (const unit of this.#core.units) unit.foldNow();
+      else this.#core.unit(log)?.foldNow();
     }
     return this.thread.ask('cosign', heads);
   }

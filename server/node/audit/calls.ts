@@ -53,9 +53,18 @@ export class AuditCalls {
     this.#calls.close();
   }
 
-  async cosign(address: string, heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
+  async cosign(
+    address: string,
+    heads: readonly LogHead[],
+    withinMs?: number,
+  ): Promise<readonly Cosignature[]> {
     const asked = heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) }));
-    const { cosignatures } = await this.#calls.call(address, method.cosign, { heads: asked });
+    const { cosignatures } = await this.#calls.call(
+      address,
+      method.cosign,
+      { heads: asked },
+      withinMs,
+    );
     return cosignatures.map(({ line, key, differs, signedSize }) => ({
       line,
       key,

@@ -52,6 +52,7 @@ function start(
       led: () => UNITS,
       others: () => [{ id: 2, zone: 'hz2', address: 'two' }] as never,
       holds,
+      isFarAndHeard: () => false,
       log: () => {},
     }),
   );
@@ -124,5 +125,68 @@ describe('rounds of checkpoints', () => {
     );
     await until(() => signed.size === UNITS.length);
     expect(asked.length).toBeGreaterThan(1);
+  });
+});
+
+describe('the log of epochs', () => {
+  /** Gives who has cosigned logs 0 and 1 in two rounds, and what the far server was asked. */
+  async function cosigners(far: 'well' | 'lagging' | 'hanging' | 'away') {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const signed: string[] = [];
+    const askedFar: number[] = [];
+    const answers = {
+      heads: () => [headOf(0), headOf(1)],
+      sign: (items: readonly CosignedHead[]) => {
+        signed.push(
+          ...items.map(({ head, cosignatures }) => `${head.log} ${cosignatures[0]!.line}`),
+        );
+        return [];
+      },
+    };
+    const cosign = async (address: string, heads: readonly LogHead[], withinMs = 2_000) => {
+      if (address === 'far') askedFar.push(...heads.map(({ log }) => log));
+      if (address === 'far' && far === 'hanging') {
+        await new Promise((_, reject) => setTimeout(reject, withinMs, new Error('deadline')));
+      }
+      const line = address === 'far' && far === 'lagging' ? '' : address;
+      return heads.map(() => ({ line, key: '', differs: false, signedSize: 0 }));
+    };
+    const ask = (name: keyof typeof answers, about: never) => Promise.resolve(answers[name](about));
+    const others = [
+      { id: 2, zone: 'hz2', address: 'near' },
+      { id: 3, zone: 'sh1', address: 'far' },
+    ];
+    const started = new Rounds({
+      zone: 'hz1',
+      checkpointMs: 1_000,
+      thread: { ask: ask as never, progress: [] },
+      calls: { cosign, keep: () => Promise.resolve() },
+      led: () => [0, 1],
+      others: () => others as never,
+      holds: () => true,
+      isFarAndHeard: (id) => id === 3 && far !== 'away',
+      log: () => {},
+    });
+    await vi.advanceTimersByTimeAsync(2_900);
+    await started.close();
+    return { signed, askedFar };
+  }
+
+  it('is cosigned in another city, and the logs of units nearby', async () => {
+    const { signed, askedFar } = await cosigners('well');
+    expect(signed.sort()).toEqual(['0 far', '0 far', '1 near', '1 near']);
+    expect(askedFar).toEqual([0, 0]);
+  });
+
+  it.each(['lagging', 'hanging'] as const)(
+    'is cosigned nearby in time if that one is %s',
+    async (far) => {
+      expect((await cosigners(far)).signed).toEqual(['1 near', '0 near', '1 near', '0 near']);
+    },
+  );
+
+  it('does not ask a city that is away', async () => {
+    expect(await cosigners('away')).toMatchObject({ signed: { length: 4 }, askedFar: [] });
   });
 });

@@ -1,6 +1,7 @@
 import type { LogLine } from '../../core/log-line.ts';
 import type { ServerRow } from '../config/servers.ts';
 import type { AuditCalls } from './calls.ts';
+import { EPOCHS_LOG } from './log/store.ts';
 import type { CosignedHead, LogHead } from './signing/cosignature.ts';
 import { logOfOrigin } from './signing/keys.ts';
 import type { AuditThread } from './thread/audit-thread.ts';
@@ -16,6 +17,8 @@ export interface RoundsOptions {
   readonly others: () => readonly ServerRow[];
   /** Tells whether a server keeps a log. */
   readonly holds: (server: number, log: number) => boolean;
+  /** Tells whether a server stands in another city, and has been heard just now. */
+  readonly isFarAndHeard: (server: number) => boolean;
   readonly log: LogLine;
 }
 
@@ -31,9 +34,15 @@ const PAUSE_SHARE = 0.1;
  */
 const HEADS_AT_ONCE = 32;
 
+/** A server of another city gets this long to cosign the log of epochs, before a nearer one is asked. */
+const FAR_CITY_MS = 400;
+
 /**
  * Signs the logs that this server leads: each `checkpointMs` if they have grown, and at once if
  * they were sealed. Nothing is signed before a server of another zone has the same root.
+ *
+ * Auditors keep the checkpoints of the log of epochs, so another city is asked for these first. What
+ * it has cosigned outlives the loss of this one.
  */
 export class Rounds {
   readonly #options: RoundsOptions;
@@ -100,6 +109,13 @@ export class Rounds {
     const grown = await thread.ask('heads', led());
     const heads = grown.map((head) => this.#waiting.get(head.log) ?? head);
     this.#waiting.clear();
+    const epochs = heads.filter(({ log }) => log === EPOCHS_LOG);
+    const units = heads.filter(({ log }) => log !== EPOCHS_LOG);
+    const ends = await Promise.allSettled([this.#checkpoints(epochs), this.#checkpoints(units)]);
+    for (const end of ends) if (end.status === 'rejected') throw end.reason;
+  }
+
+  async #checkpoints(heads: readonly LogHead[]): Promise<void> {
     for (let at = 0; at < heads.length && !this.#isClosed; at += HEADS_AT_ONCE) {
       await this.#checkpoint(heads.slice(at, at + HEADS_AT_ONCE));
     }
@@ -129,12 +145,16 @@ export class Rounds {
   async #cosigned(
     heads: readonly LogHead[],
   ): Promise<{ readonly items: CosignedHead[]; readonly late: LogHead[] }> {
-    const { zone, calls, holds, log } = this.#options;
+    const { zone, calls, holds, isFarAndHeard, log } = this.#options;
     const others = this.#options.others().filter((server) => server.zone !== zone);
     if (others.length === 0) {
       return { items: heads.map((head) => ({ head, cosignatures: [] })), late: [] };
     }
-    others.sort((a, b) => Number(b.id === this.#cosigner) - Number(a.id === this.#cosigner));
+    const isEpochs = heads[0]!.log === EPOCHS_LOG;
+    const isFar = (id: number): boolean => isEpochs && isFarAndHeard(id);
+    const rank = ({ id }: ServerRow): number => (isFar(id) ? 2 : Number(id === this.#cosigner));
+    others.sort((a, b) => rank(b) - rank(a));
+    const hasNear = others.some(({ id }) => !isFar(id) && holds(id, EPOCHS_LOG));
     const items: CosignedHead[] = [];
     const tooSmall = new Set<LogHead>();
     let left = heads;
@@ -142,7 +162,11 @@ export class Rounds {
       const asked = left.filter((head) => holds(id, head.log));
       if (asked.length === 0) continue;
       try {
-        const answers = await calls.cosign(address, asked);
+        const answers = await calls.cosign(
+          address,
+          asked,
+          hasNear && isFar(id) ? FAR_CITY_MS : undefined,
+        );
         const unsigned = left.filter((head) => !asked.includes(head));
         for (const [i, head] of asked.entries()) {
           const answer = answers[i];
@@ -151,7 +175,7 @@ export class Rounds {
           else items.push({ head, cosignatures: [answer] });
           if ((answer?.signedSize ?? 0) > 0) tooSmall.add(head);
         }
-        if (unsigned.length < left.length) this.#cosigner = id;
+        if (unsigned.length < left.length && !isEpochs) this.#cosigner = id;
         left = unsigned;
       } catch (error) {
         log('debug', 'no cosignature', { server: id, error: String(error) });
