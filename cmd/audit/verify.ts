@@ -7,6 +7,7 @@ import { addValue } from '../../tools/terminal/parse.ts';
 interface Flags {
   readonly policy?: string;
   readonly formerPolicy?: string;
+  readonly dropped?: string;
   readonly since: readonly string[];
   readonly explain?: true;
   readonly json?: true;
@@ -28,23 +29,30 @@ export function register(audit: Command): void {
     )
     .option(
       '--former-policy <file>',
-      'after a restore: the keys to trust for checkpoints of the former cluster',
+      'after a restore or promotion: the keys to trust for checkpoints of the former cluster',
+    )
+    .option(
+      '--dropped <folder>',
+      "after a promotion: the bundle of 'salvage --bundle', to show what was lost",
     )
     .option('--explain', 'show details of what failed')
     .option('--json', 'print JSON')
-    .action(async (folder: string, { policy, formerPolicy, since, explain, json }: Flags) => {
-      const args = [
-        folder,
-        ...(policy === undefined ? [] : ['--policy', policy]),
-        ...(formerPolicy === undefined ? [] : ['--former-policy', formerPolicy]),
-        ...since.flatMap((file) => ['--since', file]),
-        ...(explain === true ? ['--explain'] : []),
-        ...(json === true ? ['--json'] : []),
-      ];
-      process.exitCode = json
-        ? await verifyAsJson(main, args)
-        : await main(args, (line: string) => console.log(colouredVerdicts(line)), refuse);
-    });
+    .action(
+      async (folder: string, { policy, formerPolicy, dropped, since, explain, json }: Flags) => {
+        const args = [
+          folder,
+          ...(policy === undefined ? [] : ['--policy', policy]),
+          ...(formerPolicy === undefined ? [] : ['--former-policy', formerPolicy]),
+          ...(dropped === undefined ? [] : ['--dropped', dropped]),
+          ...since.flatMap((file) => ['--since', file]),
+          ...(explain === true ? ['--explain'] : []),
+          ...(json === true ? ['--json'] : []),
+        ];
+        process.exitCode = json
+          ? await verifyAsJson(main, args)
+          : await main(args, (line: string) => console.log(colouredVerdicts(line)), refuse);
+      },
+    );
 }
 
 /** Prints the verifier's report with `ok` added, and gives its exit code. */

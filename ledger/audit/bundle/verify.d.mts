@@ -109,3 +109,9 @@ export class Sha256 {
   update(bytes: Uint8Array): this;
   digest(): Uint8Array;
 }
+/** After a promotion: `lost` is the former cluster's bundle. Both policies are needed. */
+export function verifyDropped(
+  bundle: BundleFiles,
+  lost: BundleFiles,
+  options: VerifyOptions,
+): Promise<Verdict>;

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] [--policy FILE] [--since CHECKPOINT]... [--former-policy FILE] [--explain] [--json]
+// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] [--policy FILE] [--since CHECKPOINT]... [--former-policy FILE] [--dropped FOLDER] [--explain] [--json]
 // Needs nothing but Node 18 or later, or a browser (see verifyBundle). What the bytes mean: docs/reference/audit-format.md.
 //
 // Exit 0: VERIFIED, by keys from outside the bundle. 3: SELF-CONSISTENT, but only by keys that the bundle names itself.
@@ -18,6 +18,8 @@ const REASONS = {
   bundle_form: 'bundle.json is malformed, or is for a newer verifier',
   checkpoint_differs: 'a proof leads to another checkpoint than that of its folder',
   content_hash: 'a content is not the one that was logged',
+  dropped_unproved:
+    'both bundles must have all books from the same epoch on, and reach past the promotion',
   epoch_form: 'the leaf is not the entry of that epoch',
   file_changed: 'a file is not as it was signed',
   file_huge: 'a text is longer than any that Evenkeel writes',
@@ -1561,6 +1563,85 @@ export async function verifyBundle(
   return end();
 }
 
+/** What one unit of the former cluster had beyond the records that its successor has too. */
+async function droppedOf(bundle, lost, folder, explain) {
+  const [frontier, path] = [`${folder}/frontier.bin`, `${folder}/records.bin`];
+  mustEqual(await readAll(bundle, frontier), await readAll(lost, frontier), 'log_forked', folder);
+  const details = {};
+  let [kept, dropped, transfers] = [0, 0, 0];
+  for await (const chunk of chunksOf(lost, path)) {
+    const others =
+      dropped > 0 ? NOTHING : await bundle.read(path, kept * ENTRY_BYTES, chunk.length);
+    for (const [i, entry] of cut(chunk, ENTRY_BYTES, path).entries()) {
+      const other = others.subarray(i * ENTRY_BYTES, (i + 1) * ENTRY_BYTES);
+      must(dropped > 0 || other.length > 0, 'dropped_unproved', folder);
+      if (dropped === 0 && isSame(entry, other)) {
+        kept += 1;
+        continue;
+      }
+      const isTransfer = kindOf(entry) === KIND.transfer && entry[AT.leg] <= FAR;
+      if (isTransfer && explain) details[`record ${kept + dropped}`] = transferText(entry);
+      if (isTransfer) transfers += 1;
+      dropped += 1;
+    }
+  }
+  const text = `the successor has the first ${kept} records of the period; the ${dropped} after them were dropped, ${transfers} of them transfers`;
+  return { text, details };
+}
+
+/**
+ * After a promotion. `bundle` is the successor's and `lost` the former cluster's, which is checked under `formerPolicy` with the
+ * older checkpoints that are its own. Tells for each unit where the two logs part.
+ */
+export async function verifyDropped(
+  bundle,
+  lost,
+  { policy, formerPolicy, since = [], explain = false },
+) {
+  const isFormer = (bytes) => {
+    const { origin } = parseCheckpoint(utf8.encode(keptText(bytes)));
+    return parsePolicy(formerPolicy).logs.some(({ name }) => name === origin);
+  };
+  const now = await verifyBundle(bundle, {
+    policy,
+    since: since.filter((one) => !isFormer(one)),
+    explain,
+  });
+  const former = await verifyBundle(lost, {
+    policy: formerPolicy,
+    since: since.filter(isFormer),
+    explain,
+  });
+  const claims = new Claims();
+  claims.all.push(
+    ...now.claims,
+    ...former.claims.map((one) => ({ ...one, subject: `former ${one.subject}` })),
+  );
+  const holds = () => claims.all.every((claim) => claim.holds);
+  const units =
+    holds() &&
+    (await claims.check('both bundles', 'period', async () => {
+      const [a, b] = [
+        parseInfo(await readText(bundle, 'bundle.json')),
+        parseInfo(await readText(lost, 'bundle.json')),
+      ];
+      const isAlike = a.fromEpoch === b.fromEpoch && a.units.length === b.units.length;
+      must(isAlike && a.scope.kind === 'all' && b.scope.kind === 'all', 'dropped_unproved');
+      return [
+        `all books after epoch ${a.fromEpoch}, the former ones up to epoch ${b.toEpoch}`,
+        b.units,
+      ];
+    }));
+  for (const { unit } of units || []) {
+    const found = await claims.check(`unit-${unit}`, 'dropped', async () => {
+      const { text, details } = await droppedOf(bundle, lost, `unit-${unit}`, explain);
+      return [text, details];
+    });
+    if (found !== undefined) claims.all.at(-1).details = found;
+  }
+  return { verdict: holds() ? 'VERIFIED' : 'FAILED', claims: claims.all };
+}
+
 // --- the command ---
 
 /** A folder as `files`. What is no plain file gets a size that no file has. */
@@ -1660,18 +1741,26 @@ async function parseArguments(args) {
     else if (args[i] === '--policy') options.policy = await readPolicy(next());
     else if (args[i] === '--former-policy') options.formerPolicy = await readPolicy(next());
     else if (args[i] === '--since') options.since.push(next());
+    else if (args[i] === '--dropped') options.dropped = next();
     else if (!args[i].startsWith('-')) {
       // It would seem to have been checked too.
       if (options.folder !== undefined) throw new Error(`${args[i]}: one folder at a time`);
       options.folder = args[i];
     } else
       throw new Error(
-        `${args[i]} is not an option; the options are --policy FILE, --since FILE, --former-policy FILE, --explain and --json`,
+        `${args[i]} is not an option; the options are --policy FILE, --since FILE, --former-policy FILE, --dropped FOLDER, --explain and --json`,
       );
   }
   options.folder ??= '.';
   for (const file of outside) await mustLieOutside(options.folder, file);
   const since = await Promise.all(options.since.map((file) => readSince(file, options)));
+  if (options.dropped !== undefined) {
+    if (options.policy === undefined || options.formerPolicy === undefined)
+      throw new Error('--dropped needs --policy and --former-policy');
+    for (const file of outside)
+      if (file !== options.dropped) await mustLieOutside(options.dropped, file);
+    options.lost = await openFolder(options.dropped);
+  }
   return { ...options, since, files: await openFolder(options.folder) };
 }
 
@@ -1690,7 +1779,9 @@ export async function main(
     refuse(error.message);
     return 2;
   }
-  const { verdict, claims } = await verifyBundle(options.files, options);
+  const { verdict, claims } = await (options.lost === undefined
+    ? verifyBundle(options.files, options)
+    : verifyDropped(options.files, options.lost, options));
   if (options.json) {
     const plain = (_, value) => (typeof value === 'bigint' ? String(value) : value);
     for (const line of JSON.stringify({ verdict, claims }, plain, 2).split('\n')) print(line);
