@@ -44,6 +44,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
     backup: () => import('./backup/backup.ts'),
     restore: () => import('./backup/restore.ts'),
     promote: () => import('./servers/promote.ts'),
+    salvage: () => import('./salvage/salvage.ts'),
     'verify-books': () => import('./servers/verify-books.ts'),
     audit: () => import('./audit/audit.ts'),
     feed: () => import('./feed/feed.ts'),

@@ -167,6 +167,13 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     "promote --config /etc/evenkeel/config.json --confirm 3f9c2a71d04e --reason 'Hangzhou is flooded'",
     'promote --config /etc/evenkeel/config.json --when-alone 30s',
   ],
+  salvage: [
+    'find and book what a promotion has lost',
+    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing or different in the promoted cluster.',
+    'salvage /mnt/hz1/data /mnt/hz2/data --report report.json',
+    'salvage /mnt/hz1/data /mnt/hz2/data --report report.json --book',
+    'salvage /mnt/hz1/data --report report.json --bundle lost --secret audit-secret.txt',
+  ],
   'verify-books': [
     "check a unit's books on disk",
     'Recompute the books of one unit from its transfers, and report the first difference. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if the file could not be read.',

@@ -113,7 +113,7 @@ export async function makeBundle(
 }
 
 /** Mail and editors may have changed the space around the text. */
-function readCheckpoint(file: string): string {
+export function readCheckpoint(file: string): string {
   try {
     const note = `${readTextFile(file)
       .replace(/[ \t]+$/gm, '')

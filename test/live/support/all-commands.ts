@@ -11,6 +11,9 @@ import type { Command } from 'commander';
 import { inParallel } from '../../../bank/basics/in-parallel.ts';
 import { errorJson } from '../../../cmd/exit-with.ts';
 import { createProgram } from '../../../cmd/program.ts';
+import { LOG_FORMAT_VERSION } from '../../../server/core/log/log.ts';
+import { openDataFolder } from '../../../server/node/files/data-folder.ts';
+import { confirmationOf, type Findings, signReport } from '../../../tools/promote/report.ts';
 import { EVENKEEL } from './command.ts';
 
 const AT_ONCE = 12;
@@ -41,6 +44,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   replay: 'book.csv',
   compare: 'balances.csv --ledger 99',
   backup: './backup',
+  salvage: 'old --report report.json',
   'audit export': './export',
   'audit prove consistency': './consistency --since checkpoint',
 };
@@ -59,6 +63,7 @@ writeFileSync('bank.json', JSON.stringify(bank));
 writeFileSync('balances.csv', 'account,day,balance\n1,2024-01-01,0\n');
 const base64 = (bytes: number): string => Buffer.alloc(bytes).toString('base64');
 writeFileSync('checkpoint', `log\n1\n${base64(32)}\n\n— log ${base64(68)}\n`);
+writeFormerCluster();
 await run('generate-bank --seed 1 --rows 10 --output book.csv'.split(' '));
 
 const ends: Record<string, string> = {};
@@ -69,6 +74,31 @@ await inParallel(linesOf(await createProgram(), []), AT_ONCE, async ([name, args
 });
 console.log(`\n${JSON.stringify(ends)}`);
 process.exitCode = 0;
+
+/** Writes an empty data folder, and the report of a promotion that has left it behind. */
+function writeFormerCluster(): void {
+  const place = { server: 1, zone: 'hz1' };
+  const identity = { ...place, clusterId: '0'.repeat(32), formatVersion: LOG_FORMAT_VERSION };
+  openDataFolder('old', identity, [1]).release();
+  const findings: Findings = {
+    ...place,
+    formerClusterId: identity.clusterId,
+    city: 'hz',
+    survives: 'zone',
+    isLossless: false,
+    resendFrom: '1',
+    units: [],
+    missingLedgers: [],
+    partialAccounts: [],
+    cutOff: { requests: 0, sha256: '' },
+    formerServers: [],
+    hasSecret: false,
+    formerCheckpoint: null,
+  };
+  const promoted = { clusterId: '1'.repeat(32), promotedAt: '2024-01-01T00:00:00Z', reason: '' };
+  const report = { ...findings, ...promoted, confirmation: confirmationOf(findings), keys: [] };
+  writeFileSync('report.json', JSON.stringify(signReport(report, [])));
+}
 
 async function run(args: readonly string[]): Promise<void> {
   await (await createProgram()).parseAsync(args, { from: 'user' });

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Database } from 'better-sqlite3';
 import { formatVerifierKey } from '../../../../ledger/audit/key.ts';
 import { TransferRowWord } from '../../../../ledger/layout.ts';
 import { EvenkeelError } from '../../../core/error.ts';
@@ -21,15 +22,20 @@ export interface LogsPlace {
   readonly secretFile: string;
 }
 
+type Connect = (file: string) => Database;
+
 export interface OpenLogs extends ExportedLogs {
   close(): void;
 }
 
 /**
- * Opens all logs of a server to be read, whether the server runs or not. Throws `no_audit_log` and
- * `other_secret`.
+ * Opens all logs of a server to be read, whether the server runs or not. `connect` opens their files
+ * in another way than usual. Throws `no_audit_log` and `other_secret`.
  */
-export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): OpenLogs {
+export function openLogs(
+  { clusterId, units, dataDir, secretFile }: LogsPlace,
+  connect?: Connect,
+): OpenLogs {
   const keys = AuditKeys.read(secretFile);
   const open: { close(): void }[] = [];
   const close = () => {
@@ -41,13 +47,13 @@ export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): 
       throw new EvenkeelError('no_audit_log', `no_audit_log: there is no audit log at ${file}`);
     }
     const firstKey = formatVerifierKey(keys.logKey(originOf(clusterId, log), 0));
-    const store = AuditStore.openToRead(file, firstKey);
+    const store = AuditStore.openToRead(file, firstKey, connect);
     open.push(store);
     return store;
   };
   const openUnit = (unit: number): LoggedUnit => {
     const file = booksFile(join(dataDir, 'books'), unit);
-    const source = new AuditReader(file);
+    const source = new AuditReader(file, connect);
     open.push(source);
     const saltKey = keys.saltKey(originOf(clusterId, unit));
     const store = openStore(unit);
@@ -57,8 +63,8 @@ export function openLogs({ clusterId, units, dataDir, secretFile }: LogsPlace): 
       store,
       source,
       saltKey,
-      rowOf: (id) => reading(file, (books) => rowOf(books, id)),
-      requestedAt: (timestamps) => reading(file, (books) => books.requestedAt(timestamps)),
+      rowOf: (id) => reading(file, connect, (books) => rowOf(books, id)),
+      requestedAt: (timestamps) => reading(file, connect, (books) => books.requestedAt(timestamps)),
       transfersAfter: (row) => source.transfersAfter(row),
     };
   };
@@ -90,8 +96,12 @@ ${keys.map((key) => `log ${key}\n`).join('')}quorum none
 `;
 }
 
-function reading<T>(file: string, read: (books: BooksReader) => T): T {
-  const books = new BooksReader(file);
+function reading<T>(
+  file: string,
+  connect: Connect | undefined,
+  read: (books: BooksReader) => T,
+): T {
+  const books = new BooksReader(file, connect);
   try {
     return read(books);
   } finally {

@@ -190,8 +190,12 @@ export class AuditStore {
    * Opens the file for exports and proofs, even while a server writes it. Throws `other_secret`,
    * and `other_release` if the file has an unknown version.
    */
-  static openToRead(file: string, firstKey: string): AuditStore {
-    const database = open(file, true);
+  static openToRead(
+    file: string,
+    firstKey: string,
+    connect?: (file: string) => Database,
+  ): AuditStore {
+    const database = connect?.(file) ?? open(file, true);
     if (!VERSIONS.includes(versionOf(database))) {
       database.close();
       const text = `${file} is of another release; a server of this one rebuilds it`;

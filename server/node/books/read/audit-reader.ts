@@ -11,6 +11,7 @@ import {
 import { joinRows } from '../../../../ledger/state/seals.ts';
 import { u64At } from '../../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
@@ -44,10 +45,12 @@ const FIRST_EVENTS = 64;
  */
 export class AuditReader implements AuditSource {
   readonly #path: string;
+  readonly #connect: typeof openToRead;
   #open: OpenFile | null = null;
 
-  constructor(path: string) {
+  constructor(path: string, connect = openToRead) {
     this.#path = path;
+    this.#connect = connect;
   }
 
   read(after: AuditCursor, limit: number): AuditBatch {
@@ -75,7 +78,7 @@ export class AuditReader implements AuditSource {
     const path = realpathSync.native(this.#path);
     if (this.#open?.path === path) return this.#open;
     this.close();
-    this.#open = new OpenFile(path);
+    this.#open = new OpenFile(path, this.#connect);
     return this.#open;
   }
 
@@ -94,9 +97,9 @@ class OpenFile {
   readonly #count: Statement;
   readonly #inOneState: (after: AuditCursor, limit: number) => AuditBatch;
 
-  constructor(path: string) {
+  constructor(path: string, open: typeof openToRead) {
     this.path = path;
-    this.file = new CheckedFile(path, { numbers: false });
+    this.file = new CheckedFile(path, { numbers: false, open });
     const { database } = this.file;
     database.pragma(`cache_size = -${CACHE_KIB}`);
     readMeta(database);

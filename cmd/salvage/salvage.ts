@@ -1,0 +1,195 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import type { EvenkeelClient, Role } from '../../client/index.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { writeBundle } from '../../tools/audit-reports/bundle/write-bundle.ts';
+import type { Report } from '../../tools/promote/report.ts';
+import type { StoppedFolder } from '../../tools/promote/stopped-folder.ts';
+import { LostBundle } from '../../tools/salvage/lost-bundle.ts';
+import { loadOldCluster, type Pause } from '../../tools/salvage/old-cluster.ts';
+import {
+  diskOf,
+  keptBy,
+  readUnchangedReport,
+  withOldFolders,
+} from '../../tools/salvage/old-folders.ts';
+import { salvage } from '../../tools/salvage/salvage.ts';
+import { lineFields, lineText, Tally } from '../../tools/salvage/text.ts';
+import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { printing, printLine } from '../../tools/terminal/output.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { readCheckpoint } from '../audit/export/export-flags.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { asList } from '../options/list.ts';
+
+/** A long run waits longer for a lost cluster than a person who expects one answer. */
+const WAIT_SECONDS = 60;
+const FORMER_SECRET = 'audit-secret.txt';
+
+const HELP = `
+Name the folders of all old servers that you have, in one command: one disk alone can't show that the last transfers
+were committed. No folder is changed. After any interruption, run the same command again.
+
+Exit codes:
+  0  the list or the export is complete; with --book, nothing is left for a person to decide
+  1  with --book, some lines have CHECK; or the command failed
+  2  an option is wrong; nothing was done`;
+
+interface Flags extends ConnectionFlags {
+  readonly report: string;
+  readonly book?: true;
+  readonly bundle?: string;
+  readonly secret?: string;
+  readonly since: readonly string[];
+}
+
+/** Adds `salvage`, which finds on the disks of a former cluster what its successor lacks. */
+export function register(program: Command): void {
+  withConnection(
+    asList(program.command('salvage <folders...>'))
+      .requiredOption('--report <file>', "the report of 'evenkeel promote'")
+      .option('--book', 'book what is missing and was committed, with the same ids')
+      .addOption(
+        new Option(
+          '--bundle <folder>',
+          'instead, export the lost records for an auditor',
+        ).conflicts('book'),
+      )
+      .option(
+        '--secret <file>',
+        `with --bundle: the former audit secret (default: ${FORMER_SECRET} beside the report)`,
+      )
+      .option(
+        '--since <checkpoint>',
+        'with --bundle: also prove this checkpoint, which an auditor has kept; repeatable',
+        addValue,
+        [],
+      )
+      .addHelpText('after', HELP),
+    WAIT_SECONDS,
+  ).action(run);
+}
+
+async function run(paths: readonly string[], flags: Flags): Promise<void> {
+  if (flags.bundle === undefined && (flags.secret !== undefined || flags.since.length > 0)) {
+    throw new MisuseError('--secret and --since need --bundle');
+  }
+  const report = readUnchangedReport(flags.report);
+  // The list goes to the same terminal, where a live line would run through it.
+  const progress = new Progress({ plain: true });
+  await withOldFolders(paths, report, (folders) =>
+    flags.bundle === undefined
+      ? withClient(flags, (client) => list(folders, report, client, flags, progress))
+      : exportLost(folders, report, flags.bundle, flags, progress),
+  );
+}
+
+async function list(
+  folders: readonly StoppedFolder[],
+  report: Report,
+  client: EvenkeelClient,
+  { book, json }: Flags,
+  progress: Progress,
+): Promise<void> {
+  const books = book === true;
+  await assertSuccessor(client, report);
+  await assertRoles(client, books ? ['reader', 'writer'] : ['reader']);
+  const pause: Pause = (doing) => {
+    progress.update(doing);
+    return turn();
+  };
+  progress.step(`reading ${folders.map(({ path }) => path).join(', ')}`);
+  const old = await loadOldCluster(folders.map(diskOf), keptBy(report), pause);
+  const { warnings, ledgers } = old;
+  for (const warning of warnings) progress.note(`warning: ${warning}`);
+  const tally = new Tally();
+  // A reader that closes the pipe ends the run, which is no success if it was to book.
+  if (books) process.exitCode = EXIT_FAILED;
+  await printing(async (closed) => {
+    for await (const line of salvage(old, client, books, pause)) {
+      tally.add(line);
+      progress.update(`compared so far: ${tally.text.split('\n', 1)[0]}`);
+      await printLine(json ? toJson(lineFields(line)) : lineText(line, ledgers), closed);
+    }
+    const ok = !books || tally.counts.toCheck === 0;
+    const summary = { kind: 'summary', ok, ...tally.counts, warnings };
+    const text = [tally.text, ...warnings.map((warning) => `warning: ${warning}`)].join('\n');
+    await printLine(json ? toJson(summary) : text, closed);
+    if (ok) process.exitCode = 0;
+  });
+}
+
+async function assertSuccessor(client: EvenkeelClient, report: Report): Promise<void> {
+  const { clusterId } = await client.topology();
+  if (clusterId === report.clusterId) return;
+  const which =
+    clusterId === report.formerClusterId ? 'the former cluster' : `cluster ${clusterId}`;
+  throw new FailedError(`these servers are ${which}, and the successor is ${report.clusterId}`, {
+    code: 'not_successor',
+    hint: 'name the promoted server with --servers',
+  });
+}
+
+/** To a reader of some ledgers or codes all other transfers would look missing. */
+async function assertRoles(client: EvenkeelClient, roles: readonly Role[]): Promise<void> {
+  const { name, inForce, grants } = await client.whoami();
+  const whole = grants.filter(({ ledger, codes }) => ledger === 0 && codes.length === 0);
+  const lacking = roles.find((role) => inForce && !whole.some((grant) => grant.role === role));
+  if (lacking === undefined) return;
+  throw new FailedError(`${name} needs the role ${lacking} for all ledgers and codes`, {
+    code: 'permission_denied',
+    hint: `an administrator gives it with 'evenkeel access grant ${name} ${lacking}'`,
+  });
+}
+
+/** A saved output of `promote --json` says where the promotion has put its files. */
+function formerSecretOf(reportFile: string): string {
+  const { files } = readJsonFile(reportFile) as { files?: { report?: unknown } };
+  const places = [reportFile, files?.report].filter((file) => typeof file === 'string');
+  const found = places.map((file) => join(dirname(file), FORMER_SECRET)).find(existsSync);
+  if (found !== undefined) return found;
+  throw new MisuseError(
+    `there is no ${FORMER_SECRET} beside the report: name the former cluster's audit secret with --secret`,
+  );
+}
+
+async function exportLost(
+  folders: readonly StoppedFolder[],
+  report: Report,
+  folder: string,
+  flags: Flags,
+  progress: Progress,
+): Promise<void> {
+  const secretFile = flags.secret ?? formerSecretOf(flags.report);
+  const paths = folders.map(({ path }) => path);
+  const lost = new LostBundle(paths, report, secretFile, flags.since.map(readCheckpoint));
+  async function* pieces(signal: AbortSignal) {
+    for (const piece of lost.pieces()) {
+      yield piece;
+      signal.throwIfAborted();
+    }
+  }
+  try {
+    progress.step(`exporting to ${folder}`);
+    const { files, bytes } = await interruptible((signal) =>
+      writeBundle(folder, pieces(signal), (path, bytes) =>
+        progress.update(`${bytes} bytes, ${path}`),
+      ),
+    );
+    const { fromEpoch, toEpoch } = lost;
+    const text = [
+      `${folder}: ${files} files, ${bytes} bytes, from epoch ${fromEpoch} to epoch ${toEpoch}`,
+      `The auditor also needs the successor's books: evenkeel audit export BUNDLE --from ${fromEpoch}`,
+    ];
+    console.log(
+      flags.json ? toJson({ folder, files, bytes, fromEpoch, toEpoch }) : text.join('\n'),
+    );
+  } finally {
+    lost.close();
+  }
+}

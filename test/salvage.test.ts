@@ -1,0 +1,304 @@
+import { describe, expect, it } from 'vitest';
+import {
+  AccountFlag,
+  AMOUNT_ALL,
+  chain,
+  type NewAccount,
+  type NewTransfer,
+  pending,
+  post,
+  spreadAccountId,
+  TransferFlag,
+  voidOf,
+} from '../client/index.ts';
+import { Random } from '../ledger/testing/random.ts';
+import { SEED } from '../sim/testing/three-units.ts';
+import { type Line, needsPerson } from '../tools/salvage/salvage.ts';
+import { EUR, LostCity, UNITS } from './lost-city.ts';
+
+const { balancingDebit, balancingCredit, closingDebit, imported } = TransferFlag;
+const LIMITED = AccountFlag.debitsMustNotExceedCredits;
+const BANK = spreadAccountId(1n);
+const SEEDS = Array.from({ length: 2 }, (_, i) => SEED + i);
+
+const account = (id: bigint, flags = 0, ledger = EUR): NewAccount => ({
+  id,
+  ledger,
+  code: 1,
+  flags,
+});
+const ids = (events: readonly { readonly id: bigint }[]): bigint[] => events.map(({ id }) => id);
+const lineOf = (lines: readonly Line[], id: bigint) =>
+  lines.find((line) => line.kind !== 'ledger' && line.asked.id === id);
+
+function payment(id: bigint, from: bigint, to: bigint, amount: bigint, flags = 0): NewTransfer {
+  return { id, debitAccountId: from, creditAccountId: to, amount, ledger: EUR, code: 1, flags };
+}
+
+/** Twelve programs move scarce money between a few accounts, so that most results depend on the order. */
+class Load {
+  readonly accounts: bigint[];
+  /** Each request is one chain, with the answer if there was one. */
+  readonly requests: { readonly events: (NewTransfer | NewAccount)[]; ok?: boolean }[] = [];
+  readonly #city: LostCity;
+  readonly #random: Random;
+  readonly #holds: NewTransfer[] = [];
+  #lastId = 1_000n;
+  #isOn = false;
+
+  constructor(city: LostCity, seed: number) {
+    this.#city = city;
+    this.#random = new Random(seed);
+    this.accounts = [...UNITS, ...UNITS, ...UNITS].map((unit) => city.accountIn(unit));
+    city.create([
+      account(BANK, AccountFlag.spread),
+      ...this.accounts.map((id) => account(id, LIMITED)),
+    ]);
+  }
+
+  start(): void {
+    this.#isOn = true;
+    for (let program = 0; program < 12; program += 1) this.#next(1 + (program % 2));
+  }
+
+  stop(): void {
+    this.#isOn = false;
+  }
+
+  #next(server: number): void {
+    if (!this.#isOn) return;
+    const random = this.#random;
+    const length = random.pick([1, 1, 1, 2, 3])!;
+    const opens = random.oneIn(12);
+    const events = chain(
+      Array.from({ length }, () =>
+        opens ? account(this.#city.accountIn(random.pick(UNITS)!), LIMITED) : this.#transfer(),
+      ),
+    );
+    const request: Load['requests'][number] = { events };
+    this.requests.push(request);
+    this.#city.send(server, events, (results) => {
+      request.ok = results.every(({ status }) => status === 'created');
+      if (request.ok && opens && this.accounts.length < 16) this.accounts.push(events[0]!.id);
+      const made = request.ok && !opens ? (events as NewTransfer[]) : [];
+      this.#holds.push(...made.filter(({ timeout }) => timeout !== undefined));
+      this.#next(server);
+    });
+  }
+
+  #transfer(): NewTransfer {
+    const random = this.#random;
+    this.#lastId += 1n;
+    const [id, from] = [this.#lastId, random.pick(this.accounts)!];
+    const to = random.pick(this.accounts.filter((other) => other !== from))!;
+    const amount = BigInt(1 + random.below(50));
+    const what = random.below(20);
+    const hold = what < 4 ? this.#holds.shift() : undefined;
+    if (hold !== undefined)
+      return what < 2
+        ? voidOf(hold, { id })
+        : post(hold, { id, amount: what === 2 ? 0n : AMOUNT_ALL });
+    if (what < 8) return payment(id, BANK, to, amount);
+    if (what < 10) return payment(id, from, BANK, amount);
+    if (what < 12)
+      return pending(payment(id, from, to, amount, random.oneIn(4) ? balancingDebit : 0), 3_600);
+    if (what < 15)
+      return payment(id, from, to, 200n, random.oneIn(4) ? balancingCredit : balancingDebit);
+    return payment(id, from, to, amount);
+  }
+}
+
+describe.each(SEEDS)('with seed %i', (seed) => {
+  it.each(['has its logs', 'has compacted its logs'])(
+    'all that a city booked while it was cut off is booked with the same results, if it %s',
+    async (logs) => {
+      const city = new LostCity(seed);
+      const load = new Load(city, seed);
+      city.cutOff();
+      load.start();
+      city.run(500);
+      load.stop();
+      city.run(1_500);
+      const balances = city.balances(load.accounts);
+      city.promote();
+      if (logs !== 'has its logs') city.forgetLogs();
+
+      const listed = await city.salvage([1, 2], false);
+      expect(listed.filter(({ state }) => state === 'missing').length).toBeGreaterThan(200);
+      await city.salvage([1, 2], true, listed.length - 50);
+      const lines = await city.salvage([1, 2], true);
+      const left = lines.filter(needsPerson);
+      // Rows alone don't tell two chains apart that have the same timestamps, and no unit in common.
+      const isExact =
+        logs === 'has its logs' || !left.some(({ notSent }) => notSent === 'chain_incomplete');
+      if (isExact) expect(left).toEqual([]);
+      if (isExact) expect(city.balances(load.accounts)).toEqual(balances);
+      for (const { events, ok } of load.requests) {
+        const found = city.find(events).length;
+        if (isExact || !ok) expect(found).toBe(ok ? events.length : 0);
+        else expect([0, events.length]).toContain(found);
+      }
+    },
+  );
+
+  it.each([[[1, 2]], [[1]], [[2]]])(
+    'after a loss under load, the disks %j give no half chain and nothing refused',
+    async (disks) => {
+      const city = new LostCity(seed);
+      const load = new Load(city, seed);
+      city.world.network.delay(1, 3, 60_000);
+      city.world.network.delay(1, 2, 1_500);
+      load.start();
+      city.run(400 + new Random(seed).below(200));
+      // No disk has noted the commit of what was answered last.
+      const answered = load.requests.length;
+      city.until(() => load.requests.length > answered);
+      city.promote();
+
+      const lines = await city.salvage(disks, true);
+      expect(lines.some(({ outcome }) => outcome === 'booked')).toBe(true);
+      for (const { events, ok } of load.requests) {
+        const found = city.find(events).length;
+        expect([0, events.length]).toContain(found);
+        const own = ids(events).map((id) => lineOf(lines, id));
+        if (ok === false) expect(own).toEqual(own.map(() => undefined));
+        if (ok !== true || disks.length < 2) continue;
+        // What was acknowledged is booked, or is listed with the successor's reason.
+        expect(own).toEqual(own.map(() => expect.objectContaining({ committed: true })));
+        if (found === 0) expect(own.every((line) => needsPerson(line!))).toBe(true);
+        expect(own.map((line) => line!.notSent)).not.toContain('chain_incomplete');
+      }
+      const logged = lines.filter(({ committed }) => !committed);
+      expect(logged.filter(({ outcome }) => outcome !== undefined)).toEqual([]);
+      expect(
+        (await city.salvage(disks, true)).filter(({ outcome }) => outcome === 'booked'),
+      ).toEqual([]);
+    },
+  );
+});
+
+it('lists what the successor refuses, books otherwise, or has otherwise, and burns no id needlessly', async () => {
+  const city = new LostCity(SEED);
+  const [ann, bob, eve, late, taken] = [1, 2, 3, 4, 1].map((unit) => city.accountIn(unit)) as [
+    bigint,
+    bigint,
+    bigint,
+    bigint,
+    bigint,
+  ];
+  const [dollars, moreDollars] = [city.accountIn(1), city.accountIn(2)];
+  city.create([
+    account(BANK, AccountFlag.spread),
+    ...[ann, bob, eve].map((id) => account(id, LIMITED)),
+  ]);
+  city.book([
+    payment(1n, BANK, ann, 100n),
+    payment(2n, BANK, bob, 100n),
+    payment(3n, BANK, eve, 5n),
+  ]);
+  city.cutOff();
+  city.addLedger({ number: 840, currency: 'USD', scale: 2 });
+  city.create([
+    account(late),
+    account(taken),
+    account(dollars, 0, 840),
+    account(moreDollars, 0, 840),
+  ]);
+  city.book([pending(payment(10n, eve, bob, 5n), 1)]);
+  city.run(1_500);
+  const closing = pending(payment(17n, late, BANK, 0n, closingDebit));
+  for (const events of [
+    [payment(11n, eve, BANK, 5n)],
+    chain([payment(12n, BANK, late, 1n), payment(13n, ann, late, 100n)]),
+    [
+      payment(14n, bob, BANK, 1_000n, balancingDebit),
+      payment(15n, BANK, taken, 1n),
+      payment(16n, BANK, late, 2n),
+    ],
+    [closing, { ...payment(18n, dollars, moreDollars, 7n), ledger: 840 }],
+    chain([payment(19n, BANK, eve, 1n), payment(20n, BANK, bob, 1n)]),
+  ])
+    city.book(events);
+  city.run(100);
+  city.promote();
+  city.create([account(taken, LIMITED)]);
+  city.book([
+    payment(4n, ann, BANK, 1n),
+    payment(5n, bob, BANK, 30n),
+    payment(16n, BANK, eve, 2n),
+    payment(20n, BANK, taken, 1n),
+  ]);
+
+  const lines = await city.salvage([1, 2], true);
+  expect(lines[0]).toMatchObject({ kind: 'ledger', asked: { number: 840 }, outcome: 'booked' });
+  const expected: [bigint, Partial<Line>][] = [
+    [1n, { state: 'present' }],
+    [taken, { state: 'different', differences: ['flags'] }],
+    [10n, { state: 'missing', notSent: 'expired' }],
+    [11n, { outcome: 'booked' }],
+    [12n, { outcome: 'refused', status: 'linked_event_failed' }],
+    [13n, { outcome: 'refused', status: 'exceeds_credits' }],
+    [14n, { outcome: 'booked_other_amount', amount: 100n, successorAmount: 70n }],
+    [15n, { notSent: 'needs_account' }],
+    [16n, { state: 'different', differences: ['creditAccountId'] }],
+    [17n, { outcome: 'booked' }],
+    [18n, { outcome: 'booked' }],
+    [19n, { notSent: 'chain_partly_present' }],
+  ];
+  expect(expected.map(([id]) => lineOf(lines, id))).toMatchObject(expected.map(([, line]) => line));
+  const toCheck = (all: Line[]) => all.filter(needsPerson).map(({ asked }) => asked);
+  expect(toCheck(lines)).toHaveLength(8);
+  expect(toCheck(await city.salvage([1, 2], true))).toEqual(toCheck(lines));
+  expect(city.find([account(late)])[0]!.flags).toBe(AccountFlag.closed);
+});
+
+it('finds imports, whose timestamps lie long before the cut', async () => {
+  const city = new LostCity(SEED);
+  const accounts = [1, 2, 1].map((unit, i) => ({
+    ...account(city.accountIn(unit), AccountFlag.imported),
+    timestamp: BigInt(1 + i),
+  }));
+  const [a, b, c] = ids(accounts) as [bigint, bigint, bigint];
+  const transfers = [
+    [a, c],
+    [a, b],
+    [b, c],
+    [c, a],
+  ].map(([from, to], i) => ({
+    ...payment(BigInt(1 + i), from!, to!, 5n, imported),
+    timestamp: BigInt(1 + i) * 1_000_000n,
+  }));
+  city.create(accounts.slice(0, 1));
+  city.cutOff();
+  city.create(accounts.slice(1));
+  for (const transfer of transfers) city.book([transfer]);
+  city.promote();
+  await city.salvage([1, 2], true);
+  expect(city.find(transfers)).toMatchObject(transfers);
+  expect(city.find(accounts)).toMatchObject(accounts);
+});
+
+it('says what a disk with only some units, or with unreadable books, leaves open', async () => {
+  const city = new LostCity(SEED);
+  const [a, b, c] = [1, 2, 3].map((unit) => city.accountIn(unit)) as [bigint, bigint, bigint];
+  city.create([account(BANK, AccountFlag.spread), account(a), account(b), account(c)]);
+  city.cutOff();
+  city.book([payment(1n, BANK, b, 1n)]);
+  city.book(chain([payment(2n, BANK, a, 1n), payment(3n, BANK, b, 1n), payment(4n, BANK, c, 1n)]));
+  city.run(1_000);
+  city.promote();
+  city.lose(1, 1);
+  city.forgetLogs();
+  const lines = await city.salvage([1], true);
+  expect(city.warnings.join('\n')).toMatch(
+    /unit 1 of server 1 is left out.*no folder has units 1.*other old servers \(2\)/s,
+  );
+  expect([1n, 3n, 4n].map((id) => lineOf(lines, id))).toMatchObject([
+    { outcome: 'booked' },
+    { notSent: 'chain_incomplete' },
+    { notSent: 'chain_incomplete' },
+  ]);
+  expect(
+    (await city.salvage([1, 2], true)).filter(({ outcome }) => outcome === 'booked'),
+  ).toHaveLength(3);
+});

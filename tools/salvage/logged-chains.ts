@@ -1,0 +1,53 @@
+import { EntryKind } from '../../consensus/types.ts';
+import { isMember } from '../../ledger/crossing-kind.ts';
+import { askedMembers, type Members } from '../../ledger/crossings/members.ts';
+import { readEntry } from '../../ledger/entry.ts';
+import { RECORD_WORDS, SubBatchKind } from '../../ledger/layout.ts';
+import { EntryUnpacker } from '../../ledger/packed-entry.ts';
+import type { OldUnit, Pause } from './old-cluster.ts';
+
+const READ_BYTES = 1 << 20;
+
+/** One attempt at a chain over units, which may have failed. */
+export interface LoggedChain {
+  /** The words are valid until the next chain is taken. */
+  readonly members: Members;
+  readonly askedBy: number;
+}
+
+/**
+ * Yields the chains that other units have asked this one to decide since the cut, as far back as its
+ * log reaches. The books don't say which chain an account or a row came in, but the log does.
+ */
+export async function* loggedChains(
+  { unit, log, keptIndex }: OldUnit,
+  pause: Pause,
+): AsyncGenerator<LoggedChain> {
+  const unpacker = new EntryUnpacker();
+  const end = log.lastIndex() + 1;
+  for (let index = Math.max(log.firstIndex(), keptIndex + 1); index < end; ) {
+    await pause(`unit ${unit}: looking for chains at entry ${index} of ${end - 1}`);
+    const entries = log.entries(index, end, READ_BYTES);
+    index += entries.length;
+    for (const { kind, payload } of entries) {
+      if (kind === EntryKind.command) yield* chainsIn(unpacker.wordsOf(payload));
+    }
+  }
+}
+
+/** The records are copies. */
+export function recordsOf({ words, at, stride, count }: Members): Uint32Array[] {
+  const starts = Array.from({ length: count }, (_, i) => at + i * stride);
+  return starts.map((start) => words.slice(start, start + RECORD_WORDS));
+}
+
+function* chainsIn(words: Uint32Array): Generator<LoggedChain> {
+  for (const subBatch of readEntry(words).subBatches) {
+    if (subBatch.kind !== SubBatchKind.decide) continue;
+    for (let item = 0; item < subBatch.count; ) {
+      const members = askedMembers(subBatch, words, item, 0);
+      item += members.count;
+      if (isMember(members.kind) && members.doubt === 0) yield { members, askedBy: subBatch.unit };
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/request.ts';
+import { parseCheckpoint } from '../../ledger/audit/checkpoint.ts';
+import { parseNote } from '../../ledger/audit/note.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { exportBundle } from '../../server/node/audit/export/bundle.ts';
+import { type OpenLogs, openLogs } from '../../server/node/audit/export/open-logs.ts';
+import { newestEpoch } from '../../server/node/audit/export/period.ts';
+import { inPieces } from '../../server/node/audit/export/pieces.ts';
+import { openUntouched } from '../../server/node/books/file/untouched.ts';
+import type { Report } from '../promote/report.ts';
+
+/** A bundle of all books of the former cluster, from `former-checkpoint` to its last signed epoch. */
+export class LostBundle {
+  readonly fromEpoch: number;
+  readonly toEpoch: number;
+  readonly #logs: OpenLogs;
+  readonly #since: readonly string[];
+
+  /**
+   * Takes the folder whose checkpoints reach furthest. `since` are further checkpoints to prove.
+   * Throws `no_seal`, and what `openLogs` throws if no folder has all logs.
+   */
+  constructor(
+    folders: readonly string[],
+    report: Report,
+    secretFile: string,
+    since: readonly string[],
+  ) {
+    const { formerClusterId: clusterId, formerCheckpoint, units } = report;
+    const found: OpenLogs[] = [];
+    let trouble: unknown;
+    for (const dataDir of folders) {
+      try {
+        found.push(
+          openLogs({ clusterId, units: units.length, dataDir, secretFile }, openUntouched),
+        );
+      } catch (error) {
+        trouble = error;
+      }
+    }
+    const [best, ...others] = found.sort((a, b) => newestEpoch(b) - newestEpoch(a));
+    for (const other of others) other.close();
+    if (best === undefined) throw trouble;
+    this.#logs = best;
+    this.#since = formerCheckpoint === null ? since : [formerCheckpoint, ...since];
+    this.fromEpoch =
+      formerCheckpoint === null ? 0 : parseCheckpoint(parseNote(formerCheckpoint).text).size;
+    this.toEpoch = newestEpoch(best);
+    if (this.toEpoch > this.fromEpoch) return;
+    this.close();
+    const text = `no_seal: these folders have no signed epoch after ${this.fromEpoch}, which the successor has too. So no bundle can prove a lost record, and all checkpoints of epochs that they know of still hold`;
+    throw new EvenkeelError('no_seal', text);
+  }
+
+  /** Throws what `exportBundle` throws. */
+  pieces(): Iterable<BundlePart> {
+    const [from, to] = [{ epoch: this.fromEpoch }, { epoch: this.toEpoch }];
+    const request: BundleRequest = { scope: { kind: 'all' }, from, to, since: this.#since };
+    return inPieces(exportBundle(this.#logs, request));
+  }
+
+  close(): void {
+    this.#logs.close();
+  }
+}

@@ -1,0 +1,180 @@
+import { kindOf } from '../../ledger/crossing-kind.ts';
+import {
+  AccountFlag,
+  AccountWord,
+  CrossingKind,
+  OpenRowWord,
+  RECORD_WORDS,
+} from '../../ledger/layout.ts';
+import { getWords, unpackAccount } from '../../ledger/model/unpack.ts';
+import { slotOf } from '../../ledger/slot.ts';
+import { DecidedWord } from '../../ledger/state/channels.ts';
+import { CREATED } from '../../ledger/status.ts';
+import { isHighHalfMax } from '../../ledger/u128.ts';
+import { readSafeU64 } from '../../ledger/words.ts';
+import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
+import type { AskedAccount, Chain, Member } from './chain.ts';
+import { loggedChains, recordsOf } from './logged-chains.ts';
+import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
+
+const { linked, imported, closed } = AccountFlag;
+
+interface Place {
+  readonly unit: OldUnit;
+  readonly handle: number;
+}
+
+/** Accounts that follow each other in one unit, and of which all but the last are linked. */
+interface Run extends Place {
+  readonly timestamp: bigint;
+  count: number;
+  /** The last one is linked too, so the chain goes on in another unit. */
+  isOpen: boolean;
+  /** These open runs are sent ahead of this one, in one chain. */
+  before?: Run[];
+}
+
+/**
+ * Yields the accounts that were created since the cut, oldest first.
+ *
+ * An account does not record which chain over units it came in. The logs do, as far back as they
+ * reach. Before that, linked accounts are chained to the unlinked one of another unit that was created
+ * nearest in time, which creates each with the flags that it had.
+ */
+export async function* oldAccounts(
+  old: OldCluster,
+  pause: Pause,
+): AsyncGenerator<Chain<AskedAccount>> {
+  const inChains = new Set<bigint>();
+  const chains: Chain<AskedAccount>[] = [];
+  const decided = decidedIds(old);
+  for (const records of await chainsInLogs(old, pause)) {
+    const chain = chainOverUnits(old, records, decided);
+    if (chain === null || chain.members.some(({ asked }) => inChains.has(asked.id))) continue;
+    for (const { asked } of chain.members) inChains.add(asked.id);
+    chains.push(chain);
+  }
+  const runs = old.units.flatMap((unit) => runsOf(unit, inChains));
+  runs.sort((a, b) => Number(a.timestamp - b.timestamp));
+  const joined = new Set(runs.filter((run, i) => run.isOpen && joinNearest(old, runs, i)));
+  for (const run of runs) {
+    if (joined.has(run)) continue;
+    const places = [...(run.before ?? []), run].flatMap(({ unit, handle, count }) =>
+      Array.from({ length: count }, (_, i) => ({ unit, handle: handle + i })),
+    );
+    const members = places.map(memberAt);
+    yield { members, isCommitted: places.every(isCommitted), isWhole: !run.isOpen };
+  }
+  // These are never imported, and an import must come before all newer accounts.
+  yield* chains;
+}
+
+function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
+  const { machine } = unit;
+  const record = new Uint32Array(RECORD_WORDS);
+  const runs: Run[] = [];
+  for (let handle = unit.fromAccount; handle < machine.accountCount; handle += 1) {
+    machine.readAccount(handle, record, 0);
+    // Clearing accounts are the ledger's own, and each unit has a part of a spread account.
+    if (isHighHalfMax(record, AccountWord.id) || !machine.owns(slotOf(record, 0))) continue;
+    const { id, flags, timestamp } = unpackAccount(record, 0);
+    if (inChains.has(id)) continue;
+    const isOpen = (flags & linked) !== 0;
+    const last = runs.at(-1);
+    const follows =
+      last?.isOpen === true &&
+      handle === last.handle + last.count &&
+      ((flags & imported) !== 0 || timestamp === last.timestamp + BigInt(last.count));
+    if (follows) Object.assign(last, { count: last.count + 1, isOpen });
+    else runs.push({ unit, handle, timestamp, count: 1, isOpen });
+  }
+  return runs;
+}
+
+/** Gives false if no run can end the open one at `i`. */
+function joinNearest({ horizon }: OldCluster, runs: readonly Run[], i: number): boolean {
+  const run = runs[i]!;
+  if (run.timestamp > horizon) return false;
+  const nearest = (step: number): Run[] => {
+    let at = i + step;
+    while (runs[at] !== undefined && (runs[at]!.isOpen || runs[at]!.unit === run.unit)) at += step;
+    const found = runs[at];
+    return found === undefined || memberAt(found).asked.timestamp !== 0n ? [] : [found];
+  };
+  const distance = ({ timestamp }: Run): number => Math.abs(Number(timestamp - run.timestamp));
+  const [end] = [...nearest(-1), ...nearest(1)].sort((a, b) => distance(a) - distance(b));
+  if (end !== undefined) end.before = [...(end.before ?? []), run];
+  return end !== undefined;
+}
+
+/** Gives the records of each chain of accounts that a unit was asked to decide, the newest first. */
+async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32Array[][]> {
+  const chains: Uint32Array[][] = [];
+  for (const unit of units) {
+    for await (const { members } of loggedChains(unit, pause)) {
+      if (members.kind === CrossingKind.account) chains.push(recordsOf(members));
+    }
+  }
+  return chains.reverse();
+}
+
+/** Gives the accounts of chains that their last unit has created, and an earlier one not yet. */
+function decidedIds({ units }: OldCluster): Set<bigint> {
+  const ids = new Set<bigint>();
+  for (const { unit, machine } of units) {
+    machine.progress.visitOpen((words, at) => {
+      if (kindOf(words, at) !== CrossingKind.account) return;
+      const far = units.find((other) => other.unit === words[at + OpenRowWord.farUnit]);
+      const decided = far?.machine.channels.find(unit)?.decided;
+      const place = decided?.find(readSafeU64(words, at + OpenRowWord.sequence)) ?? -1;
+      if (place < 0 || decided!.words[place + DecidedWord.status] !== CREATED) return;
+      ids.add(getWords(words, at + OpenRowWord.record + AccountWord.id, 4));
+    });
+  }
+  return ids;
+}
+
+/** Gives null if the disks show that this attempt has created nothing. */
+function chainOverUnits(
+  { units, horizon }: OldCluster,
+  records: readonly Uint32Array[],
+  decided: ReadonlySet<bigint>,
+): Chain<AskedAccount> | null {
+  const places: Place[] = [];
+  const members: Member<AskedAccount>[] = [];
+  for (const record of records) {
+    const own = units.find(({ machine }) => machine.owns(slotOf(record, 0)));
+    const handle = own?.machine.findAccount(record, 0) ?? -1;
+    const sent = memberOf(record, false);
+    if (handle >= 0) {
+      const found = memberAt({ unit: own!, handle });
+      if (found.asked.flags !== sent.asked.flags) return null;
+      places.push({ unit: own!, handle });
+      members.push(found);
+    } else if (decided.has(sent.asked.id)) members.push(sent);
+  }
+  const isWhole = members.length === records.length;
+  // Where the units fit together, an absent member means that the chain was refused.
+  if (places.length === 0 || (!isWhole && horizon === TIMESTAMP_MAX)) return null;
+  return { members, isCommitted: places.some(isCommitted), isWhole };
+}
+
+function isCommitted({ unit, handle }: Place): boolean {
+  return handle < unit.committedAccounts;
+}
+
+function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
+  const record = new Uint32Array(RECORD_WORDS);
+  machine.readAccount(handle, record, 0);
+  return memberOf(record, machine.accountLatestTransfer(handle) !== 0n);
+}
+
+/** An account with transfers was not created closed. */
+function memberOf(record: Uint32Array, hasTransfers: boolean): Member<AskedAccount> {
+  const account = unpackAccount(record, 0);
+  const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;
+  const flags = hasTransfers ? account.flags & ~closed : account.flags;
+  const given = (flags & imported) === 0 ? 0n : timestamp;
+  const asked = { id, ledger, code, flags, userData128, userData64, userData32, timestamp: given };
+  return { asked, timestamp };
+}

@@ -1,0 +1,81 @@
+import { join } from 'node:path';
+import { parseVerifierKey } from '../../ledger/audit/key.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { bundleName } from '../../server/node/audit/signing/keys.ts';
+import { identityOf } from '../../server/node/files/data-folder.ts';
+import { confirmationOf, type Report, readReport, signersOfReport } from '../promote/report.ts';
+import { identityIn, StoppedFolder } from '../promote/stopped-folder.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import type { Kept, OldDisk } from './old-cluster.ts';
+
+/** Throws `bad_report` unless the file is as `promote` wrote it. */
+export function readUnchangedReport(file: string): Report {
+  const report = readReport(file);
+  if (confirmationOf(report) === report.confirmation && isSigned(report)) return report;
+  const text = `bad_report: ${file} was changed after the promotion; take former-cluster-ID/report.json from the promoted server's data folder`;
+  throw new EvenkeelError('bad_report', text);
+}
+
+function isSigned(report: Report): boolean {
+  if (!report.hasSecret) return true;
+  try {
+    const signers = signersOfReport(report, report.keys.map(parseVerifierKey));
+    const names = [report.formerClusterId, report.clusterId].map(bundleName);
+    return names.every((name) => signers.some((key) => key.name === name));
+  } catch {
+    return false;
+  }
+}
+
+export function keptBy({ server, resendFrom, units }: Report): Kept {
+  return {
+    survivor: server,
+    resendFrom: BigInt(resendFrom),
+    units: units.map(({ index, lastRowTimestamp, accounts, logIndex, logTerm }) => ({
+      index,
+      lastRowTimestamp: BigInt(lastRowTimestamp),
+      accounts,
+      logEnd: { index: logIndex, term: logTerm },
+    })),
+  };
+}
+
+/**
+ * Runs `work` on the data folders of former servers, on which no server can start meanwhile. Throws
+ * `other_cluster`, and what `StoppedFolder.open` throws.
+ */
+export async function withOldFolders<T>(
+  named: readonly string[],
+  { formerClusterId, clusterId: successorId }: Report,
+  work: (folders: readonly StoppedFolder[]) => Promise<T>,
+): Promise<T> {
+  // The folders of 'up' have a server's data one level down.
+  const paths = named.map((path) =>
+    identityOf(path) === null && identityOf(join(path, 'data')) !== null
+      ? join(path, 'data')
+      : path,
+  );
+  const servers = new Set<number>();
+  for (const path of paths) {
+    const { clusterId, server } = identityIn(path);
+    if (clusterId !== formerClusterId) {
+      const whose = clusterId === successorId ? 'the successor' : `cluster ${clusterId}`;
+      const text = `other_cluster: ${path} belongs to ${whose}; name the data folder of a lost server of cluster ${formerClusterId}`;
+      throw new EvenkeelError('other_cluster', text);
+    }
+    if (servers.has(server)) throw new MisuseError(`two folders are those of server ${server}`);
+    servers.add(server);
+  }
+  const folders: StoppedFolder[] = [];
+  try {
+    for (const path of paths) folders.push(StoppedFolder.open(path));
+    return await work(folders);
+  } finally {
+    for (const folder of folders) folder.close();
+  }
+}
+
+export function diskOf(folder: StoppedFolder): OldDisk {
+  const { identity, log } = folder;
+  return { server: identity.server, log, booksOf: (unit) => folder.booksOf(unit) };
+}

@@ -1,0 +1,229 @@
+import { kindOf, openFlagsOf } from '../../ledger/crossing-kind.ts';
+import { isLinked, sequenceOf } from '../../ledger/crossings/members.ts';
+import {
+  CrossingKind,
+  Leg,
+  OpenFlag,
+  OpenRowWord,
+  PendingState,
+  RECORD_WORDS,
+  TransferRowWord,
+} from '../../ledger/layout.ts';
+import {
+  balances,
+  isChained,
+  isImported,
+  isTransfer,
+  legOf,
+  resolves,
+  startsAtCredit,
+} from '../../ledger/leg.ts';
+import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { slotOf } from '../../ledger/slot.ts';
+import { creditHome, debitHome } from '../../ledger/spread.ts';
+import { requestedAmounts } from '../../server/core/feed/requested.ts';
+import { rowTimestampOf } from '../../server/core/reads/row.ts';
+import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
+import { TimeRows } from '../../server/core/reads/time-rows.ts';
+import { u64At } from '../../server/core/words.ts';
+import type { AskedTransfer, Chain, Member } from './chain.ts';
+import { type Assembled, CrossingRows, isRow, type Part, timeOf } from './crossing-rows.ts';
+import { loggedChains, recordsOf } from './logged-chains.ts';
+import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
+
+const ROWS_AT_ONCE = 1_024;
+
+/** A chain whose row is the next one of some unit. */
+interface Head extends Assembled {
+  /** That row has this row timestamp. */
+  readonly at: bigint;
+  readonly rows: readonly Part[];
+  /** The chain began in the first of these units, and was decided in the last. */
+  readonly first: number;
+  readonly last: number;
+  /** In each unit all rows before this row timestamp must go ahead of the chain. */
+  readonly after: ReadonlyMap<number, bigint>;
+}
+
+/**
+ * Yields the transfers that were booked since the cut, in an order in which they have the same
+ * results again. Throws what the books throw if a row is corrupt.
+ *
+ * Timestamps don't give that order, since each unit has its own clock. The rows of each unit do. A
+ * transfer between units has its row in the first unit only after the decision, but no result there
+ * has depended on it since it began. So it may go as soon as that unit has passed its beginning.
+ */
+export async function* oldTransfers(
+  old: OldCluster,
+  pause: Pause,
+): AsyncGenerator<Chain<AskedTransfer>> {
+  const crossings = new CrossingRows();
+  try {
+    for (const unit of old.units) await addCrossings(crossings, unit, pause);
+    await crossings.link(old.horizon, pause);
+    const queues = new Map(old.units.map((unit) => [unit.unit, new Queue(unit, crossings)]));
+    for (let head = nextOf(queues); head !== null; head = nextOf(queues)) {
+      for (const [unit, rows] of Map.groupBy(head.rows, (row) => row.unit)) {
+        queues.get(unit)!.remove(rows);
+      }
+      yield chainOf(head, queues);
+    }
+  } finally {
+    crossings.close();
+  }
+}
+
+function nextOf(queues: ReadonlyMap<number, Queue>): Head | null {
+  const hasPassed = ({ after }: Head, unit: number): boolean =>
+    (queues.get(unit)?.head?.at ?? TIMESTAMP_MAX) >= after.get(unit)!;
+  const heads = [...queues.values()].flatMap(({ head }) => head ?? []);
+  heads.sort((a, b) => Number(a.at - b.at));
+  return (
+    heads.find((head) => head.after.keys().every((unit) => hasPassed(head, unit))) ??
+    // No row says when a chain reached a unit in the middle of its way, so two may wait for each other.
+    heads.find((head) => hasPassed(head, head.first) && hasPassed(head, head.last)) ??
+    heads[0] ??
+    null
+  );
+}
+
+/** The transfers of one unit that have not been yielded yet. */
+class Queue {
+  readonly unit: OldUnit;
+  head: Head | null = null;
+  readonly #crossings: CrossingRows;
+  readonly #rows: Iterator<Part, undefined>;
+  /** These later rows have gone with their chain already. Each was an open crossing at the head's time. */
+  readonly #gone = new Set<bigint>();
+
+  constructor(unit: OldUnit, crossings: CrossingRows) {
+    this.unit = unit;
+    this.#crossings = crossings;
+    this.#rows = rowsOf(unit);
+    this.#advance();
+  }
+
+  remove(rows: readonly Part[]): void {
+    if (isLocal(rows[0]!.words)) {
+      this.#advance();
+      return;
+    }
+    for (const { at } of rows) this.#gone.add(at);
+    if (this.#gone.delete(this.head!.at)) this.#advance();
+  }
+
+  #advance(): void {
+    let row = this.#rows.next().value;
+    while (row !== undefined && this.#gone.delete(row.at)) row = this.#rows.next().value;
+    if (row === undefined) this.head = null;
+    else if (isLocal(row.words)) this.head = this.#headOf(row.at, this.#localChain(row));
+    else this.head = this.#headOf(row.at, this.#crossings.chainOf(row.words));
+  }
+
+  #localChain(first: Part): Assembled {
+    const members = [[first]];
+    while (isLinked(members.at(-1)![0]!.words, 0)) members.push([this.#rows.next().value!]);
+    return { members, isWhole: true };
+  }
+
+  #headOf(at: bigint, chain: Assembled): Head {
+    const { words } = chain.members[0]![0]!;
+    const sideOf = chain.members.length === 1 && startsAtCredit(words) ? creditHome : debitHome;
+    const first = this.unit.machine.ownerOf(slotOf(words, sideOf(words, 0)));
+    const rows = chain.members.flat().filter(isRow);
+    const after = new Map(rows.toReversed().map((row) => [row.unit, row.at]));
+    const others = [...after.keys()].filter((unit) => unit !== first);
+    after.set(first, timeOf(words));
+    return {
+      ...chain,
+      at,
+      rows,
+      first,
+      last: others.length > 0 ? Math.max(...others) : first,
+      after,
+    };
+  }
+}
+
+function* rowsOf(unit: OldUnit): Generator<Part, undefined> {
+  for (const page of pagesOf(unit)) yield* page;
+}
+
+function* pagesOf(unit: OldUnit): Generator<Part[], undefined> {
+  const range = { from: unit.fromRow, to: TIMESTAMP_MAX, reversed: false };
+  const all = new TimeRows(unit, { kind: 'all' }, range);
+  for (let page = all.next(ROWS_AT_ONCE); page.length > 0; page = all.next(ROWS_AT_ONCE)) {
+    const rows = page.filter((row) => isTransfer(row));
+    const amounts = requestedAmounts(unit, rows);
+    yield rows.map((words) => {
+      const at = rowTimestampOf(words);
+      const requested = amounts.get(at) ?? null;
+      return { unit: unit.unit, words, requested, at, channel: 0, isChained: isChained(words) };
+    });
+  }
+}
+
+/** Crossings add to what some unit has booked. One without any row is never yielded. */
+async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause): Promise<void> {
+  let count = 0;
+  for (const page of pagesOf(unit)) {
+    for (const row of page) if (!isLocal(row.words)) crossings.add(row);
+    count += page.length;
+    await pause(`unit ${unit.unit}: ${count} rows read`);
+  }
+  for await (const { members, askedBy } of loggedChains(unit, pause)) {
+    if (members.kind !== CrossingKind.chain) continue;
+    for (const [i, words] of recordsOf(members).entries()) {
+      const requested = balances(words) ? members.requested.slice(i * 4, i * 4 + 4) : null;
+      const at = BigInt(sequenceOf(members, i));
+      crossings.add({ unit: unit.unit, words, requested, at, channel: -askedBy, isChained: true });
+    }
+  }
+  unit.machine.progress.visitOpen((open, at) => {
+    const kind = kindOf(open, at);
+    if (kind !== CrossingKind.chain && kind !== CrossingKind.earmarked) return;
+    if ((openFlagsOf(open, at) & OpenFlag.doomed) !== 0) return;
+    const [record, requested] = [at + OpenRowWord.record, at + OpenRowWord.requested];
+    crossings.add({
+      unit: unit.unit,
+      words: open.slice(record, record + RECORD_WORDS),
+      requested: balances(open, record) ? open.slice(requested, requested + 4) : null,
+      at: u64At(open, at + OpenRowWord.sequence),
+      channel: open[at + OpenRowWord.farUnit]!,
+      isChained: kind === CrossingKind.chain,
+    });
+  });
+}
+
+function chainOf(head: Head, queues: ReadonlyMap<number, Queue>): Chain<AskedTransfer> {
+  const { members, rows, first, last, isWhole } = head;
+  const isCommitted = rows.some(
+    ({ unit, at, isChained }) =>
+      // The first unit books its side only after the last one has committed.
+      at <= queues.get(unit)!.unit.committedRow || (isChained && unit === first && first !== last),
+  );
+  const hasExpired =
+    members.length === 1 &&
+    rows.some(({ words }) => words[TransferRowWord.pendingState] === PendingState.expired);
+  return { members: members.map(memberOf), isCommitted, isWhole, hasExpired };
+}
+
+function memberOf(parts: readonly Part[]): Member<AskedTransfer> {
+  const row = parts.find(isRow);
+  const { words } = row ?? parts[0]!;
+  const { debit, credit, amount, timestamp, ...same } = unpackTransfer(words, 0);
+  const requested = parts.find((part) => part.requested !== null)?.requested;
+  const asked = {
+    ...same,
+    debitAccountId: debit,
+    creditAccountId: credit,
+    amount: requested == null ? amount : getWords(requested, 0, 4),
+    timestamp: isImported(words) ? timestamp : 0n,
+  };
+  const isKnown = row !== undefined || !(balances(words) || resolves(words));
+  return { asked, timestamp, ...(isKnown && { amount }) };
+}
+
+function isLocal(row: Uint32Array): boolean {
+  return legOf(row) === Leg.both && !isChained(row);
+}

@@ -1,0 +1,78 @@
+import { formatId } from '../../client/id.ts';
+import { type Ledger, TransferFlag } from '../../client/index.ts';
+import { amountText, timeText } from '../terminal/show.ts';
+import { type Line, needsPerson, type Obstacle } from './salvage.ts';
+
+const OBSTACLES: Readonly<Record<Obstacle, string>> = {
+  only_logged: 'these disks do not show that it was committed',
+  chain_incomplete: 'these disks do not show its whole chain',
+  chain_partly_present: 'the successor has other members of its chain',
+  expired: 'it has expired, so it moves nothing',
+  needs_ledger: 'the successor lacks its ledger, or has another one under that number or name',
+  needs_account: 'the successor lacks one of its accounts, or has another one under that id',
+  needs_pending_transfer:
+    'the successor lacks its pending transfer, or has another one under that id',
+};
+const VERBS = [
+  [TransferFlag.postPendingTransfer, 'posts '],
+  [TransferFlag.voidPendingTransfer, 'voids '],
+  [TransferFlag.pending, 'reserves '],
+] as const;
+
+/** Counts lines. */
+export class Tally {
+  readonly counts = { present: 0, missing: 0, different: 0, booked: 0, toBook: 0, toCheck: 0 };
+
+  add(line: Line): void {
+    const { counts } = this;
+    counts[line.state] += 1;
+    if (line.outcome !== undefined && line.outcome !== 'refused') counts.booked += 1;
+    if (needsPerson(line)) counts.toCheck += 1;
+    else if (line.state === 'missing' && (line.outcome ?? line.notSent) === undefined)
+      counts.toBook += 1;
+  }
+
+  get text(): string {
+    const { present, missing, different, booked, toBook, toCheck } = this.counts;
+    return [
+      `${present} present, ${missing} missing, ${different} different`,
+      ...(booked > 0 ? [`${booked} booked now`] : []),
+      ...(toBook > 0 ? [`${toBook} to book: run the same command with --book`] : []),
+      ...(toCheck > 0 ? [`${toCheck} for a person to decide: the lines with CHECK`] : []),
+    ].join('\n');
+  }
+}
+
+export function lineText(line: Line, ledgers: readonly Ledger[]): string {
+  const ledger = line.kind === 'transfer' ? line.asked.ledger : 0;
+  const money = (minor: bigint): string => amountText({ ledgers }, ledger, minor);
+  const { state, committed, differences, successorAmount, notSent, outcome, status } = line;
+  const remarks = [
+    notSent !== undefined && `not sent: ${OBSTACLES[notSent]}`,
+    outcome === 'refused' && `refused: ${status}`,
+    outcome !== undefined && outcome !== 'refused' && 'booked now',
+    state === 'different' && `differs in ${differences!.join(', ')}`,
+    successorAmount !== undefined && `the successor has ${money(successorAmount)}`,
+  ].filter((remark) => remark !== false);
+  const end =
+    remarks.length === 0 ? '' : `  ${needsPerson(line) ? 'CHECK ' : ''}${remarks.join('; ')}`;
+  return `${state.padEnd(9)}  ${committed ? 'committed' : 'logged   '}  ${subjectOf(line, money)}${end}`;
+}
+
+function subjectOf(line: Line, money: (minor: bigint) => string): string {
+  if (line.kind === 'ledger') return `ledger ${line.asked.number}  ${line.asked.currency}`;
+  const head = `${line.kind} ${formatId(line.asked.id)}  ${timeText(line.timestamp)}`;
+  if (line.kind === 'account')
+    return `${head}  ledger ${line.asked.ledger}, code ${line.asked.code}`;
+  const { flags, debitAccountId, creditAccountId, amount } = line.asked;
+  const verb = VERBS.find(([flag]) => (flags & flag) !== 0)?.[1] ?? '';
+  const accounts = `from ${formatId(debitAccountId)} to ${formatId(creditAccountId)}`;
+  return `${head}  ${verb}${money(line.amount ?? amount)} ${accounts}`;
+}
+
+/** The fields of the event stand beside the verdict, with the amount that the former cluster booked. */
+export function lineFields(line: Line): object {
+  const { asked, ...verdict } = line;
+  const requested = line.kind === 'transfer' && { requestedAmount: line.asked.amount };
+  return { ...asked, ...requested, ...verdict, check: needsPerson(line) };
+}
