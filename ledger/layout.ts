@@ -157,7 +157,8 @@ export const RuleVersion = {
   appendOnlyBooks: 21,
   /**
    * Money moves as before. A server that knows these rules reads a layout with an arbiter, and
-   * memberships with a waiver.
+   * memberships with a waiver. A burnt id is refused as such while a post or void searches for it,
+   * also if it has left memory.
    */
   arbiter: 22,
   /** This release can apply no newer rules. */

@@ -56,7 +56,7 @@ export function statusOfId(
   event: number,
 ): number {
   const { ids, outcome } = state;
-  switch (ids.locate(ids.hashOf(record, at + W.id), record, at + W.id, event)) {
+  switch (ids.locate(ids.hashOf(record, at + W.id), record, at + W.id, event, state.ruleVersion)) {
     case Known.none:
       return OK;
     case Known.burnt:

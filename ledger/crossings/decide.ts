@@ -118,7 +118,7 @@ function outcomeOf(
   if (!state.owns(record, ownAt)) return InternalStatus.wrong_unit;
   const { ids } = state;
   const idAt = at + W.id;
-  const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event);
+  const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
   if (known === Known.burnt) return TransferStatus.id_already_failed;
   if (known === Known.open && state.isSerializable) return InternalStatus.undecided;
   // A chain never waits for anybody here, so that it can be waited for.

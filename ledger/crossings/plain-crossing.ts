@@ -51,7 +51,7 @@ export function openIfPlain(
   if (channel === undefined || isZero(words, at + W.creditAccountId)) return false;
   const clearing = plainClearing(state, channel, words, at, debit);
   if (clearing === NO_ACCOUNT || !mayOpen(state, farUnit)) return false;
-  if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
   const amount = at + W.amount;
   const page = accounts.pageOf(debit);
   const row = accounts.offsetOf(debit);
@@ -88,7 +88,7 @@ export function decideIfPlain(
   if (sequence <= channel.forgottenThrough || channel.decided.find(sequence) >= 0) return false;
   const clearing = plainClearing(state, channel, words, at, credit);
   if (clearing === NO_ACCOUNT) return false;
-  if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
   const amount = at + W.amount;
   const page = accounts.pageOf(credit);
   const row = accounts.offsetOf(credit);

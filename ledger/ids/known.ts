@@ -29,6 +29,7 @@ import {
   BurntRowWord,
   OpenRowWord,
   PendingState,
+  RuleVersion,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../layout.ts';
@@ -129,13 +130,17 @@ export class KnownIds {
   }
 
   /** Tells what is known of the id of event number `event` of the entry; its hash is at hand. */
-  locate(hash: number, words: Uint32Array, at: number, event: number): Known {
+  locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): Known {
     this.hash = hash;
     const known = this.#locateResident(hash, words, at);
     if (known !== Known.none) return known;
-    if (this.searched.has(words, at)) return Known.open;
-    if (!this.left.mayContain(words, at)) return known;
-    return this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at);
+    const isSearched = this.searched.has(words, at);
+    // Under older rules a search hid a burnt id, but only from a replica whose memory it had left.
+    if (isSearched && rules < RuleVersion.arbiter) return Known.open;
+    const stored = this.left.mayContain(words, at)
+      ? this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at)
+      : Known.none;
+    return stored === Known.none && isSearched ? Known.open : stored;
   }
 
   /** Tells what is known of the pending transfer that event number `event` names. */

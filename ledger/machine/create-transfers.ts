@@ -49,7 +49,7 @@ export function createTransfer(
   if (state.deferred.sharesId(words, at)) return InternalStatus.in_flight;
   const early = statusOfHead(state, words, at, flags);
   if (early !== OK) return early;
-  const known = state.ids.locate(hash, words, at + TransferWord.id, event);
+  const known = state.ids.locate(hash, words, at + TransferWord.id, event, state.ruleVersion);
   if (known !== Known.none) return statusOfKnown(state, known, words, at, flags, event);
   if ((flags & RESOLVES) !== 0) {
     const status = resolvePending(state, words, at, flags, event);

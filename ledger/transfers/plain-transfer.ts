@@ -84,7 +84,7 @@ export function bookIfPlain(
   if (high >>> 30 !== 0) return false;
   if (debitLimitStatus(debitPage, d, words, at + W.amount) !== OK) return false;
   if (creditLimitStatus(creditPage, c, words, at + W.amount) !== OK) return false;
-  if (ids.locate(hash, words, at + W.id, event) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
 
   const sums = accounts.totals.words;
   const debitSum = debitPage[d + HotWord.total]! + TotalRowWord.debitsPosted;
