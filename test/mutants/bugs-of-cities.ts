@@ -11,30 +11,12 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     plans: 'promotions',
   },
   {
-    name: 'forgets-what-is-open',
-    fault: 'The cut keeps a Decide that forgets crossings which its home has not completed.',
-    in: 'Replay.#isOpened',
-    find: '> finishedThrough(home)) return false',
-    replace: '> Infinity) return false',
-    plans: 'promotions',
-    firstSeed: 31,
-  },
-  {
     name: 'completes-unchecked',
     fault: 'The cut keeps a Complete whose decision is lost.',
     in: 'Replay.mayApply',
     find: 'this.#isDecided(unit, subBatch, words)',
     replace: 'true',
     plans: 'promotions',
-  },
-  {
-    name: 'round-before-fold',
-    fault: 'A round that began before a fold was taken lets it go.',
-    in: 'FoldHold.admit',
-    find: 'this.#rounds + 1',
-    replace: 'this.#rounds',
-    plans: 'promotions',
-    firstSeed: 31,
   },
   {
     name: 'stop-passes-hold',
@@ -51,7 +33,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: 'this.releaseIfFitting();',
     replace: 'for (const unit of this.#held.keys()) this.#release(unit);',
     plans: 'promotions',
-    firstSeed: 31,
+    firstSeed: 65,
   },
   {
     name: 'halves-fit',
@@ -82,7 +64,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     find: '? ageMs : tookMs',
     replace: '? tookMs : tookMs',
     plans: 'promotions',
-    firstSeed: 31,
+    firstSeed: 46,
   },
   {
     name: 'both-before-last-group',
@@ -110,8 +92,24 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   },
 ];
 
-/** These need a deposed leader's entry at one exact place, or real files and clients. */
+/** Few runs have what these need, or they lie outside of the simulated code. */
 export const CITY_TEST_BUGS: readonly TestBug[] = [
+  {
+    name: 'forgets-what-is-open',
+    fault: 'The cut keeps a Decide that forgets crossings which its home has not completed.',
+    in: 'Replay.#isOpened',
+    find: '> finishedThrough(home)) return false',
+    replace: '> Infinity) return false',
+    test: 'waits until the crossings that it forgets are complete',
+  },
+  {
+    name: 'round-before-fold',
+    fault: 'A round that began before a fold was taken lets it go.',
+    in: 'FoldHold.admit',
+    find: 'this.#rounds + 1',
+    replace: 'this.#rounds',
+    test: 'waits for a round that begins after it, and until the log has what the leaders had committed',
+  },
   {
     name: 'sequences-without-records',
     fault: "The cut takes a deposed leader's crossing for the one that was decided.",
