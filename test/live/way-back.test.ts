@@ -1,58 +1,18 @@
-import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { tempFolder } from './support/defer.ts';
-import { bootMachine, mayOverlay, openOffice, type Shell, stepsOf } from './support/machines.ts';
-import { connectMachines, MACHINES, mayIsolate } from './support/networks.ts';
-import { CHECKOUT } from './support/releases.ts';
-
-const SOON = { timeout: 60_000, interval: 500 };
-const AS_BOB = '--tls-cert retail/certs/bob.crt --tls-key retail/certs/bob.key';
-const KILL = ['kill -9 "$(cat /run/server.pid)"', 'systemctl stop evenkeel'];
-
-function promotingLines(): string[] {
-  const page = readFileSync(join(CHECKOUT, 'docs/operate/city-loss.md'), 'utf8');
-  return /^## Promoting$.*?^#/ms.exec(page)![0].match(/(?<=^ {4})\S.*/gm)!;
-}
+import { expect, test } from 'vitest';
+import { CityRunbook, KILL } from './support/city-runbook.ts';
+import { mayOverlay, type Shell } from './support/machines.ts';
+import { mayIsolate } from './support/networks.ts';
 
 test('the runbooks for a promotion and the way back work line by line', async ({ skip }) => {
   skip(
     !mayIsolate() || !mayOverlay(),
     'it needs root, overlayfs, ip, curl, useradd and util-linux',
   );
-  connectMachines();
-  const root = tempFolder(onTestFinished);
-  mkdirSync(join(root, 'cache'));
-  chmodSync(join(root, 'cache'), 0o1777);
-  const servers = await Promise.all(MACHINES.map((machine) => bootMachine(root, machine)));
-  const [near, far, office] = [servers.slice(0, 2), servers[2]!, openOffice(root)];
-
-  let transcript = '';
-  /** Gives what the last line has said. Bob approves whatever waits for a second person. */
-  const type = async (shell: Shell, lines: readonly string[]): Promise<string> => {
-    let last = '';
-    for (const line of lines) {
-      let end = await shell(line);
-      // `status` may meet a moment in which leaders move.
-      const tries = line === 'evenkeel status' ? 10 : 0;
-      for (let i = 0; i < tries && end.code !== 0; i += 1) end = await shell(line);
-      transcript += `$ ${line}\n${end.said}`;
-      const approval = /^ +(evenkeel access approve \d+)$/m.exec(end.said)?.[1];
-      if (approval === undefined) expect(end.code, transcript).toBe(0);
-      else await type(office, [`${approval} ${AS_BOB}`]);
-      last = end.said;
-    }
-    return last;
-  };
-  const [create, install, wait] = stepsOf('deploy.md', 'Three machines').map(({ lines }) => lines);
-  // The machines share their processes, so a user can't be removed with the disks.
-  const [addUser, ...setUp] = install!.filter((line) => !line.includes('doctor'));
-  const typeOn = (shells: readonly Shell[], lines: readonly string[]) =>
-    Promise.all(shells.map((shell) => type(shell, lines)));
-  await type(office, create!);
-  await typeOn(servers, [addUser!, ...setUp]);
+  const runbook = await CityRunbook.boot();
+  const { far, office } = runbook;
+  const type = (shell: Shell, lines: readonly string[]) => runbook.type(shell, lines);
+  await runbook.deploy();
   await type(office, [
-    ...wait!.slice(0, -1),
     'evenkeel cert client bob --dir retail/certs',
     'evenkeel access grant cert:bob administrator',
     ...['operator', 'writer', 'reader', 'auditor'].map(
@@ -67,9 +27,9 @@ test('the runbooks for a promotion and the way back work line by line', async ({
   ]);
   const hasCheckpoint = 'evenkeel audit export held --servers 10.1.0.1:7401';
   await type(office, [hasCheckpoint]);
-  await typeOn(near, KILL);
+  await runbook.typeNear(KILL);
 
-  const [stop, look, confirm, start] = promotingLines();
+  const [stop, look, confirm, start] = runbook.promoting;
   const code = /--confirm (\w+)/.exec(await type(far, [stop!, look!]))![1]!;
   const confirmed = confirm!.replace('CODE', code);
   const files = () =>
@@ -84,17 +44,9 @@ test('the runbooks for a promotion and the way back work line by line', async ({
   await type(far, [start!]);
   await type(office, ['evenkeel transfer 1 2 1.00 --ledger EUR --wait 60']);
 
-  await typeOn(near, ['rm -r /etc/evenkeel /var/lib/evenkeel']);
-  const [fetch, , add, check] = stepsOf('city-loss.md', 'The way back').map(({ lines }) => lines);
-  await type(office, fetch!);
-  await typeOn(near, setUp);
-  transcript = '';
-  await type(office, add!);
-  expect(transcript).toContain('waiting for a second person');
-  await type(office, check!);
-  expect(transcript).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
-  await expect
-    .poll(async () => JSON.parse((await office('evenkeel status --json')).said).promotion, SOON)
-    .toMatchObject({ isPromotable: true, serverId: 3 });
+  runbook.transcript = '';
+  await runbook.takeWayBack();
+  expect(runbook.transcript).toContain('waiting for a second person');
+  expect(runbook.transcript).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
   await type(office, ['evenkeel access log --verify']);
 }, 480_000);
