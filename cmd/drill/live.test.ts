@@ -18,7 +18,18 @@ describe('what can run live', () => {
       return notLive({ ...plan, faults: [{ atMs: 0, forMs: null, what }] }).length > 0;
     });
     expect(FAULT_KINDS.filter((kind) => !refused.includes(kind)).sort()).toEqual(
-      ['bandwidth', 'clog', 'crash', 'cut', 'delay', 'drain', 'loss', 'pause', 'stop'].sort(),
+      [
+        'bandwidth',
+        'clog',
+        'crash',
+        'cut',
+        'delay',
+        'drain',
+        'loss',
+        'pause',
+        'promote',
+        'stop',
+      ].sort(),
     );
   });
 

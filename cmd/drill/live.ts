@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { dataFolder } from '../../live/cluster/data-folder.ts';
 import { notLive } from '../../live/drill/possible.ts';
 import { runLive } from '../../live/drill/run.ts';
+import { arbiterProblem } from '../../server/core/placement/request.ts';
 import { boundsFor } from '../../sim/drills/drill.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
@@ -11,6 +12,7 @@ import { addOutputFlags, type OutputFlags, tell } from './run.ts';
 
 interface Flags extends PlanFlags, OutputFlags {
   readonly keep?: string;
+  readonly arbiter?: string;
 }
 
 /**
@@ -22,7 +24,8 @@ const RATE_MAX = 1_000;
 export function register(drill: Command): void {
   const command = drill
     .command('live <name>')
-    .option('--keep <dir>', "keep the servers' data and logs in this folder");
+    .option('--keep <dir>', "keep the servers' data and logs in this folder")
+    .option('--arbiter <url>', 'the bucket for a drill with an arbiter, as s3://BUCKET/PREFIX');
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
     interruptible((signal) => run(name, flags, signal)),
   );
@@ -37,15 +40,22 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   const problems = notLive(plan);
   if (problems.length > 0)
     throw new MisuseError(`${name} can't be run on real processes: ${problems.join('; ')}`);
+  const { arbiter } = flags;
+  if (plan.arbiter && arbiter === undefined)
+    throw new MisuseError(`${name} needs a bucket: give --arbiter s3://BUCKET/PREFIX`);
+  if (!plan.arbiter && arbiter !== undefined)
+    throw new MisuseError(`${name} has no arbiter: leave out --arbiter`);
+  const problem = arbiter === undefined ? null : arbiterProblem(arbiter);
+  if (problem !== null) throw new MisuseError(`--${problem}`);
   const folder = dataFolder(flags.keep, 'drill');
   try {
     const judged = {
       hypothesis: drill.hypothesis,
       bounds: boundsFor(drill, plan.durationMs),
-      again: commandOf(plan, 'live'),
+      again: commandOf(plan, 'live') + (arbiter === undefined ? '' : ` --arbiter ${arbiter}`),
     };
     await tell(judged, flags, (progress) =>
-      runLive(plan, { dataDir: folder.path, command: SERVER_COMMAND, progress, signal }),
+      runLive(plan, { dataDir: folder.path, command: SERVER_COMMAND, progress, signal, arbiter }),
     );
   } finally {
     folder.remove();

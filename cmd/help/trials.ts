@@ -20,7 +20,7 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
   ],
   'drill live': [
     'run one drill on real processes',
-    'Run one drill on real server processes on this machine. Unless --rate is given, the load is at most 1000 requests a second.',
+    'Run one drill on real server processes on this machine. Unless --rate is given, the load is at most 1000 requests a second. The drills with an arbiter need a bucket, in which they leave a few small objects.',
     'drill live zone-loss-and-return --duration 30s',
   ],
   'drill all': [

@@ -1,4 +1,4 @@
-import { type ClientOptions, EvenkeelClient } from '../../client/index.ts';
+import { type ClientEvent, type ClientOptions, EvenkeelClient } from '../../client/index.ts';
 import type { LocalCluster } from './local-cluster.ts';
 
 type Settings = Omit<ClientOptions, 'addresses'>;
@@ -47,12 +47,15 @@ function connect(
 export class RestartableClient {
   readonly addresses: readonly string[];
   readonly #settings: Settings;
-  readonly #all: EvenkeelClient[];
+  /** These have followed their cluster's successor. */
+  readonly followers = new Set<EvenkeelClient>();
+  onFollowed: () => void = () => {};
+  readonly #all: EvenkeelClient[] = [];
 
   constructor(addresses: readonly string[], settings: Settings = {}) {
     this.addresses = addresses;
     this.#settings = settings;
-    this.#all = [new EvenkeelClient({ ...settings, addresses })];
+    this.restart();
   }
 
   get current(): EvenkeelClient {
@@ -60,8 +63,19 @@ export class RestartableClient {
   }
 
   /** The client from before still waits for its last answers. */
-  restart(): void {
-    this.#all.push(new EvenkeelClient({ ...this.#settings, addresses: this.addresses }));
+  restart(clusterId?: string): void {
+    const onEvent = ({ kind }: ClientEvent): void => {
+      if (kind !== 'succeeded') return;
+      this.followers.add(client);
+      this.onFollowed();
+    };
+    const client = new EvenkeelClient({
+      ...this.#settings,
+      addresses: this.addresses,
+      clusterId,
+      onEvent,
+    });
+    this.#all.push(client);
   }
 
   close(): void {

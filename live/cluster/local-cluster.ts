@@ -6,7 +6,7 @@ import type { LogLine } from '../../server/core/log-line.ts';
 import { AuditCalls } from '../../server/node/audit/calls.ts';
 import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
 import { assertNotRestoring } from '../../server/node/files/restoring.ts';
-import type { LinkRule } from '../../server/node/peers/emulation.ts';
+import { isSilent, type LinkRule, linkOf } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { ClusterAudit } from '../audit/cluster-audit.ts';
@@ -297,10 +297,16 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
 
   /**
    * Sets these links on top of those that the configuration has. An empty list restores the
-   * configuration's.
+   * configuration's. A promoted server knows the others no more, so it is cut off from all or none.
    */
-  async addLinks(rules: readonly LinkRule[]): Promise<void> {
-    await this.setLinks([...(this.servers[0]?.plan.config.links ?? []), ...rules]);
+  async addLinks(rules: readonly LinkRule[], successor: LocalServer | null = null): Promise<void> {
+    const all = [...(this.servers[0]?.plan.config.links ?? []), ...rules];
+    const linksOf = (server: LocalServer): LinkRule[] => {
+      if (server !== successor) return all;
+      const cut = this.servers.every((to) => to === server || isSilent(linkOf(all, server, to)));
+      return [{ from: server.id, to: '*', cut }];
+    };
+    await Promise.all(this.servers.map((server) => server.setLinks(linksOf(server))));
   }
 
   /** Gives what every link has done, as counted by the senders that answer. */

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogLine } from '../../server/core/log-line.ts';
 import type { LinkRule } from '../../server/node/peers/emulation.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
 import { EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import { configFileOf, writeConfig } from './cluster-folder.ts';
 import type { ServerPlan } from './cluster-plan.ts';
@@ -69,6 +70,8 @@ const EXIT_MS_MAX = 200;
 /** Keeps a process running for one server of a local cluster. */
 export class LocalServer extends EventEmitter<LocalServerEvents> {
   readonly plan: ServerPlan;
+  /** The server has exited because its cluster has a successor, and is not started by itself again. */
+  isSuperseded = false;
   readonly #options: LocalServerOptions;
   #restarts: Restarts = 'never';
   #child: SupervisedChild | null = null;
@@ -143,11 +146,19 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     return join(this.plan.folder, 'server.log');
   }
 
+  /** Puts the emulated network into the configuration, whose other settings a promotion may have changed. */
+  writeLinks(): void {
+    if (this.#links === null) return;
+    const { folder } = this.plan;
+    const config = readJsonFile(configFileOf(folder)) as ServerPlan['config'];
+    writeConfig(folder, { ...config, links: [...this.#links] });
+  }
+
   /** Starts a process. Throws if there can be none, as without the server's folder. */
   start(): void {
-    const { folder, config } = this.plan;
+    const { folder } = this.plan;
     const { command, drill, log } = this.#options;
-    if (this.#links !== null) writeConfig(folder, { ...config, links: [...this.#links] });
+    this.writeLinks();
     const flags = ['--config', configFileOf(folder), '--supervised', ...(drill ? ['--drill'] : [])];
     const child = new SupervisedChild([...command, ...flags], this.#logFile);
     this.#child = child;
@@ -270,9 +281,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     if (this.#state === 'starting') this.#failures += 1;
     this.#child = null;
     this.#state = 'down';
+    this.isSuperseded = exit.code === EXIT_SUPERSEDED;
     this.emit('exit', { id: this.id, asked, ...exit });
     const comesBack = this.#restarts === 'after any end' || this.#wasKilled(exit);
-    if (comesBack && !this.#isHeld && exit.code !== EXIT_SUPERSEDED) this.#restartSoon();
+    if (comesBack && !this.#isHeld) this.#restartSoon();
   }
 
   /** True if somebody else has ended the process, so that the next one may do better. */
@@ -283,7 +295,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   #restartSoon(): void {
-    if (this.#child !== null || this.#restartTimer !== null) return;
+    if (this.#child !== null || this.#restartTimer !== null || this.isSuperseded) return;
     this.#state = 'restarting';
     const waitMs = Math.min(RESTART_MS_MIN * 2 ** this.#failures, RESTART_MS_MAX);
     this.#restartTimer = setTimeout(() => this.restart(), waitMs);

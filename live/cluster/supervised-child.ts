@@ -102,7 +102,7 @@ export function describeExit({ code, signal }: ChildExit): string {
  * Keeps the settings of this process from the child, whose configuration is in its file. The limit
  * for stalls passes, because it depends on the machine and not on the cluster.
  */
-function ownEnvironment(): NodeJS.ProcessEnv {
+export function ownEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !name.startsWith('EVENKEEL_') || name === 'EVENKEEL_CONSENSUS_STALL_MS',
   );

@@ -16,6 +16,8 @@ export function sameAnswers(requests: Requests): CheckResult {
   for (let row = 0; row < count; row += 1) {
     const first = again[row]!;
     if (first === NONE || !isAnswered(outcome[row]!) || !isAnswered(outcome[first]!)) continue;
+    // A promotion may have lost what its former cluster answered.
+    if ([first, row].some((one) => requests.succession?.countsWhole(one) === false)) continue;
     made += 1;
     const isSame =
       outcome[row] === outcome[first] &&

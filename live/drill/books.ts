@@ -6,12 +6,14 @@ import type { LocalCluster } from '../cluster/local-cluster.ts';
 /** The name of the check that works all books out from their rows. */
 export const VERIFIED = 'books true to their own rows';
 
+type Books = Pick<LocalCluster, 'servers' | 'units'>;
+
 /** Reads the books of every server from their files, as anyone can, for the simulator's checks. */
 export class LiveBooks {
   readonly world: CheckedBooks['world'];
   readonly #readers: readonly BooksReader[];
 
-  constructor({ servers, units }: LocalCluster) {
+  constructor({ servers, units }: Books) {
     const readers: BooksReader[] = [];
     this.#readers = readers;
     const hosts = servers.map((server) => ({
@@ -54,7 +56,7 @@ export class LiveBooks {
 }
 
 /** Works all books of the stopped cluster out from their rows. */
-export function verified(cluster: LocalCluster): CheckResult {
+export function verified(cluster: Books): CheckResult {
   const findings = verifyFiles(cluster).map((text) => ({ check: VERIFIED, text }));
   return { findings, made: cluster.servers.length * cluster.units };
 }

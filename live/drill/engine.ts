@@ -12,10 +12,12 @@ import { TOPOLOGIES, WEIGHTS, ZONES } from '../../sim/world/topologies.ts';
 import { Views } from '../checks/views.ts';
 import { clientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
+import type { LocalServer } from '../cluster/local-server.ts';
 import { type WithClusterOptions, withCluster } from '../cluster/with-cluster.ts';
 import { LiveFaults } from './faults.ts';
 import { LiveLoad, type LoadSetup } from './load.ts';
 import { Operator } from './operator.ts';
+import { LivePromotion } from './promotion.ts';
 import { watchView } from './standing.ts';
 
 export const NO_SERVER_BREAKS = 'no server breaks';
@@ -46,7 +48,7 @@ export function withEngine<T>(
     drill: true,
   };
   return withCluster(cluster, async (created) => {
-    const engine = new Engine(setup, created);
+    const engine = new Engine(setup, created, [...options.command.slice(0, -1), 'promote']);
     await created.start();
     return work(engine);
   });
@@ -63,22 +65,36 @@ export class Engine {
   readonly load: LiveLoad;
   readonly operator: Operator;
   readonly faults: LiveFaults;
+  readonly promotion: LivePromotion;
   readonly findings: Finding[] = [];
   readonly checksMade: Record<string, number> = {};
   readonly #watch = new Watch();
   #startMs = performance.now();
 
-  constructor(setup: Setup, cluster: LocalCluster) {
+  constructor(setup: Setup, cluster: LocalCluster, promoteCommand: readonly string[]) {
     const client = clientsOf(cluster)[0]!;
     const nowMs = () => this.nowMs();
     this.setup = setup;
     this.cluster = cluster;
-    this.views = new Views(cluster, setup.viewing, (view, pid) =>
-      watchView(this.#watch, view, pid),
-    );
+    this.views = new Views(cluster, setup.viewing, (view, pid) => {
+      // A successor's terms and commits are its own.
+      if (view.serverId !== this.promotion.successor?.id) watchView(this.#watch, view, pid);
+    });
     this.load = new LiveLoad(cluster, setup, client, nowMs);
     this.operator = new Operator(client);
+    this.promotion = new LivePromotion({
+      cluster,
+      command: promoteCommand,
+      nowMs,
+      onPromoted: (promised) => {
+        this.load.succeeded(promised);
+        return this.faults.setLinks();
+      },
+      // Emulated links part only servers, so the far client may have gone over to the first city.
+      onServing: ({ id }) => this.load.restartClients([id]),
+    });
     this.faults = new LiveFaults({
+      promotion: this.promotion,
       cluster,
       views: this.views,
       operator: this.operator,
@@ -92,8 +108,21 @@ export class Engine {
     });
     cluster.on('exit', ({ id, asked, code, signal }) => {
       const how = signal ?? `code ${code}`;
-      if (!asked) this.findings.push({ check: NO_SERVER_BREAKS, text: `server ${id}: ${how}` });
+      if (asked || this.promotion.explainsExitOf(cluster.server(id))) return;
+      this.findings.push({ check: NO_SERVER_BREAKS, text: `server ${id}: ${how}` });
     });
+  }
+
+  /** After a promotion, the successor is the only server of the cluster. */
+  get members(): readonly LocalServer[] {
+    const { successor } = this.promotion;
+    return successor === null ? this.cluster.servers : [successor];
+  }
+
+  /** Counts the servers of a former cluster that have not stopped for good. */
+  get unfenced(): number {
+    const { members } = this;
+    return this.cluster.servers.filter((one) => !members.includes(one) && !one.isSuperseded).length;
   }
 
   /** Requests and faults are timed by this clock. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
-import type { Fault } from '../../sim/plan/faults.ts';
+import type { Fault, Promote } from '../../sim/plan/faults.ts';
 import { isOrder } from '../../sim/plan/faults.ts';
 import type { FaultSeen, TimedFault } from '../../sim/plan/plan.ts';
 import { linksOf, serversOf, unitsLedBy } from '../../sim/plan/targets.ts';
@@ -11,6 +11,7 @@ import { until } from '../until.ts';
 import { metBetween, rulesOf } from './links.ts';
 import type { Operator } from './operator.ts';
 import { Processes } from './processes.ts';
+import type { LivePromotion } from './promotion.ts';
 import { standingOf } from './standing.ts';
 
 /** Steps so near each other are one, as when lines go just before the power. */
@@ -20,6 +21,7 @@ const TOGETHER_MS = 5;
  * in its time.
  */
 const LOOK_MS = 50;
+const COUNT_MS = 500;
 /** A drained zone must have given its leaders away by then. */
 const DRAIN_MS_MAX = 30_000;
 
@@ -44,6 +46,7 @@ export interface LiveFaultsOptions {
   readonly cluster: LocalCluster;
   readonly views: Views;
   readonly operator: Operator;
+  readonly promotion: LivePromotion;
   /** The time since the start of the load. */
   nowMs(): number;
   onFailure(text: string): void;
@@ -62,6 +65,7 @@ export class LiveFaults {
   readonly #begun: Begun[] = [];
   #active: readonly Begun[] = [];
   #rules = '[]';
+  #promoting: Promise<void> = Promise.resolve();
 
   constructor(options: LiveFaultsOptions) {
     this.#options = options;
@@ -80,6 +84,8 @@ export class LiveFaults {
       const together = steps.slice(at).filter((step) => step.atMs <= atMs + TOGETHER_MS);
       at += together.length;
       await this.#until(atMs - LOOK_MS, signal);
+      // The command has read the links once, so a cut must not end before it does.
+      if (this.#isConfirming) await this.#promoting;
       const [counts] = await Promise.all([this.#counts(faults), this.#options.views.look()]);
       await this.#until(atMs, signal);
       if (signal.aborted) return;
@@ -110,13 +116,28 @@ export class LiveFaults {
   }
 
   /** Ends all faults that still go on, so that every server is started and every link is whole. */
-  heal(): Promise<void> {
-    return this.#endAll(this.#active);
+  async heal(): Promise<void> {
+    this.#options.promotion.giveUp();
+    await this.#promoting;
+    await this.#endAll(this.#active);
+  }
+
+  /** Gives all servers the links that the active faults make. */
+  async setLinks(): Promise<void> {
+    const { cluster, promotion } = this.#options;
+    await cluster.addLinks(rulesOf(cluster.servers, this.#active), promotion.successor);
   }
 
   /** The faults that have begun so far, in that order. */
   get seen(): FaultSeen[] {
     return this.#begun.map(seenOf);
+  }
+
+  /** True once operators have begun a promotion, which unlike `--when-alone` always comes to an end. */
+  get #isConfirming(): boolean {
+    return this.#begun.some(
+      ({ what }) => what.kind === 'promote' && what.whenAloneMs === undefined,
+    );
   }
 
   async #endAll(faults: readonly Begun[]): Promise<void> {
@@ -183,6 +204,7 @@ export class LiveFaults {
   /** Sends a fault's signals. Comes back when its processes have ended or stand still. */
   async #act(fault: Begun): Promise<void> {
     const { what, servers } = fault;
+    if (what.kind === 'promote') this.#promoting = this.#promote(fault, what);
     if (!('at' in what)) return;
     fault.atMs = this.#options.nowMs();
     const hit = async (id: number): Promise<boolean> => {
@@ -199,11 +221,29 @@ export class LiveFaults {
     if ('swallows' in what) this.#options.restartClients(servers);
   }
 
+  async #promote(fault: Begun, order: Promote): Promise<void> {
+    await this.#countSoFar();
+    const counting = setInterval(() => void this.#countSoFar(), COUNT_MS);
+    try {
+      fault.met += Number(await this.#options.promotion.run(order));
+    } catch (error) {
+      this.#options.onFailure(`the promotion has failed: ${(error as Error).message}`);
+    } finally {
+      clearInterval(counting);
+    }
+  }
+
+  /** The counts of links end with their process, and a promotion may end the last one that has any. */
+  async #countSoFar(): Promise<void> {
+    const unmet = this.#active.filter(({ links, met }) => links.length > 0 && met === 0);
+    const counts = await this.#counts(unmet).catch(() => []);
+    for (const fault of unmet) this.#count(fault, counts);
+  }
+
   async #derive(): Promise<void> {
     const { cluster, operator } = this.#options;
-    const rules = rulesOf(cluster.servers, this.#active);
-    const text = JSON.stringify(rules);
-    if (text !== this.#rules) await cluster.addLinks(rules);
+    const text = JSON.stringify(rulesOf(cluster.servers, this.#active));
+    if (text !== this.#rules) await this.setLinks();
     this.#rules = text;
     this.#processes.derive(this.#active);
     operator.want(this.#active.flatMap(({ what }) => (what.kind === 'drain' ? [what.zone] : [])));

@@ -16,7 +16,8 @@ import { nearestFirst } from '../../sim/load/load.ts';
 import type { RequestSource } from '../../sim/load/mix.ts';
 import type { Reading } from '../../sim/load/readings.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
-import { NO_STATUS, RequestKind, Requests } from '../../sim/load/requests.ts';
+import { type NewRequest, NO_STATUS, RequestKind, Requests } from '../../sim/load/requests.ts';
+import type { Promised } from '../../sim/load/succession.ts';
 import { Wire } from '../../sim/load/wire.ts';
 import type { LoadPlan, Plan } from '../../sim/plan/plan.ts';
 import { Random } from '../../sim/world/random.ts';
@@ -25,12 +26,15 @@ import type { Told } from '../checks/told.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { isAnswered } from './answers.ts';
+import { Resending } from './resending.ts';
 import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
 const ACCOUNTS_AT_ONCE = 4_096;
 /** The servers' code is compiled after so many transfers. */
 const WARM_UP_TRANSFERS = 10_000;
+/** A light load needs less speed, so it gets only the transfers of this many of its seconds. */
+const WARM_UP_SECONDS = 10;
 const WARM_UP_ACCOUNTS = 64;
 const WARM_UP_IN_FLIGHT = 32;
 
@@ -60,6 +64,8 @@ export class LiveLoad {
   readonly readings: Reading[] = [];
   readonly accounts: Accounts;
   readonly wire: Wire;
+  /** Null until a server was promoted. */
+  resending: Resending | null = null;
   readonly #cluster: LocalCluster;
   readonly #patienceMs: number | undefined;
   /** This client has the default retry window, whatever that of the others is. */
@@ -106,13 +112,13 @@ export class LiveLoad {
    * Books transfers of nothing until the servers are as fast as those that have run for long: just
    * after their start they take many times longer. They have accounts of their own.
    */
-  async warmUp(): Promise<void> {
+  async warmUp(perSecond = Infinity): Promise<void> {
     // The first id after those of the load is the one that is never created.
     const ids = Array.from({ length: WARM_UP_ACCOUNTS }, (_, i) =>
       BigInt(this.accounts.count + 2 + i),
     );
     await this.#create(ids.map((own) => ({ id: own, ledger: LEDGER, code: CODE })));
-    let left = WARM_UP_TRANSFERS;
+    let left = Math.min(WARM_UP_TRANSFERS, WARM_UP_SECONDS * perSecond);
     const ask = async (client: EvenkeelClient) => {
       for (; left > 0; left -= 1) {
         const debitAccountId = ids[left % ids.length]!;
@@ -130,7 +136,8 @@ export class LiveLoad {
   start({ arrivals, mix }: Traffic): void {
     let dueMs = arrivals.next();
     const tick = () => {
-      for (; dueMs <= this.#nowMs(); dueMs = arrivals.next()) this.#add(mix, dueMs);
+      for (; dueMs <= this.#nowMs(); dueMs = arrivals.next())
+        this.#add(mix.next(dueMs), dueMs, (row) => mix.booked(row));
       if (dueMs === Number.POSITIVE_INFINITY) return;
       this.#timer = setTimeout(tick, Math.max(0, dueMs - this.#nowMs()));
     };
@@ -148,10 +155,28 @@ export class LiveLoad {
    * of their process.
    */
   restartClients(servers: readonly number[]): void {
+    const { clusterId } = this.#cluster.servers[0]!.plan.config;
     const nearest = servers.map((id) => this.#cluster.server(id).address);
     for (const { client } of this.#clients) {
-      if (nearest.includes(client.addresses[0]!)) client.restart();
+      if (nearest.includes(client.addresses[0]!)) client.restart(clusterId);
     }
+  }
+
+  /** A server was promoted, and has yet to start. */
+  succeeded(promised: Promised): void {
+    const send = (request: NewRequest) => this.#add(request, this.#nowMs());
+    const resending = new Resending(this.requests, promised, this.#clients.length, send);
+    this.resending = resending;
+    for (const [number, { client }] of this.#clients.entries()) {
+      client.onFollowed = () => {
+        if (client.followers.has(client.current)) resending.followed(number);
+      };
+    }
+  }
+
+  /** Lets every client make a call, since an idle one would never meet the successor. */
+  async callOnce(): Promise<void> {
+    await Promise.allSettled(this.#clients.map(({ client }) => client.current.topology()));
   }
 
   /** How many requests fell due and have no answer yet. */
@@ -214,17 +239,18 @@ export class LiveLoad {
     });
   }
 
-  #add(mix: Traffic['mix'], dueMs: number): void {
-    const request = mix.next(dueMs);
+  #add(request: NewRequest, dueMs: number, onBooked?: (row: number) => void): void {
     const number = request.client ?? this.#random.below(this.#clients.length);
     const { zone, client } = this.#clients[number]!;
     const unit = this.accounts.unitOf[request.debit]!;
     const row = this.requests.add(request, dueMs, unit, number, zone);
     this.#unanswered += 1;
-    this.#ask(row, client.current).then(
+    const { current } = client;
+    this.#ask(row, current).then(
       (outcome) => {
         this.#settle(row, outcome);
-        if (outcome === Outcome.ok) mix.booked(row);
+        if (outcome === Outcome.ok) onBooked?.(row);
+        if (!client.followers.has(current)) this.resending?.answeredByFormer(number, row);
       },
       (error: ClientError) => {
         // A request that was under way when the run ended stays open.
@@ -286,11 +312,16 @@ export class LiveLoad {
     const { status, timestamp } = first!.ok ? first! : (own ?? first!);
     const { requests } = this;
     requests.status[row] = STATUSES[status] ?? NO_STATUS;
-    if (results.length > 1)
+    if (results.length > 1) {
       requests.statuses.set(
         row,
         results.map((result) => STATUSES[result.status] ?? NO_STATUS),
       );
+      requests.timestamps.set(
+        row,
+        results.map((result) => result.timestamp),
+      );
+    }
     requests.timestampLo[row] = Number(timestamp & 0xffff_ffffn);
     requests.timestampHi[row] = Number(timestamp >> 32n);
     return first!.ok ? Outcome.ok : Outcome.refused;

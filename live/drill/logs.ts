@@ -12,6 +12,8 @@ export interface Said {
   readonly epochMs: number;
   /** Null if the server's process has ended. */
   readonly line: { readonly level: string; readonly text: string; readonly term: number } | null;
+  /** With a null `line`, this says that the server was promoted instead. */
+  readonly isPromoted?: true;
 }
 
 /** Pino writes levels as these numbers. */
@@ -66,7 +68,8 @@ export function recorded(
   const inOrder = said.filter(({ epochMs }) => epochMs <= endMs).toSorted(byTime);
   const hear = (one: Said) => {
     now = one;
-    if (one.line === null) recorder.processEnded(one.server);
+    if (one.isPromoted) recorder.promoted(one.server);
+    else if (one.line === null) recorder.processEnded(one.server);
     else recorder.said(one.server, one.line.level, one.line.text);
   };
   for (const one of inOrder.filter(({ epochMs }) => epochMs < startMs)) hear(one);

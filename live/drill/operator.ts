@@ -6,7 +6,7 @@ const AGAIN_MS = 500;
 
 /** Keeps zones drained, or not, as the plan wants them. */
 export class Operator {
-  readonly #client: EvenkeelClient;
+  readonly client: EvenkeelClient;
   #wanted: readonly string[] = [];
   readonly #drained = new Set<string>();
   #work: Promise<void> = Promise.resolve();
@@ -15,7 +15,7 @@ export class Operator {
   readonly drains = new Map<string, number>();
 
   constructor(client: EvenkeelClient) {
-    this.#client = client;
+    this.client = client;
   }
 
   want(zones: readonly string[]): void {
@@ -37,12 +37,12 @@ export class Operator {
     while (!this.#closed && !this.isDone) {
       try {
         for (const zone of this.#wanted.filter((name) => !this.#drained.has(name))) {
-          await this.#client.drainZone(zone);
+          await this.client.drainZone(zone);
           this.#drained.add(zone);
           this.drains.set(zone, (this.drains.get(zone) ?? 0) + 1);
         }
         for (const zone of [...this.#drained].filter((name) => !this.#wanted.includes(name))) {
-          await this.#client.restoreZone(zone);
+          await this.client.restoreZone(zone);
           this.#drained.delete(zone);
         }
       } catch {

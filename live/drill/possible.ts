@@ -4,6 +4,7 @@ import { isSpread } from '../../sim/world/topologies.ts';
 
 /** A live run takes as long as its plan says, so that an hour must do. */
 const DURATION_MS_MAX = 3_600_000;
+const WHEN_ALONE_MS_MIN = 5_000;
 
 const DISK = 'disks of real processes cannot be made to do that by a drill';
 const STREAM = 'servers communicate over streams, which neither reorder nor duplicate messages';
@@ -43,7 +44,7 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   'bucket away': BUCKET,
   'slow bucket': BUCKET,
   'lost bucket answers': BUCKET,
-  promote: 'promotions are simulated only',
+  promote: null,
 };
 
 /** These parts of a load are what the clients of a live run don't know how to ask for. */
@@ -54,7 +55,6 @@ export function notLive(plan: Plan): string[] {
   const { durationMs, cores, load, faults, topology } = plan;
   const problems: string[] = [];
   if (isSpread(topology)) problems.push(`the topology ${topology} is simulated only`);
-  if (plan.survives !== undefined) problems.push('commits in two cities are simulated only');
   if (durationMs > DURATION_MS_MAX)
     problems.push(`it would take ${Math.round(durationMs / 60_000)} minutes; at most 60`);
   if (load.shape !== 'steady') problems.push(`load of the shape '${load.shape}' is simulated only`);
@@ -74,6 +74,8 @@ export function notLive(plan: Plan): string[] {
 function whyNot(what: Fault): string | null {
   if (what.kind === 'crash' && what.books !== undefined)
     return 'a drill cannot control when a commit of real books ends';
+  if (what.kind === 'promote' && (what.whenAloneMs ?? Infinity) < WHEN_ALONE_MS_MIN)
+    return "'promote --when-alone' waits at least 5 s, so the run must be longer";
   if (isOrder(what)) return "'evenkeel bench rooms' changes the layout of real servers";
   return NOT_LIVE[what.kind];
 }

@@ -65,6 +65,7 @@ export class Processes {
       if (!this.#down.has(id)) await this.#cluster.restart(id);
     };
     start().catch((error: Error) => {
+      if (this.#cluster.server(id).isSuperseded) return;
       this.#onFailure(`server ${id} did not start again: ${error.message}`);
     });
   }

@@ -1,19 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Topology } from '../../client/index.ts';
 import {
   acknowledgedProof,
   CHECKERS_OF_BOOKS,
   CHECKERS_OF_HISTORY,
+  type CheckedBooks,
   type CheckedHistory,
   LIVENESS,
   moneyProofs,
 } from '../../sim/check/index.ts';
+import { lossOf } from '../../sim/check/loss.ts';
 import { SteadyArrivals } from '../../sim/load/arrivals.ts';
 import { mixOf } from '../../sim/load/mix.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
-import type { RunRecord } from '../../sim/run/record.ts';
+import { isAboutCities, type Plan } from '../../sim/plan/plan.ts';
+import type { CitiesSeen, RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
 import { TOPOLOGIES } from '../../sim/world/topologies.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
+import { until } from '../until.ts';
 import { SAME_ANSWER, sameAnswers } from './answers.ts';
 import { LiveBooks, VERIFIED, verified } from './books.ts';
 import { type Engine, type EngineOptions, NO_SERVER_BREAKS, withEngine } from './engine.ts';
@@ -34,19 +38,26 @@ const PROGRESS_MS = 1_000;
 /** No row is booked this long before the load, so that those of the warm-up are told by their time. */
 const QUIET_MS = 100;
 const ATTEMPTS_MAX = 3;
+const RULE_MS_MAX = 120_000;
+const NO_LOSS = { lost: 0, rpoMs: 0, refusedAgain: 0, twoBanksMs: 0 };
 
-type Proofs = Pick<RunRecord, 'acknowledged' | 'money'>;
+type Proofs = Pick<RunRecord, 'acknowledged' | 'money' | 'cities'>;
 
 export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
   readonly progress: Progress;
+  /** The URL of the bucket, for a plan with an arbiter. */
+  readonly arbiter?: string | undefined;
 }
 
 /** Does what a plan says to real processes on this machine, and gives all that was seen. */
-export function runLive(plan: Plan, { progress, ...options }: LiveOptions): Promise<RunRecord> {
+export function runLive(
+  plan: Plan,
+  { progress, arbiter, ...options }: LiveOptions,
+): Promise<RunRecord> {
   progress.step(`${plan.drill}: starting ${TOPOLOGIES[plan.topology].length} servers`);
   const onWait = (text: string) => progress.update(text);
   return withEngine({ ...plan, viewing: IMPATIENT }, { ...options, onWait }, (engine) =>
-    new LiveRun(plan, engine, progress).record(),
+    new LiveRun(plan, engine, progress).record(arbiter),
   );
 }
 
@@ -68,12 +79,13 @@ class LiveRun {
     });
   }
 
-  async record(): Promise<RunRecord> {
-    await this.#start();
+  async record(arbiter: string | undefined): Promise<RunRecord> {
+    await this.#start(arbiter);
     await this.#underLoad();
     this.#progress.step(
       'settling: waiting until all servers run, all requests are answered, leaders are back in their zones and books agree',
     );
+    await this.#leaveFormer();
     this.#engine.made(LIVENESS, await settle(this.#engine));
     this.#progress.step('comparing all that was acknowledged with the books of every server');
     const proofs = await this.#checkBooks();
@@ -81,12 +93,16 @@ class LiveRun {
     const endedMs = this.#engine.nowMs();
     this.#progress.step('stopping, and recomputing the books from their rows');
     await this.#engine.cluster.stop();
-    this.#engine.made(VERIFIED, verified(this.#engine.cluster));
+    this.#engine.made(VERIFIED, verified(this.#books));
     this.#progress.done();
     return this.#recordOf(endedMs, proofs);
   }
 
-  async #start(): Promise<void> {
+  get #books(): ConstructorParameters<typeof LiveBooks>[0] {
+    return { servers: this.#engine.members, units: this.#plan.units };
+  }
+
+  async #start(arbiter: string | undefined): Promise<void> {
     const {
       seed,
       durationMs,
@@ -95,9 +111,10 @@ class LiveRun {
     const { load, views } = this.#engine;
     views.poll(LOOK_MS);
     await this.#home();
+    if (this.#plan.survives !== undefined) await this.#surviveCity(arbiter);
     await load.createAccounts();
     this.#progress.step('warming up');
-    await load.warmUp();
+    await load.warmUp(perSecond);
     // Leaders may have left home meanwhile on a machine with other work.
     await this.#home();
     await sleep(2 * QUIET_MS);
@@ -107,6 +124,44 @@ class LiveRun {
       arrivals: new SteadyArrivals(new Random(seed, 'arrivals'), perSecond, durationMs),
       mix: mixOf(this.#plan, load.accounts, load.requests),
     });
+  }
+
+  async #surviveCity(arbiter: string | undefined): Promise<void> {
+    const { operator, views, members } = this.#engine;
+    this.#progress.step('making commits need two cities');
+    await operator.client.survive('city', { arbiter });
+    const hasRule = (view: Topology) =>
+      view.units.every(({ survives }) => survives === 'city') &&
+      (arbiter === undefined || view.arbiter?.state === 'both');
+    await until('all units to commit in two cities', RULE_MS_MAX, () => {
+      this.#healing.signal.throwIfAborted();
+      return views.all.filter(hasRule).length === members.length;
+    });
+  }
+
+  /** Waits until no server and no client is left in a former cluster. */
+  async #leaveFormer(): Promise<void> {
+    const { load, findings } = this.#engine;
+    const { resending, readings, requests } = load;
+    if (resending === null) return;
+    findings.push(...(await settle(this.#engine, ['fenced'])).findings);
+    await load.callOnce();
+    findings.push(...(await settle(this.#engine, ['followed'])).findings);
+    const answeredNs = (row: number) =>
+      BigInt(this.#startEpochMs + Math.ceil(requests.answeredMs[row]!) + 1) * 1_000_000n;
+    let kept = 0;
+    for (const reading of readings)
+      if (resending.counts(reading, answeredNs(reading.row))) readings[kept++] = reading;
+    readings.length = kept;
+  }
+
+  #cities(run: CheckedBooks): CitiesSeen {
+    const { promotion, load, unfenced } = this.#engine;
+    const { promotedMs, refusal } = promotion;
+    const { lost, rpoMs, refusedAgain, twoBanksMs } =
+      promotedMs === null ? NO_LOSS : lossOf(run, promotedMs);
+    const sentAgain = load.resending?.sentAgain ?? 0;
+    return { promotedMs, refusal, lost, rpoMs, sentAgain, refusedAgain, twoBanksMs, unfenced };
   }
 
   /**
@@ -148,7 +203,7 @@ class LiveRun {
    */
   async #checkBooks(): Promise<Proofs> {
     for (let attempt = 1; ; attempt += 1) {
-      const books = new LiveBooks(this.#engine.cluster);
+      const books = new LiveBooks(this.#books);
       try {
         const { world } = books;
         const run = { world, load: this.#engine.load, timing: this.#timing() };
@@ -159,7 +214,11 @@ class LiveRun {
         const money = moneyProofs(world);
         if (books.isQuiet || attempt === ATTEMPTS_MAX) {
           for (const result of results) this.#engine.made(result.name, result);
-          return { acknowledged, money };
+          return {
+            acknowledged,
+            money,
+            ...(isAboutCities(this.#plan) && { cities: this.#cities(run) }),
+          };
         }
       } finally {
         books.close();
@@ -191,6 +250,14 @@ class LiveRun {
   #recordOf(endedMs: number, proofs: Proofs): RunRecord {
     const span = { startMs: this.#startEpochMs, endMs: this.#startEpochMs + endedMs };
     const said = [...readLogs(this.#engine.cluster), ...this.#ended];
+    const { successor, promotedMs } = this.#engine.promotion;
+    if (successor !== null && promotedMs !== null)
+      said.push({
+        server: successor.id,
+        epochMs: span.startMs + promotedMs,
+        line: null,
+        isPromoted: true,
+      });
     const recorder = recorded(said, this.#plan.units, span);
     return {
       mode: 'live',

@@ -12,6 +12,8 @@ const POLL_MS = 50;
  */
 const EXPIRED_MS = 9_000;
 const READY_SECONDS = 60;
+/** A successor calls the former servers every 5 s, and these must start first. */
+const FENCED_SECONDS = 60;
 /** These bounds are those of sim/check/settle.ts. */
 const LED_SECONDS = 10;
 const ANSWERED_SECONDS = 60;
@@ -20,23 +22,33 @@ const HOME_SECONDS = 20;
 const HOME_SECONDS_A_UNIT = 0.5;
 
 const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const;
-export type Goal = (typeof GOALS)[number];
+export type Goal = (typeof GOALS)[number] | 'fenced' | 'followed';
 
 /**
  * Waits until a cluster whose load has ended and whose faults are healed is as it should be; names
  * what was not within its bound. 'led', 'home' and 'equal' need polled views.
  */
 export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promise<CheckResult> {
-  const { setup: plan, cluster, load, views } = run;
+  const { setup: plan, members, load, views } = run;
   const units = Array.from({ length: plan.units }, (_, i) => i + 1);
-  const { length: servers } = cluster.servers;
+  const { length: servers } = members;
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * plan.units;
   let answeredMs = Number.POSITIVE_INFINITY;
   const steps: Record<Goal, { what: string; seconds: number; done: () => boolean }> = {
+    fenced: {
+      what: 'all former servers stopped',
+      seconds: FENCED_SECONDS,
+      done: () => run.unfenced === 0,
+    },
+    followed: {
+      what: 'all clients at the successor',
+      seconds: ANSWERED_SECONDS,
+      done: () => load.resending?.haveAllFollowed !== false,
+    },
     ready: {
       what: 'all servers ready',
       seconds: READY_SECONDS,
-      done: () => cluster.servers.every(({ state }) => state === 'ready'),
+      done: () => members.every(({ state }) => state === 'ready'),
     },
     restored: {
       what: 'no zone drained any more',
@@ -56,7 +68,7 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
     home: {
       what: 'all leaders home',
       seconds: homeSeconds,
-      done: () => unitsAway(plan, views).length === 0,
+      done: () => run.promotion.successor !== null || unitsAway(plan, views).length === 0,
     },
     equal: {
       what: 'all books equal',

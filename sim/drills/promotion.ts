@@ -19,7 +19,7 @@ const FRAME = {
   units: 4,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
-  notLive: 'promotions and the arbiter are simulated only',
+  notLive: null,
 } as const;
 const WITH_ARBITER = { ...FRAME, survives: 'city', arbiter: true } as const;
 

@@ -50,6 +50,10 @@ test.each([
   [['failed-sync'], /failed-sync can't be run on real processes: disks/],
   [['day-on-two-zones', '--duration', '10s'], /it takes 24 hours/],
   [['zone-loss', '--duration', '2h'], /it would take 120 minutes; at most 60/],
+  [['arbiter-far-city-lost'], /needs a bucket: give --arbiter/],
+  [['promotion', '--arbiter', 's3://drills'], /promotion has no arbiter/],
+  [['arbiter-far-city-lost', '--arbiter', 'drills'], /--arbiter: must be s3:/],
+  [['arbiter-city-cut-off', '--duration', '8s'], /waits at least 5 s/],
   [['zone-gone'], /there is no drill 'zone-gone'/],
 ])('drill live %j is refused by name, and nothing is started', async (args, message) => {
   const { code, stdout, stderr } = await run(onTestFinished, ['drill', 'live', ...args]);

@@ -7,6 +7,7 @@ import { zoneOfServer } from '../../server/core/topology.ts';
 import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import { BooksDamage } from '../../server/node/books/file/checked-file.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
+import { isSilent, linkOf } from '../../server/node/peers/emulation.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
 import { askArbiter, type Override } from './arbiter.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
@@ -104,6 +105,9 @@ async function assertSilent(config: ServerConfig, others: readonly NamedServer[]
   const tls = await openTls(config, () => {});
   const found = await Promise.all(
     others.map(async (other) => {
+      // A drill's emulated network parts the servers for this command too.
+      if (isSilent(linkOf(config.links, { id: config.server, zone: config.zone }, other)))
+        return [];
       const address = await whereFormerAnswers(other, config.clusterId, config.server, tls);
       return address === null ? [] : [`server ${other.id} at ${address}`];
     }),

@@ -5,6 +5,7 @@ import type { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { DataFolder } from '../files/data-folder.ts';
+import { isSilent, linkOf } from '../peers/emulation.ts';
 import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
@@ -89,6 +90,9 @@ export class ServerPeers {
   }
 
   tellFormerServers(): void {
+    // Former servers are in no zone of this cluster, so of an emulated network only `*` names them.
+    const { server: id, zone } = this.#options.config;
+    if (isSilent(linkOf(this.links.links, { id, zone }, { id: 0, zone: '' }))) return;
     const inUse = this.#members.map(({ peerAddress }) => peerAddress);
     this.#herald.look(this.#options.core().registry.formers, inUse, Date.now());
   }

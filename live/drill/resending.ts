@@ -1,0 +1,56 @@
+import type { Reading } from '../../sim/load/readings.ts';
+import type { NewRequest, Requests } from '../../sim/load/requests.ts';
+import { type Promised, Succession } from '../../sim/load/succession.ts';
+
+/** Does what programs must after a promotion: each sends again once its client has followed. */
+export class Resending {
+  sentAgain = 0;
+  readonly #succession: Succession;
+  readonly #send: (request: NewRequest) => void;
+  /** For each client that has not followed yet, the rows that the former cluster has answered. */
+  readonly #waiting: Map<number, number[]>;
+
+  /** Call this before the successor starts, when all answers are the former cluster's. */
+  constructor(
+    requests: Requests,
+    promised: Promised,
+    clients: number,
+    send: (request: NewRequest) => void,
+  ) {
+    const succession = new Succession(requests, promised);
+    requests.succession = succession;
+    this.#succession = succession;
+    this.#send = send;
+    this.#waiting = new Map(Array.from({ length: clients }, (_, i) => [i, succession.leave(i)]));
+  }
+
+  get haveAllFollowed(): boolean {
+    return this.#waiting.size === 0;
+  }
+
+  answeredByFormer(client: number, row: number): void {
+    this.#succession.formerRows.add(row);
+    const waiting = this.#waiting.get(client);
+    if (waiting === undefined) this.#repeat(row);
+    else waiting.push(row);
+  }
+
+  followed(client: number): void {
+    const rows = this.#waiting.get(client) ?? [];
+    this.#waiting.delete(client);
+    for (const row of rows) this.#repeat(row);
+  }
+
+  /** A read that the former cluster answered from `resendFrom` on may show what is lost. */
+  counts({ row }: Reading, answeredNs: bigint): boolean {
+    const { promised, formerRows } = this.#succession;
+    return promised.isLossless || !formerRows.has(row) || answeredNs < promised.resendFrom;
+  }
+
+  #repeat(row: number): void {
+    const request = this.#succession.toSendAgain(row);
+    if (request === null) return;
+    this.sentAgain += 1;
+    this.#send(request);
+  }
+}
