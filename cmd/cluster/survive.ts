@@ -55,11 +55,23 @@ async function change(
   arbiter: string | undefined,
   flags: ChangeFlags,
 ) {
+  const dropped = arbiter === undefined ? (await client.topology()).arbiter?.url : undefined;
+  // This comes first, because with four eyes the call ends in an error.
+  if (dropped !== undefined) console.error(droppingText(dropped, survives));
   await client.survive(survives, { arbiter });
   const last = await followRule(client, survives, flags);
-  if (last !== null) show(last.views, flags);
-  else
-    report(flags, { survives }, `the units are switching: 'evenkeel survive' shows how many have`);
+  const more = dropped === undefined ? {} : { droppedArbiter: dropped };
+  if (last !== null) return show(last.views, flags, more);
+  const text = "the units are switching: 'evenkeel survive' shows how many have";
+  report(flags, { survives, ...more }, text);
+}
+
+function droppingText(url: string, survives: Survives): string {
+  const effect =
+    survives === 'city'
+      ? 'the loss of either city stops the bank'
+      : 'the loss of the first city may lose acknowledged writes';
+  return `this change drops the arbiter ${url}: afterwards ${effect}, and 'promote --when-alone' does nothing. To keep it, run 'evenkeel survive city --arbiter ${url}'`;
 }
 
 /**
@@ -93,13 +105,13 @@ function arbiterLeft({ registry: { arbiter } }: Look): string {
   return arbiter.problem === '' ? 'the arbiter has yet to say both' : 'the arbiter does not answer';
 }
 
-function show(views: readonly Topology[], flags: ChangeFlags): void {
+function show(views: readonly Topology[], flags: ChangeFlags, more = {}): void {
   const layout = layoutReport(views);
   const { survives, unitsGoneOver, units, arbiter, warnings } = layout;
   const lines = [ruleText(layout), ...warnings.map((text) => coloured('yellow', text))];
   report(
     flags,
-    { survives, unitsGoneOver, units: units.length, arbiter, warnings },
+    { survives, unitsGoneOver, units: units.length, arbiter, warnings, ...more },
     lines.join('\n'),
   );
 }
