@@ -70,8 +70,15 @@ export async function promote(options: PromoteOptions): Promise<Outcome> {
     if (done !== undefined) return outcomeOf('already_promoted', done, configFile, path);
     return await promoteAnew(options, config, identity);
   } catch (error) {
-    throw asRefusal(error);
+    throw asRefusal(plan === null ? error : withWayOut(error, path));
   }
+}
+
+/** A server that this refusal says to start would itself be refused, for the plan that is left. */
+function withWayOut(error: unknown, path: string): unknown {
+  if (!(error instanceof EvenkeelError) || error.code !== 'former_server_answers') return error;
+  const text = `${error.message}. An earlier run was interrupted before it changed any data: delete ${join(path, PROMOTION_FILE)} before you start this server`;
+  return new EvenkeelError(error.code, text, { cause: error });
 }
 
 async function promoteAnew(
