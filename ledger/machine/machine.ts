@@ -344,11 +344,6 @@ export class Machine {
     return this.#state.untracedIndex;
   }
 
-  /** The unit has had so many events for feeds. */
-  get eventCount(): number {
-    return this.#state.events.last;
-  }
-
   get openCrossingCount(): number {
     return this.#state.channels.pool.count;
   }

@@ -18,7 +18,7 @@ export function foundSuccessor(world: World, survivor: Survivor, cut: Cut, done:
     clusterId: CLUSTER_ID,
     resendFrom: `${cut.resendFrom}`,
     isLossless: cut.isLossless,
-    events: cut.units.map(({ timestamp }) => `${timestamp}`),
+    events: cut.units.map(({ committedThrough }) => `${committedThrough}`),
     peerAddresses: [],
     notice: '',
   });

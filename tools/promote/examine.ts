@@ -61,10 +61,12 @@ export async function examine(
     ...(url !== undefined && { arbiter: { url, says } }),
     isLossless: verdict?.isLossless ?? cut.isLossless,
     resendFrom: `${cut.resendFrom}`,
-    units: cut.units.map(({ unit, index, timestamp, entriesCutOff, openCrossings }) => {
+    units: cut.units.map((kept) => {
+      const { unit, index, timestamp, entriesCutOff, openCrossings } = kept;
       const { machine, log } = units[unit - 1]!;
       return {
         ...{ unit, index, timestamp: `${timestamp}`, entriesCutOff, openCrossings },
+        committedThrough: `${kept.committedThrough}`,
         digest: machine.digest,
         lastRowTimestamp: `${machine.lastRowTimestamp}`,
         accounts: machine.accountCount,

@@ -52,7 +52,7 @@ export function makePlan(examined: Examined, reason: string): Plan {
   const notice = { formerId: formerClusterId, successorId: clusterId, atMs: now.getTime() };
   const entry = successionEntry(survivor, {
     ...{ clusterId: formerClusterId, resendFrom, isLossless },
-    events: findings.units.map(({ timestamp }) => timestamp),
+    events: findings.units.map((kept) => (isLossless ? kept.timestamp : kept.committedThrough)),
     peerAddresses: findings.formerServers.map(({ peerAddress }) => peerAddress),
     notice: makeNotice(notice, keys),
   });

@@ -30,6 +30,7 @@ const findingsSchema = z.object({
       unit: z.int().min(1),
       index: count,
       timestamp: digits,
+      committedThrough: digits,
       entriesCutOff: count,
       openCrossings: count,
       /** The digest of the unit's machine at `index`. */

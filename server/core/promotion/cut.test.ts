@@ -40,5 +40,6 @@ it('keeps entries that are not known to be committed, and has programs send agai
   const logged = othersLater(new TwoUnits().book(1n, { credit: BANK }).book(5n, { credit: BANK }));
   const { resendFrom, units } = findCut(survivorOf(logged, 1));
   expect(units[0]).toMatchObject({ entriesCutOff: 0, timestamp: logged.timeOf(5n) });
+  expect(units[0]!.committedThrough).toBe(logged.timeOf(1n));
   expect(resendFrom).toBe(logged.timeOf(1n) + 1n);
 });

@@ -30,8 +30,8 @@ export interface UnitCut {
   readonly index: number;
   /** The last timestamp that is kept, in ns. */
   readonly timestamp: bigint;
-  /** The unit's events are kept up to this number, as a feed counts them. */
-  readonly events: number;
+  /** Kept entries are known to be committed up to this timestamp. The lost city may have replaced later ones. */
+  readonly committedThrough: bigint;
   /** So many later entries are in the log, and rest on something that is lost. */
   readonly entriesCutOff: number;
   /** The successor finishes these. */
@@ -63,28 +63,28 @@ export function findCut(survivor: Survivor): Cut {
   const { self, units, registry, topology } = survivor;
   const machines = units.map(({ machine }) => machine);
   const replay = new Replay(machines);
-  const certainBefore = machines.map(firstUncertain);
+  const certain = machines.map(certaintyOf);
   for (let isMoving = true; isMoving; ) {
     isMoving = false;
     for (const [i, unit] of units.entries()) {
       while (applyIfSafe(unit, replay)) {
         isMoving = true;
         // A deposed leader's entries may bear later timestamps than those that replaced them.
-        if (unit.machine.index === unit.commit) certainBefore[i] = firstUncertain(unit.machine);
+        if (unit.machine.index === unit.commit) certain[i] = certaintyOf(unit.machine);
       }
     }
   }
   for (const [i, { machine, commit }] of units.entries()) {
-    if (machine.index < commit) certainBefore[i] = firstUncertain(machine);
+    if (machine.index < commit) certain[i] = certaintyOf(machine);
   }
   const empty = machines.filter(({ initialised }) => !initialised).map(({ unit }) => unit);
   if (empty.length > 0) throw notAllUnits(self, `has nothing yet of units ${empty.join(', ')}`);
   const ledgers = checkedLedgers(self, machines);
-  const cuts = units.map(cutOf);
+  const cuts = units.map((unit, i) => cutOf(unit, certain[i]!.through));
   const memberships = [survivor.registryMemberships, ...units.map((unit) => unit.memberships)];
   return {
     units: cuts,
-    resendFrom: certainBefore.reduce((a, b) => (a < b ? a : b)),
+    resendFrom: certain.map(({ before }) => before).reduce((a, b) => (a < b ? a : b)),
     isLossless: hasEveryCommit(self, memberships.flat(), topology, registry.siteOf),
     missingLedgers: ledgers.filter((ledger) => registry.ledger(ledger) === undefined),
     partialAccounts: partialAccounts(machines),
@@ -102,15 +102,19 @@ function applyIfSafe(unit: StoppedUnit, replay: Replay): boolean {
   return true;
 }
 
-function cutOf({ unit, machine, log }: StoppedUnit): UnitCut {
+function cutOf({ unit, machine, log }: StoppedUnit, committedThrough: bigint): UnitCut {
   return {
     unit,
     index: machine.index,
     timestamp: machine.lastTimestamp,
-    events: machine.eventCount,
+    committedThrough,
     entriesCutOff: log.lastIndex() - machine.index,
     openCrossings: machine.openCrossingCount,
   };
+}
+
+function certaintyOf(machine: Machine): { readonly through: bigint; readonly before: bigint } {
+  return { through: machine.lastTimestamp, before: firstUncertain(machine) };
 }
 
 /**

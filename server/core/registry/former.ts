@@ -6,8 +6,8 @@ export interface Former {
   /** Nothing that the former cluster acknowledged is lost. */
   readonly isLossless: boolean;
   /**
-   * For each unit from 1 on, its machine's `lastTimestamp` at the cut, in decimal digits. Both
-   * clusters have the events up to this time.
+   * For each unit from 1 on, a timestamp in decimal digits up to which both clusters have the same
+   * events. That is the cut's if nothing is lost, and else that of the last commit that was known.
    */
   readonly events: readonly string[];
   /** Its other servers listened for peers here, and are told there that they are superseded. */
