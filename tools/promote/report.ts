@@ -104,13 +104,16 @@ export function readReport(file: string): Report {
   try {
     return reportSchema.parse(readJsonFile(file));
   } catch (cause) {
-    const why =
-      cause instanceof z.ZodError
-        ? `${cause.issues[0]!.path.join('.') || 'its content'} is missing or wrong`
-        : (cause as Error).message;
-    const text = `bad_report: ${file} is not the report of a finished promotion (${why}); that is former-cluster-ID/report.json in the promoted server's data folder`;
+    const text = `bad_report: ${file} is not the report of a finished promotion (${whyUnread(cause)}); that is former-cluster-ID/report.json in the promoted server's data folder`;
     throw new EvenkeelError('bad_report', text, { cause });
   }
+}
+
+/** The parser's message quotes the file, which may be the audit secret that lies beside the report. */
+function whyUnread(cause: unknown): string {
+  if (cause instanceof SyntaxError) return 'it is not JSON';
+  if (!(cause instanceof z.ZodError)) return (cause as Error).message;
+  return `${cause.issues[0]!.path.join('.') || 'its content'} is missing or wrong`;
 }
 
 /** Parsing puts the fields into the order of the schema. */
