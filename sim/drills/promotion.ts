@@ -9,7 +9,6 @@ const CUT: Fault = { kind: 'cut', from: FIRST_CITY, to: { city: 'sh' } };
 const DECIDED_MS = 1_000;
 const PROMOTED_MS = 15_000;
 const WHEN_ALONE_MS = 30_000;
-/** Reads go on while commits wait, so only the longest answer shows that all units book again. */
 const GOES_ON = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
 
 /** A single server must work off all that has fallen due while no city could book. */

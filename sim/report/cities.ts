@@ -50,7 +50,7 @@ function outcomeText({ promotedMs, refusal }: CitiesSeen): string {
   return refusal === null ? 'none' : `refused with ${refusal}`;
 }
 
-function lossText({ lost, rpoMs }: CitiesSeen): string {
+export function lossText({ lost, rpoMs }: CitiesSeen): string {
   if (lost === 0) return 'nothing lost';
   return `${count(lost)} acknowledged ${lost === 1 ? 'transfer' : 'transfers'} of the last ${msText(rpoMs)} lost`;
 }

@@ -68,11 +68,17 @@ export interface Seen {
 }
 
 export function lookAt(record: RunRecord): Seen {
-  const byUnit = rowsByUnit(record.requests, record.plan.units);
+  const { requests, plan } = record;
+  const byUnit = rowsByUnit(requests, plan.units);
+  // Leaders go on answering reads while commits wait for the arbiter, which would hide the outage.
+  const watched =
+    plan.arbiter === true
+      ? byUnit.map((rows) => rows.filter((row) => requests.transfers[row]! > 0))
+      : byUnit;
   return {
     record,
-    pairs: pairsOf(record.requests, byUnit, record.loadEndedMs),
-    outages: outagesOf(record, byUnit, incidentsOf(record)),
+    pairs: pairsOf(requests, byUnit, record.loadEndedMs),
+    outages: outagesOf(record, watched, incidentsOf(record)),
   };
 }
 

@@ -1,10 +1,17 @@
 import { describe, expect, it } from 'vitest';
+import { ARBITER_ALONE_MS } from '../../server/core/limits.ts';
 import type { Drill } from '../drills/drill.ts';
-import { arbiterCityCutOff, cityCutOff, promotion } from '../drills/promotion.ts';
+import {
+  arbiterCityCutOff,
+  arbiterFarCityLost,
+  cityCutOff,
+  promotion,
+} from '../drills/promotion.ts';
 import { SMALL_PLANS } from '../plan/draw.ts';
 import { parsePlan } from '../plan/parse.ts';
 import type { Plan } from '../plan/plan.ts';
 import { jsonOf } from '../report/json.ts';
+import { headOf } from '../report/page/head.ts';
 import { lossSection } from '../report/page/proofs.ts';
 import { type Report, reportOf } from '../report/report.ts';
 import { loadRun, saveRun } from '../report/saved.ts';
@@ -61,6 +68,12 @@ describe('a promotion after a slow line', () => {
   });
 });
 
+it('counts the wait for the arbiter as recovery time, although reads go on', () => {
+  const report = run(arbiterFarCityLost, 4_500);
+  expect(failed(report)).toEqual([]);
+  expect(report.metrics.rtoMs).toBeGreaterThan(ARBITER_ALONE_MS);
+});
+
 describe('a city that was only cut off', () => {
   it('books beside its successor until the line returns, and every report says so', () => {
     const report = run(cityCutOff, 3_000);
@@ -73,6 +86,7 @@ describe('a city that was only cut off', () => {
     });
     for (const text of [reportText(report), lossSection(report)])
       expect(text).toMatch(new RegExp(`RPO.*${lost} acknowledged.*RTO.*2, for`, 's'));
+    expect(headOf(report)).toMatch(new RegExp(`RPO.*${lost} acknowledged.*RTO.*\\d ms`));
     const { record, judged } = loadRun(saveRun(report.record, report));
     expect(jsonOf(reportOf(record, judged))).toEqual(jsonOf(report));
   });

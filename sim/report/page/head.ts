@@ -1,3 +1,4 @@
+import { lossText } from '../cities.ts';
 import { escaped } from '../html/escape.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
 import { section } from '../html/html.ts';
@@ -12,7 +13,7 @@ export function headOf(report: Report): string {
   return `<header><p class="brand">Evenkeel · failure drill, <span data-field="mode">${record.mode}</span></p>
 <h1 data-field="drill">${escaped(record.plan.drill)}</h1>
 <blockquote>${escaped(hypothesis)}</blockquote>
-${verdictLine(report)}
+${verdictLine(report)}${recoveryLine(report)}
 </header>`;
 }
 
@@ -24,6 +25,13 @@ function verdictLine({ checks, verdict }: Report): string {
   const names = failed.slice(0, FAILED_NAMED_MAX);
   if (failed.length > names.length) names.push('…');
   return `<p class="verdict wrong">✗ <b data-field="verdict">fail</b>: ${failed.length} of ${checks.length} checks failed (${escaped(names.join(', '))})</p>`;
+}
+
+/** A drill of two cities is run for these two figures. */
+function recoveryLine({ record: { cities }, metrics: { rtoMs } }: Report): string {
+  if (!cities) return '';
+  const time = rtoMs === null ? 'never' : msText(rtoMs);
+  return `<p>Recovery point (RPO): <b>${lossText(cities)}</b>. Recovery time (RTO): <b>${time}</b>.</p>`;
 }
 
 /** Shows the figures of the JSON line, marked with their names there, and how the run was set up. */
