@@ -80,7 +80,7 @@ export class LivePromotion {
     else {
       this.successor = far;
       await onPromoted({ resendFrom: BigInt(outcome.resendFrom), isLossless: outcome.isLossless });
-      this.promotedMs = nowMs();
+      this.promotedMs = Math.floor(nowMs());
     }
     this.#isUnderWay = false;
     if (far.pid === null) {
@@ -109,6 +109,7 @@ export class LivePromotion {
 
   /** Gives null if the service has found no reason to act. */
   async #watch(aloneMs: number): Promise<Printed | Refusal | null> {
+    if (this.#givingUp.signal.aborted) return null;
     // The drill starts the server itself, so the service ends with its first attempt.
     const isLast = (line: string) => line.startsWith('{"ok":true') || line.includes(NOT_PROMOTED);
     const flags = ['--when-alone', `${aloneMs}ms`];
