@@ -12,7 +12,6 @@ const defer = forFile();
 const BUDGET_MS = 360_000;
 /** How fast they are depends on the machine; all else must hold on any. */
 const TIMED = ['recovery time', 'longest gap'];
-const BANKS = 'banks that booked at once';
 
 /** Runs a drill, all of whose checks must pass but these. */
 async function drill(line: string, env = {}, timed = TIMED): Promise<JsonReport> {
@@ -39,7 +38,7 @@ async function drill(line: string, env = {}, timed = TIMED): Promise<JsonReport>
 test(
   'the far server is promoted, and the old ones stop when they return',
   async () => {
-    const { promotion } = await drill('promotion --duration 12s', {}, [...TIMED, 'recovery point']);
+    const { promotion } = await drill('promotion --duration 6s', {}, [...TIMED, 'recovery point']);
     expect(promotion).toMatchObject({ promoted_ms: expect.any(Number), two_banks_ms: 0 });
   },
   BUDGET_MS,
@@ -48,9 +47,9 @@ test(
 test(
   'a city that is only cut off books on, and its transfers are sent again',
   async () => {
-    const { promotion } = await drill('city-cut-off --duration 40s', {}, [...TIMED, BANKS]);
-    // On a slow machine the load may have ended before the successor starts.
-    if (promotion!.promoted_ms! < 38_000) expect(promotion!.two_banks_ms).toBeGreaterThan(0);
+    // Two banks book only if the load outlasts the promotion, for which this leaves 19 s.
+    const { promotion } = await drill('city-cut-off --duration 24s');
+    expect(promotion!.two_banks_ms).toBeGreaterThan(0);
     expect(promotion!.lost).toBeGreaterThan(0);
     expect(promotion!.sent_again).toBeGreaterThan(0);
   },
@@ -74,8 +73,10 @@ describe.skipIf(!HAS_S3_SERVER)('with an arbiter (this needs weed)', () => {
   ])(
     '%s loses nothing',
     async (name, outcome) => {
-      const { promotion } = await drill(`${name} --duration 24s --arbiter s3://drills/arbiter`, s3);
-      expect(promotion).toMatchObject({ ...outcome, lost: 0, two_banks_ms: 0 });
+      const report = await drill(`${name} --duration 18s --arbiter s3://drills/arbiter`, s3);
+      expect(report.promotion).toMatchObject({ ...outcome, lost: 0, two_banks_ms: 0 });
+      // No city may go on alone at once, so a shorter time means that commits did not need both.
+      expect(report.rto_ms).toBeGreaterThan(1_000);
     },
     BUDGET_MS,
   );
