@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config';
 const SUITES = {
   smoke:
     '{up,failover,drill,commands,recipes,readme-client,bad-starts,backup,moving-over,audit-bundle}',
+  cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
   languages: '{other-languages,python-client}',
