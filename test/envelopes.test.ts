@@ -17,10 +17,15 @@ interface Sent {
 
 /**
  * What three servers of 256 units say to each other in one second in which nothing is asked of
- * them.
+ * them. The third leads nothing, and stands in the given city.
  */
-function idleSecond(): Sent[] {
-  const world = new World({ seed: 1, units: UNITS });
+function idleSecond(units: number, city: string): Sent[] {
+  const zones = [
+    { name: 'hz1', city: 'hz', leaderWeight: 1 },
+    { name: 'hz2', city: 'hz', leaderWeight: 1 },
+    { name: 'sh1', city, leaderWeight: 0 },
+  ];
+  const world = new World({ seed: 1, units, zones });
   const { network, scheduler } = world;
   const sent: Sent[] = [];
   const send = network.send.bind(network);
@@ -36,7 +41,7 @@ function idleSecond(): Sent[] {
   return sent;
 }
 
-const SENT = idleSecond();
+const SENT = idleSecond(UNITS, 'hz');
 
 it('idle groups say nothing but what one envelope a pair and heartbeat holds, and its answer', () => {
   const sent = SENT;
@@ -72,6 +77,17 @@ it('all 257 groups beat in those envelopes, each 20 times a second, in less than
   expect(beats).toBe(2 * 20 * (UNITS + 1));
   for (const envelope of envelopes)
     expect(encodeFrame([envelope], RELEASE.protocol.max).length).toBeLessThan(6_000);
+});
+
+it('a far server adds only its questions for the commits, four a second for each group at most', () => {
+  const units = 4;
+  const others = idleSecond(units, 'sh').flatMap(({ from, frame }) =>
+    frame.flatMap((one) =>
+      one.type === 'raft' ? [`${one.message.type} ${from === 3 ? 'out' : 'in'}`] : [],
+    ),
+  );
+  expect(new Set(others)).toEqual(new Set(['read out', 'readReply in']));
+  expect(others.filter((one) => one === 'read out').length).toBeLessThanOrEqual(4 * (units + 1));
 });
 
 function wantsAnswer({ frame }: Sent): boolean {

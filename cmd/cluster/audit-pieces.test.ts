@@ -16,12 +16,16 @@ beforeEach(() => {
 /** Encodes an ExportResponse that has only its first field. */
 const pieceOf = (path: string) => frame(Buffer.of(0x0a, path.length, ...Buffer.from(path)));
 
-/** Starts a server that answers pings, and sends these pieces. It ends only after a MANIFEST. */
+/** Starts a server that answers pings, and sends these pieces of a backup. It ends only after a MANIFEST. */
 async function serverOf(...paths: string[]): Promise<{ address: string; calls: number }> {
   const server = { address: '', calls: 0 };
-  server.address = await http2Server(onTestFinished, (stream) => {
-    server.calls += 1;
+  server.address = await http2Server(onTestFinished, (stream, called) => {
     const headers = { ':status': 200, 'content-type': 'application/grpc' };
+    if (!called.endsWith('/Backup')) {
+      stream.respond({ ...headers, 'grpc-status': '12' }, { endStream: true });
+      return;
+    }
+    server.calls += 1;
     stream.respond(headers, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
     for (const path of paths) stream.write(pieceOf(path));
