@@ -32,6 +32,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   MoveUnit: { unitId: 1, fromServerId: 1, toServerId: 2 },
   SetKeepers: { serverIds: [1, 2] },
   Survive: { survives: 'SURVIVES_CITY' },
+  ProbeArbiter: { url: 's3://bucket/retail', probeId: '00000000-0000-4000-8000-000000000000' },
   Export: { all: true },
 };
 
