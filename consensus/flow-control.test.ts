@@ -33,6 +33,16 @@ describe('flow control', () => {
     expect(to2().map(({ entries }) => entries[0]?.index)).toEqual([5, 6]);
   });
 
+  it('a recovering peer that asks twice gets its entries once', () => {
+    const node = settledLeader();
+    fill(node, 3);
+    node.flush();
+    const asking = { type: 'recover', from: 2, to: 1, term: 1, context: 7, index: 0 } as const;
+    node.raft.step(asking);
+    node.raft.step(asking);
+    expect(only(node.flush(), 'append').map(({ entries }) => entries.length)).toEqual([4, 0]);
+  });
+
   it('C130 the window counts bytes too', () => {
     const node = settledLeader({
       config: { ...windows, maxInflightAppends: 99, maxInflightBytes: 8 },

@@ -133,7 +133,9 @@ export class Progress {
   /** A peer that has lost entries holds the log for sure up to `index` alone. */
   setBack(index: number): void {
     this.match = Math.min(this.match, index);
-    this.becomeProbe(this.match + 1);
+    // A peer asks with each heartbeat and each rejection, and must not get the same entries each time.
+    if (this.state === 'probe' && this.next === this.match + 1) this.paused = false;
+    else this.becomeProbe(this.match + 1);
   }
 
   sent(count: number, lastIndex: number, bytes: number, commit: number): void {
