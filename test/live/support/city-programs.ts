@@ -69,10 +69,20 @@ async function runProgram(
     repeats.push(...doubtful.map(({ transfers }) => send(transfers, true)));
   });
   const send = async (transfers: NewTransfer[], isRepeat: boolean): Promise<void> => {
-    const results = await client.createTransfers(transfers);
-    for (const [i, { ok, status, timestamp }] of results.entries()) {
+    const answers = await client.createTransfers(transfers);
+    // A chain that was booked before answers `exists` for its first member, and fails the others.
+    const wasBooked = answers[0]!.status === 'exists';
+    const refused = answers.find(({ ok }) => !ok);
+    if (refused !== undefined && !wasBooked) throw new Error(`refused: ${refused.status}`);
+    const results = wasBooked
+      ? await client.lookupTransfers(
+          transfers.map(({ id }) => id),
+          { consistent: true },
+        )
+      : answers;
+    const timestamps = results.map((result) => result!.timestamp);
+    for (const [i, timestamp] of timestamps.entries()) {
       const { id, debitAccountId: debit, creditAccountId: credit, amount } = transfers[i]!;
-      if (!ok) throw new Error(`transfer ${id} was refused: ${status}`);
       const isOfChain = transfers.length > 1;
       print({
         id,
@@ -87,10 +97,7 @@ async function runProgram(
         isRepeat,
       });
     }
-    const latest = results.reduce(
-      (most, { timestamp }) => (timestamp > most ? timestamp : most),
-      0n,
-    );
+    const latest = timestamps.reduce((most, one) => (one > most ? one : most));
     answered.push({ transfers, latest });
   };
   const pay = (from: number, to: number, n: number): NewTransfer => ({
