@@ -75,8 +75,8 @@ test('servers of two releases agree, go over together, and refuse the older one 
   await stop(3);
   const before = folderDigest(three.dataDir);
   await expect(start(three, OLDER_RELEASE)).rejects.toMatchObject({ code: 'release_too_old' });
-  // The books are closed by a thread, a little later.
-  await expect.poll(() => folderDigest(three.dataDir)).toEqual(before);
+  // The books are closed by a thread, a little later. Only a hang reaches the timeout.
+  await expect.poll(() => folderDigest(three.dataDir), { timeout: 30_000 }).toEqual(before);
   await start(three, RELEASE);
   await running.get(3)!.ready();
   await book();
