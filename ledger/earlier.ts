@@ -1,12 +1,12 @@
 /**
  * The events of a request are sent to their units all at once, and still must get the results that
- * they would get one by one. So each carries a note for each of its two accounts, which bounds what
+ * they would get one by one. So each carries a hint for each of its two accounts, which bounds what
  * the earlier, unfinished events of its request may do there. The unit counts that as undecided
  * money (transfers/undecided.ts): the event runs at once unless the order could matter.
  *
- * A note has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for `Earlier`. A
+ * A hint has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for `Earlier`. A
  * sum is given as a power of two that it does not exceed, by its exponent; 0: there is none. An
- * event's word has the note of its debit account in the low half.
+ * event's word has the hint of its debit account in the low half.
  */
 import { TransferFlag, TransferWord } from './layout.ts';
 
@@ -59,25 +59,25 @@ export function addToTally(
   tally[at + KIND] = Math.max(tally[at + KIND]!, kind);
 }
 
-export function noteOf(tally: Int32Array, at: number): number {
+export function hintOf(tally: Int32Array, at: number): number {
   return exponentOf(tally[at]!) | (exponentOf(tally[at + 1]!) << 7) | (tally[at + KIND]! << 14);
 }
 
-/** Returns a note that bounds the events of both. */
-export function joinNotes(a: number, b: number): number {
+/** Returns a hint that bounds the events of both. */
+export function joinHints(a: number, b: number): number {
   if (a === 0 || b === 0) return a | b;
   const debits = joinExponents(exponentIn(a, true), exponentIn(b, true));
   const credits = joinExponents(exponentIn(a, false), exponentIn(b, false));
   return debits | (credits << 7) | (Math.max(kindIn(a), kindIn(b)) << 14);
 }
 
-export function exponentIn(note: number, isDebit: boolean): number {
-  return (isDebit ? note : note >>> 7) & EXPONENT_MAX;
+export function exponentIn(hint: number, isDebit: boolean): number {
+  return (isDebit ? hint : hint >>> 7) & EXPONENT_MAX;
 }
 
 /** Returns one of `Earlier`. */
-export function kindIn(note: number): number {
-  return note >>> 14;
+export function kindIn(hint: number): number {
+  return hint >>> 14;
 }
 
 function joinExponents(a: number, b: number): number {

@@ -11,8 +11,8 @@ import {
   EntryWord,
   EVENTS_PER_REQUEST_MAX,
   EXPIRE_ITEM_WORDS,
+  HintWord,
   KEYS_WORDS,
-  NoteWord,
   RECORD_WORDS,
   RuleVersion,
   SEAL_WORDS,
@@ -76,7 +76,7 @@ export function readEntry(payload: Uint32Array): Entry {
   for (let i = 0; i < payload[EntryWord.subBatchCount]!; i += 1) {
     const subBatch = readSubBatch(payload, at);
     if (ruleVersion < RuleVersion.serializable && isSerializable(subBatch)) {
-      malformed(`rule version ${ruleVersion} has no notes and no turns`);
+      malformed(`rule version ${ruleVersion} has no hints and no turns`);
     }
     subBatches.push(subBatch);
     eventCount += subBatch.count;
@@ -97,12 +97,12 @@ export function readEntry(payload: Uint32Array): Entry {
 }
 
 function isSerializable({ kind, flags }: SubBatch): boolean {
-  return kind === SubBatchKind.turns || (flags & SubBatchFlag.notes) !== 0;
+  return kind === SubBatchKind.turns || (flags & SubBatchFlag.hints) !== 0;
 }
 
-/** Returns where the words of NoteWord start in a `createTransfers`; 0: it has none. */
-export function notesOf({ flags, count, bodyAt }: SubBatch): number {
-  return (flags & SubBatchFlag.notes) === 0 ? 0 : bodyAt + count * RECORD_WORDS;
+/** Returns where the words of HintWord start in a `createTransfers`; 0: it has none. */
+export function hintsOf({ flags, count, bodyAt }: SubBatch): number {
+  return (flags & SubBatchFlag.hints) === 0 ? 0 : bodyAt + count * RECORD_WORDS;
 }
 
 /** Returns the CrossingKind of the item of a `decide` at `at`. */
@@ -150,10 +150,10 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
   const unit = payload[at + SubBatchWord.unit]!;
   if (count > EVENTS_PER_REQUEST_MAX) malformed(`a sub-batch has ${count} events`);
   const isClients = kind === SubBatchKind.createAccounts || kind === SubBatchKind.createTransfers;
-  const takesNotes = kind === SubBatchKind.createTransfers || kind === SubBatchKind.decide;
-  const hasNotes = takesNotes && (flags & SubBatchFlag.notes) !== 0;
+  const takesHints = kind === SubBatchKind.createTransfers || kind === SubBatchKind.decide;
+  const hasHints = takesHints && (flags & SubBatchFlag.hints) !== 0;
   const knownFlags =
-    (hasNotes ? SubBatchFlag.notes | SubBatchFlag.amounts : 0) |
+    (hasHints ? SubBatchFlag.hints | SubBatchFlag.amounts : 0) |
     SubBatchFlag.balances |
     (isClients ? SubBatchFlag.imported : 0) |
     (isClients ? SubBatchFlag.overUnits : 0) |
@@ -197,13 +197,13 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
 
 function bodyWordsOf(kind: number, count: number, flags: number): number {
   const amounts = (flags & SubBatchFlag.amounts) === 0 ? 0 : count * 4;
-  const notes = (flags & SubBatchFlag.notes) === 0 ? 0 : NoteWord.earlier + count;
+  const hints = (flags & SubBatchFlag.hints) === 0 ? 0 : HintWord.earlier + count;
   switch (kind) {
     case SubBatchKind.unitInit:
       return SLOT_COUNT / 2;
     case SubBatchKind.createAccounts:
     case SubBatchKind.createTransfers:
-      return count * RECORD_WORDS + notes + amounts;
+      return count * RECORD_WORDS + hints + amounts;
     case SubBatchKind.decide:
       return DECIDE_HEADER_WORDS + count * DECIDE_ITEM_WORDS + amounts;
     case SubBatchKind.complete:

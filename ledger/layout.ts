@@ -254,14 +254,14 @@ export const SubBatchFlag = {
    */
   long: 1 << 5,
   /**
-   * The records of a `createTransfers` are followed by the words of NoteWord. A `decide` has the
-   * same notes in its header and items. This needs RuleVersion.serializable.
+   * The records of a `createTransfers` are followed by the words of HintWord. A `decide` has the
+   * same hints in its header and items. This needs RuleVersion.serializable.
    */
-  notes: 1 << 6,
+  hints: 1 << 6,
 } as const;
 
-/** A gateway notes these things about the transfers of a sub-batch. */
-export const NoteWord = {
+/** A gateway gives these hints about the transfers of a sub-batch. */
+export const HintWord = {
   /** This tells how long the request has waited (state/turns.ts); 0: it is new. */
   ticket: 0,
   /** Every transfer or chain is expected to be refused in this way (doubt.ts), unless this is 0. */
@@ -277,7 +277,7 @@ export const TURN_ITEM_WORDS = 2;
 export const DECIDE_HEADER_WORDS = 4;
 /** The home unit tells the epoch in which it asked. */
 export const DECIDE_EPOCH_WORD = 2;
-/** This is NoteWord.doubt. */
+/** This is HintWord.doubt. */
 export const DECIDE_DOUBT_WORD = 3;
 /** The kind of a crossing tells what it brings to the far unit. */
 export const CrossingKind = {
@@ -315,7 +315,7 @@ export const DecideItemWord = {
   sequence: 0,
   /** The lowest 8 bits are a CrossingKind, the next 8 are OpenFlag, and the rest is the ticket. */
   kind: 2,
-  /** This is as in NoteWord. */
+  /** This is as in HintWord. */
   earlier: 3,
   record: 4,
 } as const;
@@ -581,7 +581,7 @@ export const OpenRowWord = {
 } as const;
 export const OpenFlag = {
   balances: 1 << 0,
-  /** Earlier events of its request were unfinished, so the far unit needs its notes. */
+  /** Earlier events of its request were unfinished, so the far unit needs its hints. */
   follows: 1 << 1,
   /** The chain only goes round to confirm a refusal (doubt.ts), and is never booked. */
   doomed: 1 << 2,
@@ -597,10 +597,10 @@ export const OpenFlag = {
   untold: 1 << 7,
 } as const;
 /**
- * In memory an open row is followed by the words of NoteWord, for the leader to send along. They
+ * In memory an open row is followed by the words of HintWord, for the leader to send along. They
  * decide nothing in this unit, and are lost with a restart.
  */
-export const OPEN_NOTED_WORDS = OPEN_ROW_WORDS + 3;
+export const OPEN_HINTED_WORDS = OPEN_ROW_WORDS + 3;
 
 /** The far unit keeps each decision until the home unit has acknowledged its sequence. */
 export const DECISION_ROW_WORDS = 12;

@@ -1,11 +1,11 @@
-import { kindOfItem, notesOf, type SubBatch } from '../entry.ts';
+import { hintsOf, kindOfItem, type SubBatch } from '../entry.ts';
 import {
   CrossingKind,
   DECIDE_DOUBT_WORD,
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
   DecideItemWord,
-  NoteWord,
+  HintWord,
   OpenFlag,
   RECORD_WORDS,
   SubBatchFlag,
@@ -33,7 +33,7 @@ export interface Members {
   readonly count: number;
   /** The first member is event number `event` of its entry. */
   readonly event: number;
-  /** These are the chain's notes (NoteWord). */
+  /** These are the chain's hints (HintWord). */
   readonly ticket: number;
   readonly doubt: number;
   readonly earlier: Int32Array;
@@ -58,18 +58,18 @@ export function requestedMembers(
   const isAccounts = subBatch.kind === SubBatchKind.createAccounts;
   const kind = isAccounts ? CrossingKind.account : CrossingKind.chain;
   const at = subBatch.bodyAt + first * RECORD_WORDS;
-  const notes = notesOf(subBatch);
-  const ticket = notes === 0 ? 0 : words[notes + NoteWord.ticket]! & 0xffff;
-  const doubt = notes === 0 ? 0 : words[notes + NoteWord.doubt]!;
+  const hints = hintsOf(subBatch);
+  const ticket = hints === 0 ? 0 : words[hints + HintWord.ticket]! & 0xffff;
+  const doubt = hints === 0 ? 0 : words[hints + HintWord.doubt]!;
   const left = subBatch.count - first;
   const members = membersAt(kind, words, at, RECORD_WORDS, left, event + first, ticket, doubt);
-  if (notes === 0) return members;
-  const earlier = notes + NoteWord.earlier + first;
+  if (hints === 0) return members;
+  const earlier = hints + HintWord.earlier + first;
   members.earlier.set(words.subarray(earlier, earlier + members.count));
   takeAmounts(
     subBatch,
     words,
-    notes + NoteWord.earlier + subBatch.count + first * 4,
+    hints + HintWord.earlier + subBatch.count + first * 4,
     members.amounts,
   );
   return members;
@@ -92,7 +92,7 @@ export function askedMembers(
     subBatch.count - first,
     event + first,
     words[item + DecideItemWord.kind]! >>> 16,
-    (subBatch.flags & SubBatchFlag.notes) === 0 ? 0 : words[subBatch.bodyAt + DECIDE_DOUBT_WORD]!,
+    (subBatch.flags & SubBatchFlag.hints) === 0 ? 0 : words[subBatch.bodyAt + DECIDE_DOUBT_WORD]!,
   );
   for (let i = 0, at = item; i < members.count; i += 1, at += DECIDE_ITEM_WORDS) {
     members.flags[i] = (words[at + DecideItemWord.kind]! >>> 8) & PASSED_ON;

@@ -1,12 +1,12 @@
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
-import { OPEN_NOTED_WORDS, OPEN_ROW_WORDS, RECORD_WORDS } from '../layout.ts';
+import { OPEN_HINTED_WORDS, OPEN_ROW_WORDS, RECORD_WORDS } from '../layout.ts';
 import { copyRecord, copyWords } from '../words.ts';
 
 const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
 /** A row's notes are followed by its two accounts. */
-const PLACE_WORDS = OPEN_NOTED_WORDS + 2;
+const PLACE_WORDS = OPEN_HINTED_WORDS + 2;
 
 /** The pool has the rows of open crossings, with their notes. A row keeps its place until it is released. */
 export class OpenPool {
@@ -63,13 +63,13 @@ export class OpenPool {
 
   /** Returns the account on which that side is earmarked, or NO_ACCOUNT (transfers/earmark.ts). */
   accountOf(place: OpenPlace, isDebit: boolean): AccountHandle {
-    const at = this.offsetOf(place) + OPEN_NOTED_WORDS + (isDebit ? 0 : 1);
+    const at = this.offsetOf(place) + OPEN_HINTED_WORDS + (isDebit ? 0 : 1);
     return (this.pageOf(place)[at]! | 0) as AccountHandle;
   }
 
   setAccounts(place: OpenPlace, debit: AccountHandle, credit: AccountHandle): void {
     const page = this.pageOf(place);
-    const at = this.offsetOf(place) + OPEN_NOTED_WORDS;
+    const at = this.offsetOf(place) + OPEN_HINTED_WORDS;
     page[at] = debit;
     page[at + 1] = credit;
   }

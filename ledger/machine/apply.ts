@@ -4,7 +4,7 @@ import { complete } from '../crossings/complete.ts';
 import { decide } from '../crossings/decide.ts';
 import { askedMembers, requestedMembers } from '../crossings/members.ts';
 import { completeIfPlain, decideIfPlain, openIfPlain } from '../crossings/plain-crossing.ts';
-import { type Entry, kindOfItem, notesOf, type SubBatch, slotsAt } from '../entry.ts';
+import { type Entry, hintsOf, kindOfItem, type SubBatch, slotsAt } from '../entry.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -16,7 +16,7 @@ import {
   DECIDE_ITEM_WORDS,
   DecideItemWord,
   EXPIRE_ITEM_WORDS,
-  NoteWord,
+  HintWord,
   RECORD_WORDS,
   SLOT_COUNT,
   SubBatchFlag,
@@ -156,10 +156,10 @@ function createAll(
 ): void {
   const { kind, count, flags, bodyAt } = subBatch;
   const { chain, deferred, lookAhead, time } = state;
-  const notesAt = notesOf(subBatch);
+  const hintsAt = hintsOf(subBatch);
   let chainAt = bodyAt;
   let isDeferred = false;
-  if (notesAt !== 0) state.ticket = words[notesAt + NoteWord.ticket]! & 0xffff;
+  if (hintsAt !== 0) state.ticket = words[hintsAt + HintWord.ticket]! & 0xffff;
   const isTransfers = kind === SubBatchKind.createTransfers;
   state.batchTime.set(time.lo, time.hi);
   state.isImport = (flags & SubBatchFlag.imported) !== 0;
@@ -182,7 +182,7 @@ function createAll(
       const debit = lookAhead.handles[2 * inBlock]! as AccountHandle;
       const credit = lookAhead.handles[2 * inBlock + 1]! as AccountHandle;
       const hash = lookAhead.hashes[inBlock]!;
-      if (notesAt !== 0) state.earlier = words[notesAt + NoteWord.earlier + i]! | 0;
+      if (hintsAt !== 0) state.earlier = words[hintsAt + HintWord.earlier + i]! | 0;
       state.prepares = false;
       // Within a chain accounts must be saved before they change, which bookIfPlain does not do.
       const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;

@@ -10,7 +10,7 @@ import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
-  NoteWord,
+  HintWord,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
@@ -183,7 +183,7 @@ function openMember(
   const page = pool.pageOf(place);
   const row = pool.offsetOf(place);
   const record = row + OpenRowWord.record;
-  page[row + OPEN_ROW_WORDS + NoteWord.doubt] = doubt;
+  page[row + OPEN_ROW_WORDS + HintWord.doubt] = doubt;
   if (asking !== null) {
     page[record + W.timestamp] = words[at + W.timestamp]!;
     page[record + W.timestamp + 1] = words[at + W.timestamp + 1]!;

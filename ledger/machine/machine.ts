@@ -356,7 +356,7 @@ export class Machine {
     return this.#state.channels.copyOpen(false, max);
   }
 
-  /** Open rows lie here with their notes (OPEN_NOTED_WORDS), until their crossings are complete. */
+  /** Open rows lie here with their hints (OPEN_HINTED_WORDS), until their crossings are complete. */
   get openRows(): Pick<OpenPool, 'pageOf' | 'offsetOf'> {
     return this.#state.channels.pool;
   }

@@ -156,7 +156,7 @@ function isSameCrossing(
   const at = itemAt(decide, item);
   if (kindOf(row) !== kindOfItem(words, at)) return false;
   const flags = (words[at + DecideItemWord.kind]! >>> 8) & 0xff;
-  if ((decide.flags & SubBatchFlag.notes) !== 0 && flags !== openFlagsOf(row)) return false;
+  if ((decide.flags & SubBatchFlag.hints) !== 0 && flags !== openFlagsOf(row)) return false;
   for (let word = 0; word < RECORD_WORDS; word += 1) {
     if (row[OpenRowWord.record + word] !== words[at + DecideItemWord.record + word]) return false;
   }

@@ -10,8 +10,8 @@ import {
   CrossingKind,
   DECISION_ROW_WORDS,
   DecisionRowWord,
-  NoteWord,
-  OPEN_NOTED_WORDS,
+  HintWord,
+  OPEN_HINTED_WORDS,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
@@ -141,7 +141,7 @@ export class Channels {
     page[row + OpenRowWord.farUnit] = channel.otherUnit;
     page[row + OpenRowWord.kindAndFlags] = (flags << 16) | kind;
     writeSafeU64(page, row + OpenRowWord.sequence, sequence);
-    clearWords(page, row + OpenRowWord.askedBy, OPEN_NOTED_WORDS - OpenRowWord.askedBy);
+    clearWords(page, row + OpenRowWord.askedBy, OPEN_HINTED_WORDS - OpenRowWord.askedBy);
     const at = channel.open.add(sequence);
     channel.open.words[at] = place + 1;
     channel.openCount += 1;
@@ -314,7 +314,7 @@ export class Channels {
     const [page, row] = [this.pool.pageOf(place), this.pool.offsetOf(place)];
     page.set(rows.subarray(at, at + OPEN_ROW_WORDS), row);
     if ((openFlagsOf(rows, at) & OpenFlag.follows) !== 0) {
-      page[row + OPEN_ROW_WORDS + NoteWord.earlier] = EARLIER_UNKNOWN;
+      page[row + OPEN_ROW_WORDS + HintWord.earlier] = EARLIER_UNKNOWN;
     }
     const slot = channel.open.add(sequence);
     channel.open.words[slot] = place + 1;

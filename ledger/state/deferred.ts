@@ -1,4 +1,4 @@
-import { addToTally, noteOf, TALLY_WORDS } from '../earlier.ts';
+import { addToTally, hintOf, TALLY_WORDS } from '../earlier.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferWord } from '../layout.ts';
 import { resolves } from '../leg.ts';
@@ -8,7 +8,7 @@ const W = TransferWord;
 
 /**
  * The transfers of the sub-batch in hand that their gateway will send again. Later ones must not
- * overtake them where the order matters. The gateway can't note these (earlier.ts), for it expects
+ * overtake them where the order matters. The gateway has no hints for these (earlier.ts), for it expects
  * a sub-batch to be applied in order.
  */
 export class Deferred {
@@ -43,9 +43,9 @@ export class Deferred {
     return resolves(record, at) && this.#ids.has(keyOf(record, at + W.pendingId));
   }
 
-  noteOf(handle: AccountHandle): number {
+  hintOf(handle: AccountHandle): number {
     const tally = this.isEmpty ? undefined : this.#tallies.get(handle);
-    return tally === undefined ? 0 : noteOf(tally, 0);
+    return tally === undefined ? 0 : hintOf(tally, 0);
   }
 }
 

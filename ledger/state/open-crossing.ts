@@ -1,6 +1,6 @@
 import type { OpenPlace } from '../handle.ts';
 import {
-  NoteWord,
+  HintWord,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
@@ -37,8 +37,8 @@ export function openCrossing(
   page[row + OpenRowWord.clearing] = clearing;
   page[row + OpenRowWord.openedAt] = time.lo;
   page[row + OpenRowWord.openedAt + 1] = time.hi;
-  page[row + OPEN_ROW_WORDS + NoteWord.ticket] = ticketOf(state);
-  page[row + OPEN_ROW_WORDS + NoteWord.earlier] = earlier;
+  page[row + OPEN_ROW_WORDS + HintWord.ticket] = ticketOf(state);
+  page[row + OPEN_ROW_WORDS + HintWord.earlier] = earlier;
   if (!isImported(words, at)) {
     page[record + TransferWord.timestamp] = time.lo;
     page[record + TransferWord.timestamp + 1] = time.hi;

@@ -116,7 +116,7 @@ export class LedgerState {
   readonly importTime = new EventTime();
   wantsBalances = false;
   readonly lookAhead = new LookAhead();
-  /** These are the event's notes (NoteWord), or 0. */
+  /** These are the event's hints (HintWord), or 0. */
   ticket = 0;
   earlier = 0;
   /** If the event passes it is not booked at once, but earmarked until another unit has decided. */

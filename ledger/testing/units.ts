@@ -16,7 +16,7 @@ interface Asked {
 
 /**
  * Three units whose crossings a test takes through their steps by hand. Nothing is repeated and no
- * notes are sent: server/core/gateway/testing/bare-cluster.ts runs the whole protocol.
+ * hints are sent: server/core/gateway/testing/bare-cluster.ts runs the whole protocol.
  */
 export class Units {
   readonly all: readonly UnitUnderTest[];

@@ -14,7 +14,7 @@ import {
   Earlier,
   EXPONENT_MAX,
   exponentIn,
-  joinNotes,
+  joinHints,
   kindIn,
   ORDINARY_BITS_MAX,
 } from '../earlier.ts';
@@ -120,7 +120,7 @@ function waitsOn(
   state: LedgerState,
   handle: AccountHandle,
   side: Side,
-  noted: number,
+  hinted: number,
   flags: number,
   amount: Uint32Array,
   at: number,
@@ -128,16 +128,16 @@ function waitsOn(
   if (handle === NO_ACCOUNT) return false;
   const { accounts, earmarks, turns } = state;
   const place = accounts.wordOf(handle, HotWord.earmarks);
-  const note = joinNotes(noted, state.deferred.noteOf(handle));
-  if ((place | note) === 0 || accounts.isClearing(handle)) return false;
+  const hint = joinHints(hinted, state.deferred.hintOf(handle));
+  if ((place | hint) === 0 || accounts.isClearing(handle)) return false;
   const turn = earmarks.words[place + E.turn]!;
   const isNewer = turn !== 0 && olderBy(turn, ticketOf(state)) > 0;
   if (isNewer && (state.prepares || (turn & EXCLUSIVE) !== 0)) return true;
   const waits =
-    !isPlainlyDecided(state, handle, side, note, flags, amount, at) &&
-    isUndecided(state, handle, side, note, flags, toBigInt(amount, at));
+    !isPlainlyDecided(state, handle, side, hint, flags, amount, at) &&
+    isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
   // An event that follows others of its request has no use for a turn before those are finished.
-  if (waits && note === 0) turns.claim(handle, ticketOf(state));
+  if (waits && hint === 0) turns.claim(handle, ticketOf(state));
   if (!waits && turn !== 0 && !isNewer) turns.served.add(handle);
   return waits;
 }
@@ -147,7 +147,7 @@ function isPlainlyDecided(
   { accounts, earmarks: { words } }: LedgerState,
   handle: AccountHandle,
   side: Side,
-  note: number,
+  hint: number,
   flags: number,
   amount: Uint32Array,
   at: number,
@@ -162,10 +162,10 @@ function isPlainlyDecided(
     (words[place + E.closers]! | words[place + E.sweeps]! | words[place + side.floors]!) |
     (page[row + side.pending + 3]! | page[row + side.posted + 3]! | amount[at + 3]!) |
     (words[place + side.lowers + 3]! | words[place + side.lowers + 4]!);
-  if (unusual !== 0 || kindIn(note) === Earlier.exclusive) return false;
+  if (unusual !== 0 || kindIn(hint) === Earlier.exclusive) return false;
   const limited = limitedSide(accountFlags);
   if (limited === null) return true;
-  const exponent = exponentIn(note, limited.isDebit);
+  const exponent = exponentIn(hint, limited.isDebit);
   if (limited !== side && exponent === 0) return true;
   const [pending, posted] = [row + limited.pending, row + limited.posted];
   const [funds, lowers] = [row + limited.funds, place + limited.lowers];
@@ -181,7 +181,7 @@ function isUndecided(
   state: LedgerState,
   handle: AccountHandle,
   side: Side,
-  note: number,
+  hint: number,
   flags: number,
   amount: bigint,
 ): boolean {
@@ -189,27 +189,27 @@ function isUndecided(
   const count = (word: number) => earmarks.count(handle, word);
   const accountFlags = accounts.wordOf(handle, HotWord.codeAndFlags) >>> 16;
   const isResolution = (flags & RESOLVES) !== 0;
-  const isQuiet = count(E.sides) === 0 && note === 0;
-  if (kindIn(note) === Earlier.exclusive || count(E.closers) > 0) return true;
+  const isQuiet = count(E.sides) === 0 && hint === 0;
+  if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
   if (count(E.sweeps) > 0 && (amount > 0n || isResolution)) return true;
   if ((accountFlags & AccountFlag.closed) !== 0) {
     // A void that opens the account again must not let earlier events in.
     if ((flags & F.voidPendingTransfer) !== 0) return !isQuiet;
-    return count(E.sides) > 0 || kindIn(note) === Earlier.voids;
+    return count(E.sides) > 0 || kindIn(hint) === Earlier.voids;
   }
   if ((flags & side.closing) !== 0 && !isQuiet) return true;
 
   // The event must not make room for earlier ones that would not have had it.
   const limited = limitedSide(accountFlags);
   const makesRoom = isResolution || (limited !== side && (flags & F.pending) === 0);
-  if (limited !== null && makesRoom && exponentIn(note, limited.isDebit) !== 0) {
-    if (boundsOf(state, handle, limited, note).least < 0n) return true;
+  if (limited !== null && makesRoom && exponentIn(hint, limited.isDebit) !== 0) {
+    if (boundsOf(state, handle, limited, hint).least < 0n) return true;
   }
   if (isResolution) return false;
 
-  const { least, most, used } = boundsOf(state, handle, side, note);
+  const { least, most, used } = boundsOf(state, handle, side, hint);
   if (count(E.sides) > 0 && used + amount >= U128_END) return true;
-  if (note !== 0 && (used + amount) >> BigInt(ORDINARY_BITS_MAX) > 0n) return true;
+  if (hint !== 0 && (used + amount) >> BigInt(ORDINARY_BITS_MAX) > 0n) return true;
   if ((flags & side.balancing) !== 0) {
     const asked = toBigInt(state.asked, 0);
     if (within(least, asked) !== within(most, asked)) return true;
@@ -230,7 +230,7 @@ function boundsOf(
   { accounts, earmarks: { words } }: LedgerState,
   handle: AccountHandle,
   side: Side,
-  note: number,
+  hint: number,
 ): Bounds {
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
@@ -238,10 +238,10 @@ function boundsOf(
   const booked = toBigInt(page, row + side.pending) + toBigInt(page, row + side.posted);
   const used = booked + toBigInt(words, place + side.lowers, 5);
   const funds = toBigInt(page, row + side.funds);
-  const exponent = exponentIn(note, side.isDebit);
+  const exponent = exponentIn(hint, side.isDebit);
   const earlier =
     exponent === EXPONENT_MAX ? U128_END : exponent === 0 ? 0n : 1n << BigInt(exponent);
-  const isRaised = exponentIn(note, !side.isDebit) !== 0 || kindIn(note) !== Earlier.plain;
+  const isRaised = exponentIn(hint, !side.isDebit) !== 0 || kindIn(hint) !== Earlier.plain;
   const most = isRaised ? U128_END : funds - booked + toBigInt(words, place + side.raises, 5);
   return { least: funds - used - earlier, most, used };
 }

@@ -1,6 +1,6 @@
 import { doubtedMember, doubtedStatus, doubtOf, isDoubt, isSearch } from '../../../ledger/doubt.ts';
 import {
-  NoteWord,
+  HintWord,
   RECORD_WORDS,
   ResultFlag,
   ResultWord,
@@ -132,23 +132,23 @@ export class Attempts {
   subBatch(events: readonly number[], flags: number, doubt: number): Uint32Array {
     const { length: count } = events;
     const order = this.#order;
-    const mayNote =
+    const mayHint =
       this.#kind === 'transfers' &&
-      (doubt !== 0 || this.#guesses !== null || this.#context.takesNotes());
+      (doubt !== 0 || this.#guesses !== null || this.#context.takesHints());
     const hasGuesses =
-      mayNote &&
+      mayHint &&
       (flags & SubBatchFlag.overUnits) !== 0 &&
       events.some((event) => balances(this.#records, event * RECORD_WORDS));
-    const hasNotes =
+    const hasHints =
       hasGuesses ||
-      (mayNote &&
+      (mayHint &&
         (doubt !== 0 || this.#ticket !== 0 || events.some((event) => order?.earlierOf(event))));
-    const notes = SUB_BATCH_HEADER_WORDS + count * RECORD_WORDS;
-    const guesses = notes + (hasNotes ? NoteWord.earlier + count : 0);
+    const hints = SUB_BATCH_HEADER_WORDS + count * RECORD_WORDS;
+    const guesses = hints + (hasHints ? HintWord.earlier + count : 0);
     const words = this.#context.slab.take(guesses + (hasGuesses ? count * 4 : 0));
     const kind =
       this.#kind === 'accounts' ? SubBatchKind.createAccounts : SubBatchKind.createTransfers;
-    const added = (hasNotes ? SubBatchFlag.notes : 0) | (hasGuesses ? SubBatchFlag.amounts : 0);
+    const added = (hasHints ? SubBatchFlag.hints : 0) | (hasGuesses ? SubBatchFlag.amounts : 0);
     words[SubBatchWord.kindAndFlags] = ((flags | added) << 16) | kind;
     words[SubBatchWord.count] = count;
     words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;
@@ -160,10 +160,10 @@ export class Attempts {
         words,
         SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS,
       );
-      if (hasNotes && order !== null) words[notes + NoteWord.earlier + i] = order.earlierOf(event);
+      if (hasHints && order !== null) words[hints + HintWord.earlier + i] = order.earlierOf(event);
       if (hasGuesses) copy(this.#needGuesses(), event * 4, words, guesses + i * 4);
     }
-    if (hasNotes) words.set([this.#ticket, doubt], notes + NoteWord.ticket);
+    if (hasHints) words.set([this.#ticket, doubt], hints + HintWord.ticket);
     return words;
   }
 

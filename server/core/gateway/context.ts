@@ -15,8 +15,8 @@ export interface GatewayContext {
   units(): readonly number[];
   /** True if all servers take page tokens with a check. */
   checksTokens(): boolean;
-  /** True if all leaders can read SubBatchFlag.notes. */
-  takesNotes(): boolean;
+  /** True if all leaders can read SubBatchFlag.hints. */
+  takesHints(): boolean;
   nowMs(): number;
   /** Draws a u32. */
   random(): number;

@@ -97,7 +97,7 @@ function start(
     units: () => units,
     partBytesMax,
     checksTokens: () => true,
-    takesNotes: () => true,
+    takesHints: () => true,
     nowMs: () => clock.nowMs,
     random: () => 0,
     later: (dueMs, callback) => {
@@ -343,7 +343,7 @@ describe('a request of more than plain transfers', () => {
     ]);
     expect(asked.map((entry) => [entry.unit, idsOf(entry), flagsOf(entry)])).toEqual([
       [2, [1, 2, 3], SubBatchFlag.overUnits],
-      [2, [4, 5], SubBatchFlag.notes],
+      [2, [4, 5], SubBatchFlag.hints],
     ]);
     asked[1]!.done(ReplyOutcome.done, results([14, 15]));
     asked[0]!.done(ReplyOutcome.done, results([11, 12, 13]));
@@ -578,7 +578,7 @@ describe('a request of more than plain transfers', () => {
     asked[0]!.done(ReplyOutcome.done, results([11]));
     asked[1]!.done(ReplyOutcome.done, results([InternalStatus.in_flight]));
     runLater();
-    expect(flagsOf(asked[2]!)).toBe(SubBatchFlag.imported | SubBatchFlag.notes);
+    expect(flagsOf(asked[2]!)).toBe(SubBatchFlag.imported | SubBatchFlag.hints);
     const other = setUp([
       { id: 1, debit: 101, credit: 102 },
       { id: 2, debit: 201, credit: 202, flags: imported },

@@ -112,7 +112,7 @@ export class UnitGateway implements Gateway {
 
   readonly #wake: () => void;
   readonly #doAllKnow: (ruleVersion: number) => boolean;
-  /** Requests wait until the units and their rules are known. Without notes they would lose their order. */
+  /** Requests wait until the units and their rules are known. Without hints they would lose their order. */
   readonly #isReady: () => boolean;
 
   constructor(
@@ -124,19 +124,19 @@ export class UnitGateway implements Gateway {
     random: () => number,
     wake: () => void,
     doAllKnow: (ruleVersion: number) => boolean,
-    takesNotes: () => boolean | null,
+    takesHints: () => boolean | null,
   ) {
     this.#open = open;
     this.#ledgerCheck = new LedgerCheck((ledger) => registry.knowsLedger(ledger), ledgers);
     this.#wake = wake;
     this.#doAllKnow = doAllKnow;
-    this.#isReady = () => registry.topology !== null && takesNotes() !== null;
+    this.#isReady = () => registry.topology !== null && takesHints() !== null;
     this.#context = {
       router,
       slab: new Slab(),
       partBytesMax: Number.POSITIVE_INFINITY,
       checksTokens: () => doAllKnow(RuleVersion.checkedTokens),
-      takesNotes: () => takesNotes() === true,
+      takesHints: () => takesHints() === true,
       nowMs,
       random,
       unitOf: (words, offset) => registry.slotOwners![slotOf(words, offset)]!,
@@ -439,13 +439,13 @@ export class UnitGateway implements Gateway {
     });
   }
 
-  /** An older leader would never answer. Those that take notes are new enough. */
+  /** An older leader would never answer. Those that take hints are new enough. */
   #readConsistently(
     accountIds: Uint32Array | null,
     finish: GatewayDone,
     read: PlainRead,
   ): RequestHandle | undefined {
-    if (this.#context.takesNotes()) {
+    if (this.#context.takesHints()) {
       return new ConsistentRead(this.#context, accountIds, read, finish);
     }
     const text =

@@ -482,7 +482,7 @@ describe('a chain over units', () => {
     ]);
   });
 
-  it('is sent again if its unit has lost its notes in a restart', () => {
+  it('is sent again if its unit has lost its hints in a restart', () => {
     const { cluster, book, stall } = setUp();
     cluster.down.add(1);
     const doomed = cluster.send([pay(b, a, 101n)]);

@@ -1,9 +1,9 @@
 import {
   addToTally,
   Earlier,
-  joinNotes,
+  hintOf,
+  joinHints,
   kindIn,
-  noteOf,
   TALLY_WORDS,
 } from '../../../ledger/earlier.ts';
 import { hashId } from '../../../ledger/ids/index.ts';
@@ -26,7 +26,7 @@ const ACCOUNT_WORDS = 3 * TALLY_WORDS;
 
 /**
  * Keeps the order of a request's events for one round, wherever they share an account or an id. It
- * gives each event the notes by which its units tell whether it may run before the earlier ones are
+ * gives each event the hints by which its units tell whether it may run before the earlier ones are
  * finished (ledger/earlier.ts), and holds back those that surely may not. A spread account has no
  * limit and is never closed, so no order matters on it.
  */
@@ -35,7 +35,7 @@ export class RequestOrder {
   readonly #records: Uint32Array;
   readonly #isTransfers: boolean;
   /** Of new accounts, of imports and under older rules only the ids are looked at. */
-  readonly #takesNotes: boolean;
+  readonly #takesHints: boolean;
   readonly #accounts: IdTable;
   readonly #ids: IdTable;
   /** Each account has a tally for each Way. */
@@ -64,7 +64,7 @@ export class RequestOrder {
     this.#context = context;
     this.#records = records;
     this.#isTransfers = kind === 'transfers';
-    this.#takesNotes = this.#isTransfers && !isImported(records) && context.takesNotes();
+    this.#takesHints = this.#isTransfers && !isImported(records) && context.takesHints();
     const { slab } = context;
     const ints = (count: number) => {
       const words = slab.take(count);
@@ -84,7 +84,7 @@ export class RequestOrder {
     this.#places = ints(2 * span);
   }
 
-  /** Returns the event's word of NoteWord.earlier. */
+  /** Returns the event's word of HintWord.earlier. */
   earlierOf(event: number): number {
     return this.#earlier[event - this.#first]!;
   }
@@ -129,7 +129,7 @@ export class RequestOrder {
   }
 
   #hasNote(event: number, side: number): boolean {
-    return this.#takesNotes && this.#shares(event, side);
+    return this.#takesHints && this.#shares(event, side);
   }
 
   #mayUse(id: number, user: number): boolean {
@@ -150,19 +150,19 @@ export class RequestOrder {
     this.#places[place] = -1;
     if (isSpreadId(records, id)) return 0;
     if (isZero(records, id)) {
-      return resolves(records, event * RECORD_WORDS) ? noteOf(this.#all, 0) : 0;
+      return resolves(records, event * RECORD_WORDS) ? hintOf(this.#all, 0) : 0;
     }
     const isNew = this.#accounts.count;
     const number = this.#accounts.numberOf(id);
     this.#places[place] = number;
-    let note = noteOf(this.#unnamed, 0);
-    if (number === isNew) return note;
+    let hint = hintOf(this.#unnamed, 0);
+    if (number === isNew) return hint;
     const own = this.#wayOf(id, unit, way);
     for (let other = 0; other <= Way.other; other += 1) {
       if (other === own && own !== Way.other) continue;
-      note = joinNotes(note, noteOf(this.#tallies, number * ACCOUNT_WORDS + other * TALLY_WORDS));
+      hint = joinHints(hint, hintOf(this.#tallies, number * ACCOUNT_WORDS + other * TALLY_WORDS));
     }
-    return note;
+    return hint;
   }
 
   #count(event: number, side: number, unit: number, way: number): void {

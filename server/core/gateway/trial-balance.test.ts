@@ -61,7 +61,7 @@ function take(units: readonly FakeUnit[], epoch: number) {
     units: () => units.map((_, i) => i + 1),
     partBytesMax: Number.POSITIVE_INFINITY,
     checksTokens: () => true,
-    takesNotes: () => true,
+    takesHints: () => true,
     nowMs: () => 0,
     random: () => 0,
     later: () => {},

@@ -206,7 +206,7 @@ export function openGateway(
     env.random,
     () => env.wake(),
     (ruleVersion) => doAllKnow(shared, ruleVersion),
-    () => takesNotes(shared),
+    () => takesHints(shared),
   );
 }
 
@@ -237,11 +237,11 @@ function doAllKnow(shared: SharedParts, ruleVersion: number): boolean {
 }
 
 /**
- * True if the gateway may send notes, which no older leader can read. A server without a copy, or with
+ * True if the gateway may send hints, which no older leader can read. A server without a copy, or with
  * empty ones, can't see by which rules the units go. It takes the word of the servers that it hears,
- * and a leader drops notes that come too early. The result is null while it hears none.
+ * and a leader drops hints that come too early. The result is null while it hears none.
  */
-function takesNotes(shared: SharedParts): boolean | null {
+function takesHints(shared: SharedParts): boolean | null {
   const { cluster, replicas, health, options } = shared;
   const { serializable } = RuleVersion;
   if (replicas.units.some(({ machine }) => machine.initialised))

@@ -8,7 +8,7 @@ import {
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
   DecideItemWord,
-  NoteWord,
+  HintWord,
   OPEN_ROW_WORDS,
   OpenFlag,
   OpenRowWord,
@@ -34,9 +34,9 @@ export function decideOf(
   sequences: readonly number[],
 ): Uint32Array {
   const { openRows } = machine;
-  const hasNotes = machine.ruleVersion >= RuleVersion.serializable;
+  const hasHints = machine.ruleVersion >= RuleVersion.serializable;
   const count = sequences.length;
-  let flags = hasNotes ? SubBatchFlag.notes : 0;
+  let flags = hasHints ? SubBatchFlag.hints : 0;
   const items = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS;
   const amounts = items + count * DECIDE_ITEM_WORDS;
   const all = new Uint32Array(amounts + count * 4);
@@ -44,20 +44,20 @@ export function decideOf(
     const place = machine.findOpen(farUnit, sequences[i]!);
     const rows = openRows.pageOf(place);
     const row = openRows.offsetOf(place);
-    const notes = row + OPEN_ROW_WORDS;
+    const hints = row + OPEN_ROW_WORDS;
     const kind = kindOf(rows, row);
     const openFlags = openFlagsOf(rows, row);
     if ((openFlags & OpenFlag.balances) !== 0) flags |= SubBatchFlag.balances;
-    if (hasNotes && kind === CrossingKind.chain) {
+    if (hasHints && kind === CrossingKind.chain) {
       if (balances(rows, row + OpenRowWord.record)) flags |= SubBatchFlag.amounts;
       copy(rows, row + OpenRowWord.requested, all, amounts + i * 4);
     }
-    if (i === 0) all[SUB_BATCH_HEADER_WORDS + DECIDE_DOUBT_WORD] = rows[notes + NoteWord.doubt]!;
+    if (i === 0) all[SUB_BATCH_HEADER_WORDS + DECIDE_DOUBT_WORD] = rows[hints + HintWord.doubt]!;
     all[at + DecideItemWord.sequence] = rows[row + OpenRowWord.sequence]!;
     all[at + DecideItemWord.sequence + 1] = rows[row + OpenRowWord.sequence + 1]!;
-    const noted = hasNotes ? (openFlags << 8) | (rows[notes + NoteWord.ticket]! << 16) : 0;
-    all[at + DecideItemWord.kind] = kind | noted;
-    all[at + DecideItemWord.earlier] = rows[notes + NoteWord.earlier]!;
+    const hinted = hasHints ? (openFlags << 8) | (rows[hints + HintWord.ticket]! << 16) : 0;
+    all[at + DecideItemWord.kind] = kind | hinted;
+    all[at + DecideItemWord.earlier] = rows[hints + HintWord.earlier]!;
     copyRecord(rows, row + OpenRowWord.record, all, at + DecideItemWord.record);
   }
   all.set(machine.finishedThrough(farUnit), SUB_BATCH_HEADER_WORDS);

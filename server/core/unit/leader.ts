@@ -19,7 +19,7 @@ import { Crossings } from './crossings.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { Expiry } from './expiry.ts';
 import { Proposals } from './proposals.ts';
-import { hasNotes, needsNotes, withoutNotes } from './sub-batches.ts';
+import { hasHints, needsHints, withoutHints } from './sub-batches.ts';
 import { GivenTurns } from './turns.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
@@ -124,9 +124,9 @@ export class UnitLeader {
   }
 
   take(subBatch: Uint32Array, done: ProposalDone, request: UnansweredRequest): void {
-    const isEarly = this.#ruleVersion < RuleVersion.serializable && hasNotes(subBatch);
-    this.#isSerializableElsewhere ||= isEarly && needsNotes(subBatch);
-    const taken = isEarly && !this.#isSerializableElsewhere ? withoutNotes(subBatch) : subBatch;
+    const isEarly = this.#ruleVersion < RuleVersion.serializable && hasHints(subBatch);
+    this.#isSerializableElsewhere ||= isEarly && needsHints(subBatch);
+    const taken = isEarly && !this.#isSerializableElsewhere ? withoutHints(subBatch) : subBatch;
     this.#proposals.add(taken, done, request);
   }
 

@@ -1,5 +1,5 @@
 import {
-  NoteWord,
+  HintWord,
   RECORD_WORDS,
   SUB_BATCH_HEADER_WORDS,
   SubBatchFlag,
@@ -21,23 +21,23 @@ export function splitSubBatches(words: Uint32Array): Uint32Array[] {
   return subBatches;
 }
 
-export function hasNotes(subBatch: Uint32Array): boolean {
-  return (subBatch[SubBatchWord.kindAndFlags]! & (SubBatchFlag.notes << 16)) !== 0;
+export function hasHints(subBatch: Uint32Array): boolean {
+  return (subBatch[SubBatchWord.kindAndFlags]! & (SubBatchFlag.hints << 16)) !== 0;
 }
 
 /**
- * Only a unit that follows RuleVersion.serializable sends such notes, or causes them. Those of any
+ * Only a unit that follows RuleVersion.serializable sends such hints, or causes them. Those of any
  * other sub-batch may come from a gateway that does not know by which rules the units go.
  */
-export function needsNotes(subBatch: Uint32Array): boolean {
+export function needsHints(subBatch: Uint32Array): boolean {
   if ((subBatch[SubBatchWord.kindAndFlags]! & 0xffff) === SubBatchKind.decide) return true;
-  return subBatch[endOfRecords(subBatch) + NoteWord.doubt] !== 0;
+  return subBatch[endOfRecords(subBatch) + HintWord.doubt] !== 0;
 }
 
 /** Makes a `createTransfers` that older rules can apply. */
-export function withoutNotes(subBatch: Uint32Array): Uint32Array {
+export function withoutHints(subBatch: Uint32Array): Uint32Array {
   const plain = subBatch.slice(0, endOfRecords(subBatch));
-  plain[SubBatchWord.kindAndFlags]! &= ~((SubBatchFlag.notes | SubBatchFlag.amounts) << 16);
+  plain[SubBatchWord.kindAndFlags]! &= ~((SubBatchFlag.hints | SubBatchFlag.amounts) << 16);
   plain[SubBatchWord.bodyWords] = plain.length - SUB_BATCH_HEADER_WORDS;
   return plain;
 }

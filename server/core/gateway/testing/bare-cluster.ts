@@ -105,7 +105,7 @@ export class BareCluster {
       unitOf: (words, at) => SLOTS[slotOf(words, at)]!,
       units: () => UNITS,
       checksTokens: () => true,
-      takesNotes: () => this.ruleVersion >= RuleVersion.serializable,
+      takesHints: () => this.ruleVersion >= RuleVersion.serializable,
       nowMs: () => this.nowMs,
       random: () => this.random.next32(),
       later: (dueMs, run) => this.#steps.push({ dueMs, unit: 0, run }),
