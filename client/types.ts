@@ -79,6 +79,8 @@ export const TransferFlag = {
    * then have this flag.
    */
   imported: 1 << 8,
+  /** The transfer was booked with a note. Only the server sets this. */
+  noted: 1 << 9,
 } as const;
 
 export interface Balances {

@@ -17,6 +17,9 @@ export const RECORD_KIND = {
   keys: 9,
   /** Only the log of epochs has this kind. */
   epoch: 10,
+  /** The bodies of these two are defined in note.ts. */
+  note: 11,
+  erasure: 12,
 } as const;
 
 export const AUDIT_RECORD_WORDS = 40;

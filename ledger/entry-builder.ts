@@ -24,6 +24,7 @@ import {
   TURN_ITEM_WORDS,
   WORD_BYTES,
 } from './layout.ts';
+import { ERASURE_WORDS } from './note.ts';
 import { writeSafeU64, writeU64 } from './words.ts';
 
 export class EntryBuilder {
@@ -162,6 +163,13 @@ export function expireSubBatch(items: Uint32Array): Uint32Array {
 
 export function turnsSubBatch(items: readonly number[]): Uint32Array {
   const words = subBatch(SubBatchKind.turns, items.length / TURN_ITEM_WORDS, items.length, 0, 0);
+  words.set(items, SUB_BATCH_HEADER_WORDS);
+  return words;
+}
+
+/** Each item has ERASURE_WORDS. */
+export function eraseNotesSubBatch(items: Uint32Array): Uint32Array {
+  const words = subBatch(SubBatchKind.eraseNotes, items.length / ERASURE_WORDS, items.length, 0, 0);
   words.set(items, SUB_BATCH_HEADER_WORDS);
   return words;
 }

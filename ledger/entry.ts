@@ -27,6 +27,14 @@ import {
   UNIT_MAX,
   WORD_BYTES,
 } from './layout.ts';
+import {
+  ERASURE_WORDS,
+  isErased,
+  isNoted,
+  NOTE_CONTENT_BYTES_MAX,
+  NoteWord,
+  noteEnd,
+} from './note.ts';
 import { readU64 } from './words.ts';
 
 /** An entry of the log does not parse. It was committed as it is, so the process must stop. */
@@ -78,6 +86,9 @@ export function readEntry(payload: Uint32Array): Entry {
     if (ruleVersion < RuleVersion.serializable && isSerializable(subBatch)) {
       malformed(`rule version ${ruleVersion} has no hints and no turns`);
     }
+    if (ruleVersion < RuleVersion.notes && concernsNotes(subBatch)) {
+      malformed(`rule version ${ruleVersion} has no notes`);
+    }
     subBatches.push(subBatch);
     eventCount += subBatch.count;
     at += SUB_BATCH_HEADER_WORDS + payload[at + SubBatchWord.bodyWords]!;
@@ -103,6 +114,16 @@ function isSerializable({ kind, flags }: SubBatch): boolean {
 /** Returns where the words of HintWord start in a `createTransfers`; 0: it has none. */
 export function hintsOf({ flags, count, bodyAt }: SubBatch): number {
   return (flags & SubBatchFlag.hints) === 0 ? 0 : bodyAt + count * RECORD_WORDS;
+}
+
+/** Only a unit that follows RuleVersion.notes can apply such a sub-batch. */
+export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>): boolean {
+  return kind === SubBatchKind.eraseNotes || (flags & SubBatchFlag.notes) !== 0;
+}
+
+/** Returns where the notes start in a `createTransfers` that has some. */
+export function notesOf({ kind, count, flags, bodyAt }: SubBatch): number {
+  return bodyAt + bodyWordsOf(kind, count, flags);
 }
 
 /** Returns the CrossingKind of the item of a `decide` at `at`. */
@@ -157,11 +178,14 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     SubBatchFlag.balances |
     (isClients ? SubBatchFlag.imported : 0) |
     (isClients ? SubBatchFlag.overUnits : 0) |
-    (kind === SubBatchKind.createTransfers ? SubBatchFlag.long : 0) |
+    (kind === SubBatchKind.createTransfers ? SubBatchFlag.long | SubBatchFlag.notes : 0) |
     (kind === SubBatchKind.createAccounts ? SubBatchFlag.parts : 0) |
     (kind === SubBatchKind.complete ? SubBatchFlag.amounts : 0);
   if ((flags & ~knownFlags) !== 0) malformed(`a sub-batch has the flags ${flags}`);
-  const bodyWords = bodyWordsOf(kind, count, flags);
+  let bodyWords = bodyWordsOf(kind, count, flags);
+  if ((flags & SubBatchFlag.notes) !== 0) {
+    bodyWords = endOfNotes(payload, bodyAt, count, bodyAt + bodyWords) - bodyAt;
+  }
   if (payload[at + SubBatchWord.bodyWords] !== bodyWords || bodyAt + bodyWords > payload.length) {
     malformed(`a body of kind ${kind} with ${count} events does not have ${bodyWords} words`);
   }
@@ -171,7 +195,8 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     kind === SubBatchKind.compare ||
     kind === SubBatchKind.seal ||
     kind === SubBatchKind.keys ||
-    kind === SubBatchKind.turns;
+    kind === SubBatchKind.turns ||
+    kind === SubBatchKind.eraseNotes;
   const unitFits = isOwn ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
   if (!unitFits) malformed(`a sub-batch of kind ${kind} names unit ${unit}`);
   if (kind === SubBatchKind.compare && (count !== 0 || flags !== 0))
@@ -218,9 +243,22 @@ function bodyWordsOf(kind: number, count: number, flags: number): number {
       return KEYS_WORDS;
     case SubBatchKind.turns:
       return count * TURN_ITEM_WORDS;
+    case SubBatchKind.eraseNotes:
+      return count * ERASURE_WORDS;
     default:
       return malformed(`a sub-batch is of kind ${kind}`);
   }
+}
+
+function endOfNotes(payload: Uint32Array, records: number, count: number, first: number): number {
+  let at = first;
+  for (let i = 0; i < count; i += 1) {
+    if (!isNoted(payload, records + i * RECORD_WORDS)) continue;
+    const fits = payload[at + NoteWord.contentBytes]! <= NOTE_CONTENT_BYTES_MAX;
+    if (!fits || isErased(payload, at)) malformed('a note is missing, or too long');
+    at = noteEnd(payload, at);
+  }
+  return at;
 }
 
 /** Reads the slot owners of a unitInit. Words are little-endian, so their low halves come first. */

@@ -66,6 +66,8 @@ export interface Fold {
   readonly seals: Uint32Array;
   /** New events are in order. The books keep all. */
   readonly events: Uint32Array;
+  /** New notes and erasures (note.ts) ascend by the sequence of their events. */
+  readonly notes: Uint32Array;
   /** The audit log's key has this generation at throughIndex. */
   readonly keyGeneration: number;
 }

@@ -82,6 +82,8 @@ export const TransferFlag = {
   closingDebit: 1 << 6,
   closingCredit: 1 << 7,
   imported: 1 << 8,
+  /** The transfer has a note (note.ts). The gateway sets this. */
+  noted: 1 << 9,
 } as const;
 
 /**
@@ -161,8 +163,10 @@ export const RuleVersion = {
    * also if it has left memory.
    */
   arbiter: 22,
+  /** Transfers may have notes, and notes may be erased. */
+  notes: 23,
   /** This release can apply no newer rules. */
-  last: 22,
+  last: 23,
 } as const;
 
 /**
@@ -225,6 +229,8 @@ export const SubBatchKind = {
    * `count` items of TURN_ITEM_WORDS.
    */
   turns: 10,
+  /** Notes of this unit are to be erased. The body has `count` items of ERASURE_WORDS (note.ts). */
+  eraseNotes: 11,
 } as const;
 
 export const SubBatchFlag = {
@@ -258,6 +264,11 @@ export const SubBatchFlag = {
    * same hints in its header and items. This needs RuleVersion.serializable.
    */
   hints: 1 << 6,
+  /**
+   * The body of a `createTransfers` ends, after hints and amounts, with a note for each record that
+   * has the flag `noted`, in order. Without this such a record is refused with `reserved_flag`.
+   */
+  notes: 1 << 7,
 } as const;
 
 /** A gateway gives these hints about the transfers of a sub-batch. */

@@ -45,6 +45,7 @@ export const TransferStatus = {
   id_must_not_be_zero: 5,
   id_must_not_be_int_max: 6,
   exists_with_different_flags: 36,
+  exists_with_different_note: 130,
   exists_with_different_pending_id: 40,
   exists_with_different_timeout: 44,
   exists_with_different_debit_account_id: 37,

@@ -158,6 +158,7 @@ export class Rebuild {
       closed: NO_ROWS,
       seals: state.seals.takeFresh(),
       events: state.events.rows.take(),
+      notes: state.notes.take(),
       keyGeneration: state.keyGeneration,
     };
   }

@@ -42,6 +42,8 @@ interface Mark {
   readonly requested: number;
   /** The fold took so many bytes to the books; 0 once they have it. */
   readonly bytes: number;
+  /** These are the fold's notes and erasures, for reads until the books have them. */
+  readonly notes: Uint32Array;
 }
 
 /**
@@ -49,6 +51,8 @@ interface Mark {
  * something.
  */
 const POSITION_BYTES = 64;
+
+const NO_NOTES = new Uint32Array(0);
 
 /** The machine stands here in the log. */
 export interface Position {
@@ -71,7 +75,14 @@ export class Folds {
 
   constructor(state: LedgerState, index: number) {
     this.#state = state;
-    this.#taken = { throughIndex: index, rows: 0, burnt: 0, requested: 0, bytes: 0 };
+    this.#taken = {
+      throughIndex: index,
+      rows: 0,
+      burnt: 0,
+      requested: 0,
+      bytes: 0,
+      notes: NO_NOTES,
+    };
     this.#folded = this.#taken;
     this.#slotsTaken = state.slots !== null;
   }
@@ -88,10 +99,16 @@ export class Folds {
     return bytes;
   }
 
+  /** Gives views of the notes and erasures that the books don't have yet, oldest first. */
+  unfoldedNotes(): Uint32Array[] {
+    const { words, length } = this.#state.notes;
+    return [...this.#underWay.map(({ notes }) => notes), words.subarray(0, length)];
+  }
+
   /** Takes everything since the last fold; null: no entry was applied since. */
   take({ index, term, lastTimestamp }: Position, roomForRows?: RoomFor): Fold | null {
     const { accounts, ids, channels, history, pendings, requested, slots, unit } = this.#state;
-    const { digest, ruleVersion, seals, events, keyGeneration } = this.#state;
+    const { digest, ruleVersion, seals, events, notes, keyGeneration } = this.#state;
     if (index === this.#taken.throughIndex) return null;
     const bytes = this.#newBytes();
     const fold: Fold = {
@@ -113,6 +130,7 @@ export class Folds {
       ...channels.takeChanges(),
       seals: seals.takeFresh(),
       events: events.rows.take(),
+      notes: notes.take(),
       keyGeneration,
     };
     this.#slotsTaken = slots !== null;
@@ -122,6 +140,7 @@ export class Folds {
       burnt: ids.burnt.end,
       requested: requested.end,
       bytes,
+      notes: fold.notes.length === 0 ? NO_NOTES : fold.notes.slice(),
     };
     this.#underWay.push(this.#taken);
     return fold;
@@ -144,13 +163,14 @@ export class Folds {
 
   #newBytes(): number {
     const { accounts, ids, channels, history, pendings, requested, slots } = this.#state;
-    const { events, seals } = this.#state;
+    const { events, notes, seals } = this.#state;
     const words =
       accounts.changedWords +
       (ids.rows.end - this.#taken.rows) * TRANSFER_ROW_WORDS +
       (ids.burnt.end - this.#taken.burnt) * BURNT_ROW_WORDS +
       (requested.end - this.#taken.requested) * REQUESTED_ROW_WORDS +
       events.length +
+      notes.length +
       history.length +
       pendings.length;
     const slotBytes = slots !== null && !this.#slotsTaken ? SLOT_COUNT * 2 : 0;

@@ -14,6 +14,7 @@ import {
 import { balancesBoth, isEarmarked, legOn, startsAtCredit } from '../leg.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
+import { dropNote } from '../state/notes.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, isRefusal } from '../status.ts';
 import { burnIfTransient } from '../transfers/amount-rules.ts';
@@ -72,6 +73,7 @@ export function complete(
     if (isCredit) outcome.credit = state.accounts.find(words, record + W.creditAccountId);
     else outcome.debit = state.accounts.find(words, record + W.debitAccountId);
   }
+  if (farStatus !== CREATED) dropNote(state, words, row);
   const askedBy = words[row + OpenRowWord.askedBy]!;
   if (askedBy !== 0) {
     const asked = readSafeU64(words, row + OpenRowWord.askedSequence);

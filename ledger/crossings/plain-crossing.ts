@@ -15,6 +15,7 @@ import {
   TransferWord,
 } from '../layout.ts';
 import { legOn } from '../leg.ts';
+import { NOTED } from '../note.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
@@ -31,6 +32,8 @@ import { copy, isZero } from '../u128.ts';
 const W = TransferWord;
 const E = EarmarkWord;
 const CLOSED = AccountFlag.closed << 16;
+/** These are all flags of a transfer that change what it does. */
+const SPECIAL = ~(NOTED | 0xffff);
 const FOLLOWS = OpenFlag.follows << 16;
 /** The ids of clearing and spread accounts have this in their highest word. */
 const SPECIAL_ID = 0xffff_ffff;
@@ -44,7 +47,7 @@ export function openIfPlain(
   debit: AccountHandle,
   hash: number,
 ): boolean {
-  if (!state.isSerializable || debit < 0 || !isPlain(words, at)) return false;
+  if (!state.isSerializable || debit < 0 || !isPlain(state, words, at)) return false;
   const { accounts, channels, ids } = state;
   const farUnit = state.ownerOf(words, at + W.creditAccountId);
   const channel = channels.find(farUnit);
@@ -84,7 +87,7 @@ export function decideIfPlain(
 ): boolean {
   const { accounts, ids, outcome, time } = state;
   if (!state.isSerializable || credit < 0) return false;
-  if (((words[at + W.codeAndFlags]! >>> 16) | words[at + W.timeout]!) !== 0) return false;
+  if (((words[at + W.codeAndFlags]! & SPECIAL) | words[at + W.timeout]!) !== 0) return false;
   if (sequence <= channel.forgottenThrough || channel.decided.find(sequence) >= 0) return false;
   const clearing = plainClearing(state, channel, words, at, credit);
   if (clearing === NO_ACCOUNT) return false;
@@ -124,7 +127,7 @@ export function completeIfPlain(
   const row = pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   if ((words[row + OpenRowWord.kindAndFlags]! & ~FOLLOWS) !== CrossingKind.earmarked) return false;
-  if (words[record + W.codeAndFlags]! >>> 16 !== 0) return false;
+  if ((words[record + W.codeAndFlags]! & SPECIAL) !== 0) return false;
 
   const debit = pool.accountOf(place, true);
   const clearing = pool.accountOf(place, false);

@@ -25,9 +25,11 @@ import {
   TransferWord,
   TURN_ITEM_WORDS,
 } from '../layout.ts';
+import { ERASURE_WORDS } from '../note.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
 import { noteRules, noteSlots, takeKey } from '../state/events.ts';
 import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
+import { eraseNote, storeNotes } from '../state/notes.ts';
 import type { ResultWriter } from '../state/results.ts';
 import type { LedgerState } from '../state/state.ts';
 import {
@@ -67,6 +69,7 @@ export function applyEntry(
     results.beginSubBatch(kind, count, (flags & SubBatchFlag.balances) !== 0);
     state.ticket = 0;
     state.earlier = 0;
+    state.notedFlag = (flags & SubBatchFlag.notes) === 0 ? 0 : TransferFlag.noted;
     applySubBatch(state, subBatch, payload, event, results);
     state.deferred.clear();
     event += count;
@@ -90,6 +93,7 @@ function applySubBatch(
       if ((subBatch.flags & SubBatchFlag.overUnits) !== 0) {
         prepareAll(state, subBatch, words, event, results);
       } else createAll(state, subBatch, words, event, results);
+      if (state.notedFlag !== 0) storeNotes(state, subBatch, words, results);
       break;
     case SubBatchKind.decide:
       decideAll(state, subBatch, words, event, results);
@@ -116,6 +120,13 @@ function applySubBatch(
       for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += TURN_ITEM_WORDS) {
         beginEvent(state);
         state.turns.give(state, words[at]! as AccountHandle, words[at + 1]!);
+        endEvent(state, CREATED, results);
+      }
+      break;
+    case SubBatchKind.eraseNotes:
+      for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += ERASURE_WORDS) {
+        beginEvent(state);
+        eraseNote(state, words, at);
         endEvent(state, CREATED, results);
       }
       break;

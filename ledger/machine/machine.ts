@@ -291,6 +291,14 @@ export class Machine {
   }
 
   /**
+   * Gives the notes and erasures (note.ts) that the books may not have yet, oldest first. They are
+   * good until the next apply, and may not be changed.
+   */
+  unfoldedNotes(): Uint32Array[] {
+    return this.#folds.unfoldedNotes();
+  }
+
+  /**
    * Copies the account's rows of all legs that the books don't have yet, within the bounds, each
    * with its PendingState. Without bounds all come, newest first.
    */

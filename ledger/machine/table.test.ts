@@ -23,6 +23,8 @@ it('the tables expect every public status', () => {
   const expected = new Set(lines.map((line) => line.expected));
   // This status takes more than one unit: chain-over-units.test.ts has it.
   expected.add('crossing_chain_unsupported');
+  // The tables have no notes: state/notes.test.ts expects this one.
+  expected.add('exists_with_different_note');
   const all = [...Object.keys(AccountStatus), ...Object.keys(TransferStatus)];
   expect(all.filter((status) => !expected.has(status))).toEqual([]);
 });

@@ -44,12 +44,12 @@ export class Events {
 
 /** Tells of the account that was created last. */
 export function noteAccount(state: LedgerState, handle: AccountHandle): void {
-  const body = note(state, RECORD_KIND.account);
+  const body = addEvent(state, RECORD_KIND.account);
   state.accounts.copyOut(handle, state.events.rows.words, body, false);
 }
 
 export function noteBurnt(state: LedgerState, words: Uint32Array, id: number): void {
-  const body = note(state, RECORD_KIND.burnt);
+  const body = addEvent(state, RECORD_KIND.burnt);
   const { words: rows } = state.events.rows;
   copy(words, id, rows, body + BurntRowWord.id);
   rows[body + BurntRowWord.timestamp] = state.time.lo;
@@ -64,7 +64,7 @@ export function noteRefusal(
   kind: number,
   status: number,
 ): void {
-  const body = note(state, RECORD_KIND.refusal);
+  const body = addEvent(state, RECORD_KIND.refusal);
   const { words } = state.events.rows;
   words[body + DecisionRowWord.homeUnit] = homeUnit;
   words[body + DecisionRowWord.status] = status;
@@ -83,7 +83,7 @@ export function noteRemainder(state: LedgerState, pending: Uint32Array, p: numbe
   const row = rows.wordsOf(rows.end - 1);
   const at = rows.offsetOf(rows.end - 1);
   if (equal(row, at + TransferWord.amount, pending, p + TransferWord.amount)) return;
-  const body = note(state, RECORD_KIND.remainder);
+  const body = addEvent(state, RECORD_KIND.remainder);
   const { words } = state.events.rows;
   copyRecord(row, at, words, body);
   copy(pending, p + TransferWord.amount, words, body + TransferWord.amount);
@@ -97,7 +97,7 @@ export function noteSlots(state: LedgerState, content: Uint32Array): void {
 }
 
 export function noteRules(state: LedgerState): void {
-  const body = note(state, RECORD_KIND.rules);
+  const body = addEvent(state, RECORD_KIND.rules);
   state.events.rows.words[body] = state.ruleVersion;
 }
 
@@ -118,7 +118,7 @@ export function noteSeal(state: LedgerState, seal: Uint32Array): void {
 export function takeKey(state: LedgerState, words: Uint32Array, at: number): number {
   if (words[at] !== state.keyGeneration + 1) return InternalStatus.other_key_generation;
   state.keyGeneration += 1;
-  const body = note(state, RECORD_KIND.keys);
+  const body = addEvent(state, RECORD_KIND.keys);
   for (let word = 0; word < KEYS_WORDS; word += 1) {
     state.events.rows.words[body + word] = words[at + word]!;
     state.digest.mix(words[at + word]!);
@@ -139,7 +139,7 @@ export function noteRecord(
   if (kind === RECORD_KIND.seal) noteSeal(state, content!);
   else if (kind === RECORD_KIND.slots) noteSlots(state, content!);
   else {
-    const body = note(state, kind);
+    const body = addEvent(state, kind);
     const { words } = state.events.rows;
     copyRecord(record, AuditRecordWord.body, words, body);
     words[body - EventRowWord.body + EventRowWord.leg] = record[AuditRecordWord.leg]!;
@@ -149,9 +149,9 @@ export function noteRecord(
 /** Adds a row, with its content in the rows behind it. */
 function noteLong(state: LedgerState, kind: number, content: Uint32Array): number {
   const parts = 1 + Math.ceil(content.length / BODY_WORDS);
-  const first = note(state, kind, parts);
+  const first = addEvent(state, kind, parts);
   for (let part = 1; part < parts; part += 1) {
-    const body = note(state, kind, parts, part);
+    const body = addEvent(state, kind, parts, part);
     const from = (part - 1) * BODY_WORDS;
     state.events.rows.words.set(content.subarray(from, from + BODY_WORDS), body);
   }
@@ -162,7 +162,7 @@ function noteLong(state: LedgerState, kind: number, content: Uint32Array): numbe
  * Adds a row, and returns where its body starts in `state.events.rows.words`. That is good until
  * the next row comes.
  */
-function note(state: LedgerState, kind: number, parts = 1, part = 0): number {
+export function addEvent(state: LedgerState, kind: number, parts = 1, part = 0): number {
   const { events } = state;
   const at = events.rows.addRow(EVENT_ROW_WORDS);
   const { words } = events.rows;

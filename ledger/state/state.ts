@@ -84,6 +84,7 @@ export class LedgerState {
   /** These rows for the books came since the last fold. */
   readonly history = new WordBuffer();
   readonly pendings = new WordBuffer();
+  readonly notes = new WordBuffer();
   /** These rows stay until the books have them. */
   readonly requested = new RowRing(REQUESTED_ROW_WORDS);
   /** The newest row of any leg has this timestamp, in signed integers. */
@@ -115,6 +116,8 @@ export class LedgerState {
   /** An imported transfer has this row timestamp (rowTime). */
   readonly importTime = new EventTime();
   wantsBalances = false;
+  /** This is TransferFlag.noted if the batch has notes, and else 0. */
+  notedFlag = 0;
   readonly lookAhead = new LookAhead();
   /** These are the event's hints (HintWord), or 0. */
   ticket = 0;

@@ -61,9 +61,10 @@ export function existingHeadStatus(
   s: number,
 ): number {
   const W = TransferWord;
-  if ((event[e + W.codeAndFlags]! ^ stored[s + W.codeAndFlags]!) >>> 16 !== 0) {
-    return TransferStatus.exists_with_different_flags;
-  }
+  const flags = (event[e + W.codeAndFlags]! ^ stored[s + W.codeAndFlags]!) >>> 16;
+  // If both have a note, the gateway compares the two.
+  if (flags === TransferFlag.noted) return TransferStatus.exists_with_different_note;
+  if (flags !== 0) return TransferStatus.exists_with_different_flags;
   if (!equal(event, e + W.pendingId, stored, s + W.pendingId)) {
     return TransferStatus.exists_with_different_pending_id;
   }

@@ -28,7 +28,7 @@ export function statusOfHead(
   const hi = words[at + W.timestamp + 1]!;
   const timestamp = timestampStatus(state, isImported, lo, hi, TransferStatus);
   if (timestamp !== OK) return timestamp;
-  if ((flags & ~KNOWN_FLAGS) !== 0) return TransferStatus.reserved_flag;
+  if ((flags & ~(KNOWN_FLAGS | state.notedFlag)) !== 0) return TransferStatus.reserved_flag;
   if (isZero(words, at + W.id)) return TransferStatus.id_must_not_be_zero;
   if (isMax(words, at + W.id)) return TransferStatus.id_must_not_be_int_max;
   return OK;

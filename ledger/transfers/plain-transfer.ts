@@ -20,9 +20,12 @@ const W = TransferWord;
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
 const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed) << 16;
 
-/** The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. */
-export function isPlain(words: Uint32Array, at: number): boolean {
-  const codeAndFlags = words[at + W.codeAndFlags]!;
+/**
+ * The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. It may have
+ * a note, which is stored afterwards.
+ */
+export function isPlain({ notedFlag }: LedgerState, words: Uint32Array, at: number): boolean {
+  const codeAndFlags = words[at + W.codeAndFlags]! & ~(notedFlag << 16);
   const others =
     words[at + W.pendingId]! |
     words[at + W.pendingId + 1]! |
@@ -51,7 +54,7 @@ export function bookIfPlain(
   credit: AccountHandle,
   hash: number,
 ): boolean {
-  if (debit < 0 || credit < 0 || debit === credit || !isPlain(words, at)) return false;
+  if (debit < 0 || credit < 0 || debit === credit || !isPlain(state, words, at)) return false;
   // The accounts are no clearing accounts, whose ids' high halves are all ones, and not two spread
   // ones (-2), which have a home of their own.
   const debitParty = words[at + W.debitAccountId + 2]! & words[at + W.debitAccountId + 3]!;

@@ -266,5 +266,6 @@ function takeOver(fold: Fold): Fold {
     channels: words(fold.channels),
     seals: words(fold.seals),
     events: words(fold.events),
+    notes: words(fold.notes),
   };
 }

@@ -47,6 +47,7 @@ export function emptyFold(unit: number, afterIndex: number, throughIndex: number
     channels: new Uint32Array(0),
     seals: new Uint32Array(0),
     events: new Uint32Array(0),
+    notes: new Uint32Array(0),
     keyGeneration: 0,
   };
 }

@@ -1,0 +1,115 @@
+import { RECORD_KIND } from '../audit-layout.ts';
+import { kindOf } from '../crossing-kind.ts';
+import { notesOf, type SubBatch } from '../entry.ts';
+import { CrossingKind, OpenRowWord, RECORD_WORDS, ResultWord, TransferWord } from '../layout.ts';
+import { isImported } from '../leg.ts';
+import {
+  ERASURE_REASON_WORD,
+  ErasureReason,
+  isNoted,
+  NOTE_BODY_WORDS,
+  NOTE_HEAD_WORDS,
+  NoteForm,
+  NoteWord,
+  noteEnd,
+} from '../note.ts';
+import { CREATED, InternalStatus } from '../status.ts';
+import { copy } from '../u128.ts';
+import { copyWords, writeSafeU64 } from '../words.ts';
+import { addEvent } from './events.ts';
+import type { ResultWriter } from './results.ts';
+import type { LedgerState } from './state.ts';
+
+/**
+ * Stores the notes of a `createTransfers` that has just been applied: those of the transfers that
+ * are booked, and of those whose crossings have opened. No rule depends on a note, and no chain is
+ * open any more, so nothing here is ever undone.
+ */
+export function storeNotes(
+  state: LedgerState,
+  subBatch: SubBatch,
+  words: Uint32Array,
+  results: ResultWriter,
+): void {
+  const { offset, stride } = results.subBatches.at(-1)!;
+  let from = notesOf(subBatch);
+  for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += RECORD_WORDS) {
+    if (!isNoted(words, at)) continue;
+    const end = noteEnd(words, from);
+    const result = offset + i * stride;
+    const status = results.words[result + ResultWord.status]!;
+    if (status === CREATED || status === InternalStatus.crossing_opened) {
+      const note = state.notes.addRow(end - from);
+      const notes = state.notes.words;
+      copyWords(words, from, notes, note, end - from);
+      copy(words, at + TransferWord.id, notes, note + NoteWord.id);
+      const timestamp = note + NoteWord.timestamp;
+      if (isImported(words, at)) copyWords(words, at + TransferWord.timestamp, notes, timestamp, 2);
+      else copyWords(results.words, result + ResultWord.timestamp, notes, timestamp, 2);
+      notes[note + NoteWord.ledger] = words[at + TransferWord.ledger]!;
+      record(state, note);
+    }
+    from = end;
+  }
+}
+
+/** Stores a note that a restore has found in a backup. It may be erased. */
+export function restoreNote(state: LedgerState, note: Uint32Array): void {
+  const at = state.notes.addRow(note.length);
+  state.notes.words.set(note, at);
+  record(state, at);
+}
+
+/** The erasure at `at` has ERASURE_WORDS. The machine does not know whether there is such a note. */
+export function eraseNote(state: LedgerState, words: Uint32Array, at: number): void {
+  const reason = words[at + ERASURE_REASON_WORD]!;
+  erase(
+    state,
+    words,
+    at + NoteWord.id,
+    at + NoteWord.timestamp,
+    words[at + NoteWord.ledger]!,
+    reason,
+  );
+}
+
+/**
+ * The open crossing at `row` has ended without a booking. If its note lies here, no transfer will
+ * ever lead to it, so nobody could ask for its erasure.
+ */
+export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
+  const at = row + OpenRowWord.record;
+  if (!isNoted(words, at) || kindOf(words, row) === CrossingKind.account) return;
+  if (words[row + OpenRowWord.askedBy] !== 0) return;
+  const { id, timestamp, ledger } = TransferWord;
+  erase(state, words, at + id, at + timestamp, words[at + ledger]!, ErasureReason.notBooked);
+}
+
+function record(state: LedgerState, note: number): void {
+  const notes = state.notes.words;
+  const body = addEvent(state, RECORD_KIND.note);
+  copyWords(notes, note, state.events.rows.words, body, NOTE_BODY_WORDS);
+  writeSafeU64(notes, note + NoteWord.sequence, state.events.last);
+  state.digest.mix(notes[note + NoteWord.hash]!);
+}
+
+function erase(
+  state: LedgerState,
+  words: Uint32Array,
+  id: number,
+  timestamp: number,
+  ledger: number,
+  reason: number,
+): void {
+  const at = state.notes.addRow(NOTE_HEAD_WORDS);
+  const notes = state.notes.words;
+  copy(words, id, notes, at + NoteWord.id);
+  copyWords(words, timestamp, notes, at + NoteWord.timestamp, 2);
+  notes[at + NoteWord.ledger] = ledger;
+  notes[at + NoteWord.form] = NoteForm.erasure;
+  const body = addEvent(state, RECORD_KIND.erasure);
+  copyWords(notes, at, state.events.rows.words, body, ERASURE_REASON_WORD);
+  state.events.rows.words[body + ERASURE_REASON_WORD] = reason;
+  writeSafeU64(notes, at + NoteWord.sequence, state.events.last);
+  state.digest.mix(notes[at + NoteWord.timestamp]!);
+}
