@@ -53,6 +53,10 @@ export const AccountFlag = {
    * `spreadAccountId` gives its id.
    */
   spread: 1 << 6,
+  /** A block refuses new debits. Only the server sets this. */
+  debitsBlocked: 1 << 7,
+  /** A block refuses new credits. Only the server sets this. */
+  creditsBlocked: 1 << 8,
 } as const;
 
 export const TransferFlag = {
@@ -81,6 +85,10 @@ export const TransferFlag = {
   imported: 1 << 8,
   /** The transfer was booked with a note. Only the server sets this. */
   noted: 1 << 9,
+  /** Blocks the debit account for debits. `block` sets this flag. */
+  blockingDebit: 1 << 10,
+  /** Blocks the debit account for credits. `block` sets this flag. */
+  blockingCredit: 1 << 11,
 } as const;
 
 export interface Balances {

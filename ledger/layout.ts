@@ -70,6 +70,9 @@ export const AccountFlag = {
   imported: 1 << 4,
   closed: 1 << 5,
   spread: 1 << 6,
+  /** These two follow from the blocks that stand on the account. */
+  debitsBlocked: 1 << 7,
+  creditsBlocked: 1 << 8,
 } as const;
 
 export const TransferFlag = {
@@ -84,6 +87,9 @@ export const TransferFlag = {
   imported: 1 << 8,
   /** The transfer has a note (note.ts). The gateway sets this. */
   noted: 1 << 9,
+  /** Both flags block the transfer's debit account: for debits, and for credits. */
+  blockingDebit: 1 << 10,
+  blockingCredit: 1 << 11,
 } as const;
 
 /**
@@ -165,6 +171,8 @@ export const RuleVersion = {
   arbiter: 22,
   /** Transfers may have notes, and notes may be erased. */
   notes: 23,
+  /** Accounts may be blocked. */
+  blocks: 23,
   /** This release can apply no newer rules. */
   last: 23,
 } as const;
