@@ -1,4 +1,11 @@
-export type Role = 'reader' | 'writer' | 'operator' | 'auditor' | 'administrator';
+export type Role =
+  | 'reader'
+  | 'writer'
+  | 'operator'
+  | 'auditor'
+  | 'administrator'
+  | 'lender'
+  | 'compliance';
 
 /** Codes of accounts, from 1 to 65535. The range includes both of its ends. */
 export interface CodeRange {
@@ -10,7 +17,7 @@ export interface NewGrant {
   /** As `whoami` gives it, such as `cert:cards`, `uri:spiffe://…`, `token:ann` or `local`. */
   readonly name: string;
   readonly role: Role;
-  /** Limits a reader or writer to these ledgers, at least one. @default all */
+  /** Limits `reader`, `writer`, `lender` or `compliance` to these ledgers, at least one. @default all */
   readonly ledgers?: readonly number[] | undefined;
   /** Limits a reader or writer to accounts in these ranges, at least one. @default all */
   readonly codes?: readonly CodeRange[] | undefined;

@@ -14,7 +14,16 @@ import { ClientError } from './error.ts';
 import { encodeRequest, type Plain, plain } from './messages.ts';
 import { checkedObject } from './options.ts';
 
-const ROLES = ['unspecified', 'reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+const ROLES = [
+  'unspecified',
+  'reader',
+  'writer',
+  'operator',
+  'auditor',
+  'administrator',
+  'lender',
+  'compliance',
+] as const;
 
 export interface RightsChange<Output extends DescMessage>
   extends Pick<DescMethod, 'name' | 'input'> {

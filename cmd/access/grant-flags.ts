@@ -1,5 +1,11 @@
 import type { CodeRange, Ledger, NewGrant } from '../../client/index.ts';
-import { CODE_MAX, nameProblem, ROLES } from '../../server/core/access/grant.ts';
+import {
+  CODE_MAX,
+  hasCodes,
+  hasScope,
+  nameProblem,
+  ROLES,
+} from '../../server/core/access/grant.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 
@@ -18,10 +24,13 @@ export function holderOf(name: string, roleText: string, flags: GrantFlags): New
   const role = ROLES.find((known) => known === roleText);
   if (role === undefined)
     throw new MisuseError(`'${roleText}' is not a role: use one of ${ROLES.join(', ')}`);
-  if ((flags.ledger ?? flags.codes) !== undefined && role !== 'reader' && role !== 'writer') {
+  if (flags.ledger !== undefined && !hasScope(role)) {
     throw new MisuseError(
-      `--ledger and --codes apply only to readers and writers, not to the role ${role}`,
+      `--ledger does not apply to the role ${role}, which holds in all ledgers`,
     );
+  }
+  if (flags.codes !== undefined && !hasCodes(role)) {
+    throw new MisuseError(`--codes applies only to readers and writers, not to the role ${role}`);
   }
   return { name, role };
 }

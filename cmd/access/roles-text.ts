@@ -8,6 +8,8 @@ const PURPOSES: Readonly<Record<Role, string>> = {
   operator: 'change servers, zones, units and ledgers; cannot book',
   auditor: 'export and back up all books, and read the access log',
   administrator: 'grant and revoke roles, and change the audit keys; cannot book',
+  lender: 'keep loans through the service Bank; cannot create accounts or transfers directly',
+  compliance: 'set and lift blocks, and erase notes; cannot move money',
 };
 
 const CALLS_CHARS_MAX = 74;

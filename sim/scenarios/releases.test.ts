@@ -115,6 +115,32 @@ describe('four eyes become strict', () => {
     cluster.runFor(1);
     expect(ask(cluster, grant('dns:cards'))).toBe('done');
   });
+
+  it('and lender and compliance are granted only when all servers know them', () => {
+    const cluster = new Cluster([3]);
+    const keepLocal = { change: 'enable', keepLocal: true, fourEyes: false } as const;
+    const lender = { ...grant('cert:loans'), role: 'lender' } as const;
+    const grantsOn = (id: number) => cluster.world.host(id).server!.registry.access.grants.length;
+    cluster.load.stop();
+    expect(() => ask(cluster, lender)).toThrow(/release_too_old: role: .*server 3 is of an older/);
+    expect([ask(cluster, keepLocal), grantsOn(1)]).toEqual(['done', 5]);
+    cluster.world.kill(3);
+    cluster.runFor(3);
+    expect(() => ask(cluster, lender)).toThrow('server 3 does not answer');
+    cluster.restartAs(3, RELEASE);
+    cluster.runFor(1);
+    expect([grantsOn(3), ask(cluster, lender)]).toEqual([5, 'done']);
+    cluster.world.kill(3);
+    cluster.runFor(3);
+    expect(ask(cluster, { ...lender, change: 'revoke' })).toBe('done');
+  });
+
+  it('and local keeps all seven roles where all servers are new', () => {
+    const cluster = new Cluster([]);
+    ask(cluster, { change: 'enable', keepLocal: true, fourEyes: false });
+    cluster.runFor(0.1);
+    expect(cluster.world.host(1).server!.registry.access.grants).toHaveLength(7);
+  });
 });
 
 describe('units go over to newer rules', () => {

@@ -1,6 +1,7 @@
 /**
  * This folder is the model of rights, as plain data and functions. A `Grant` gives a name a role.
- * For readers and writers it may be limited to a ledger and to ranges of account codes. Grants only
+ * For readers and writers it may be limited to a ledger and to ranges of account codes, and for
+ * `lender` and `compliance` to a ledger. Grants only
  * allow and never deny: a name may do what any of its grants allows. Limits on rate and connections
  * go the other way, and the lowest counts. rights.ts adds up the grants of one name.
  *
@@ -18,7 +19,9 @@
  */
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
-export const ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+/** Servers before `RuleVersion.notes` know no other roles. */
+export const FIRST_ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+export const ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** Whoever speaks plaintext from a server's own machine has this name. */
@@ -93,7 +96,9 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
   if (!ledgers.every((ledger) => isWithin(ledger, 1, U32_MAX))) {
     return `ledgers: each is 1 to ${U32_MAX}; name none for all`;
   }
-  return ledgers.length > 0 && !hasScope(role) ? notScoped('ledgers', role) : null;
+  return ledgers.length > 0 && !hasScope(role)
+    ? `ledgers: an ${role} can't be limited to ledgers; leave it out`
+    : null;
 }
 
 /** Says why these grants can't be made in any cluster, or null. The text begins with the field. */
@@ -103,14 +108,16 @@ export function grantsProblem(grants: Grants): string | null {
   if (!isWithin(transfersPerSecond, 0, U32_MAX)) {
     return `transfers_per_second: must be 0 to ${U32_MAX}`;
   }
-  if (transfersPerSecond > 0 && role !== 'writer') {
-    return 'transfers_per_second: only a writer books transfers; leave it out';
+  if (transfersPerSecond > 0 && role !== 'writer' && role !== 'lender') {
+    return 'transfers_per_second: only a writer or a lender books transfers; leave it out';
   }
   return holderProblem(grants) ?? codesProblem(grants);
 }
 
 function codesProblem({ role, codes }: Grants): string | null {
-  if (codes.length > 0 && !hasScope(role)) return notScoped('codes', role);
+  if (codes.length > 0 && !hasCodes(role)) {
+    return 'codes: only readers and writers can be limited to codes; leave it out';
+  }
   if (codes.length > CODE_RANGES_MAX) return `codes: at most ${CODE_RANGES_MAX} ranges`;
   for (const { first, last } of codes) {
     if (!isWithin(first, 1, CODE_MAX) || !isWithin(last, 1, CODE_MAX)) {
@@ -122,12 +129,18 @@ function codesProblem({ role, codes }: Grants): string | null {
   return null;
 }
 
+/** Tells whether a grant of the role can be limited to a ledger. */
 export function hasScope(role: Role): boolean {
+  return hasCodes(role) || role === 'lender' || role === 'compliance';
+}
+
+/** Tells whether a grant of the role can be limited to codes of accounts. */
+export function hasCodes(role: Role): boolean {
   return role === 'reader' || role === 'writer';
 }
 
-function notScoped(field: string, role: Role): string {
-  return `${field}: only readers and writers can be limited, an ${role} can't; leave it out`;
+export function isFirstRole(role: Role): boolean {
+  return FIRST_ROLES.some((first) => first === role);
 }
 
 function isWithin(value: number, min: number, max: number): boolean {

@@ -7,6 +7,10 @@ export interface Rights {
   readonly roles: ReadonlySet<Role>;
   readonly reads: Scope;
   readonly writes: Scope;
+  /** The ledgers of the role `lender`. */
+  readonly lends: Scope;
+  /** The ledgers of the role `compliance`. */
+  readonly complies: Scope;
   /** The lowest limit of all grants counts; 0 is no limit. */
   readonly transfersPerSecond: number;
   readonly connections: number;
@@ -18,6 +22,8 @@ export function rightsOf(grants: readonly Grant[]): Rights {
     roles: new Set(grants.map(({ role }) => role)),
     reads: Scope.of(grants.filter(({ role }) => role === 'reader')),
     writes: Scope.of(grants.filter(({ role }) => role === 'writer')),
+    lends: Scope.of(grants.filter(({ role }) => role === 'lender')),
+    complies: Scope.of(grants.filter(({ role }) => role === 'compliance')),
     transfersPerSecond: lowest(grants.map(({ transfersPerSecond }) => transfersPerSecond)),
     connections: lowest(grants.map(({ connections }) => connections)),
   };

@@ -1,6 +1,6 @@
 import { keysSubBatch } from '../../../ledger/entry-builder.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
-import { isOfFirstForms } from '../access/grant.ts';
+import { isFirstRole, isOfFirstForms } from '../access/grant.ts';
 import { EvenkeelError } from '../error.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
@@ -29,6 +29,7 @@ type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => 
 interface Releases {
   releaseRefusalOf(change: LayoutChange): LayoutRefusal | null;
   serverBefore(rules: number): number | undefined;
+  readonly newerRolesRefusal: { readonly code: string; readonly message: string } | null;
 }
 
 /** Changes of the cluster itself, made by the registry's leader. */
@@ -88,7 +89,11 @@ export class ClusterChanges {
       const message = `server ${older} is of an older release, which knows no such name as ${change.name}: upgrade it first`;
       throw errorOf({ code: 'release_too_old', message });
     }
-    return this.#askRegistry<AccessOutcome>(RequestKind.changeAccess, request, (error, outcome) =>
+    const tooOld = this.#registry.newerRolesRefusal;
+    if ('role' in change && !isFirstRole(change.role) && tooOld !== null) throw errorOf(tooOld);
+    const withNewerRoles = change.change === 'enable' && change.keepLocal && tooOld === null;
+    const asked = withNewerRoles ? { ...request, change: { ...change, withNewerRoles } } : request;
+    return this.#askRegistry<AccessOutcome>(RequestKind.changeAccess, asked, (error, outcome) =>
       done(outcome?.outcome === 'refused' ? errorOf(outcome) : error, outcome),
     );
   }

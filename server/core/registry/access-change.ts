@@ -8,7 +8,13 @@ export type RightsChange =
   /** Without ledgers all grants of the role go. */
   | ({ readonly change: 'revoke' } & Pick<Grants, 'name' | 'role' | 'ledgers'>)
   /** Neither rights nor four eyes can be switched off again. */
-  | { readonly change: 'enable'; readonly keepLocal: boolean; readonly fourEyes: boolean };
+  | {
+      readonly change: 'enable';
+      readonly keepLocal: boolean;
+      readonly fourEyes: boolean;
+      /** `keepLocal` also grants the roles of `RuleVersion.notes`. Entries without this replay as they did. */
+      readonly withNewerRoles?: true;
+    };
 
 /**
  * These changes give a server more books, or change what a commit outlives. Changes of zones only

@@ -1,4 +1,11 @@
-import { ALL_LEDGERS, type Grant, LOCAL, ROLES, unlimitedGrant } from '../access/grant.ts';
+import {
+  ALL_LEDGERS,
+  FIRST_ROLES,
+  type Grant,
+  LOCAL,
+  ROLES,
+  unlimitedGrant,
+} from '../access/grant.ts';
 import {
   ACCESS_OUTCOMES_KEPT,
   APPROVAL_WAIT_MS,
@@ -123,7 +130,8 @@ function changeRights(state: AccessState, change: RightsChange): AccessStep {
   if (change.change === 'revoke') return revoke(state, change);
   if (change.change === 'enable') {
     const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
-    const kept = change.keepLocal ? ROLES.map((role) => unlimitedGrant(LOCAL, role)) : [];
+    const roles = change.withNewerRoles ? ROLES : FIRST_ROLES;
+    const kept = change.keepLocal ? roles.map((role) => unlimitedGrant(LOCAL, role)) : [];
     return withGrants(state, enabled, kept);
   }
   const { name, role, codes, transfersPerSecond, connections } = change;

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import { type Grant, isFirstRole } from '../access/grant.ts';
 import { refusal } from '../placement/decision.ts';
 import type { LayoutChange, LayoutRefusal } from '../placement/request.ts';
 import type { Topology } from '../topology.ts';
@@ -51,4 +52,27 @@ export function arbiterReleaseRefusal(
     'release_too_old',
     `server ${unfit} is of an older release, which knows no arbiter; upgrade it first`,
   );
+}
+
+/**
+ * An older server would keep a grant of `lender` or `compliance` that it can neither sort nor list.
+ * If there is such a grant already, all servers knew the roles then, also one that is silent now.
+ */
+export function newerRolesRefusal(
+  topology: Topology | null,
+  grants: readonly Grant[],
+  known: KnownReleases,
+): LayoutRefusal | null {
+  if (grants.some(({ role }) => !isFirstRole(role))) return null;
+  const tooOld = (why: string) =>
+    refusal(
+      'release_too_old',
+      `role: lender and compliance need cluster version ${RuleVersion.notes} on all servers, but ${why}`,
+    );
+  if (topology === null) return tooOld('this server does not know the others yet; try again');
+  const unfit = topology.servers.find(({ id }) => known.ruleVersionOf(id) < RuleVersion.notes)?.id;
+  if (unfit === undefined) return null;
+  return known.ruleVersionOf(unfit) === 0
+    ? tooOld(`server ${unfit} does not answer and may be older; start it, or remove it`)
+    : tooOld(`server ${unfit} is of an older release; upgrade it first`);
 }

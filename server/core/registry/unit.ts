@@ -56,7 +56,12 @@ import { comparableName } from './ledger-definition.ts';
 import { Mover } from './mover.ts';
 import { RegistryStateMachine, replayCommitted } from './replay.ts';
 import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.ts';
-import { arbiterReleaseRefusal, type KnownReleases, releaseRefusal } from './server-releases.ts';
+import {
+  arbiterReleaseRefusal,
+  type KnownReleases,
+  newerRolesRefusal,
+  releaseRefusal,
+} from './server-releases.ts';
 import { checkConfigured, LedgerOutcome, missingLedgers, type RegistryState } from './state.ts';
 
 export interface RegistryOptions extends KnownMembers, KnownReleases {
@@ -212,6 +217,11 @@ export class RegistryUnit {
     return this.topology?.servers
       .map(({ id }) => id)
       .find((id) => this.#options.ruleVersionOf(id) > 0 && this.#options.ruleVersionOf(id) < rules);
+  }
+
+  /** Refuses unless every server knows the roles `lender` and `compliance`. */
+  get newerRolesRefusal(): LayoutRefusal | null {
+    return newerRolesRefusal(this.topology, this.access.grants, this.#options);
   }
 
   readonly unit = REGISTRY_UNIT;

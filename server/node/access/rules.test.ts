@@ -3,64 +3,64 @@ import type { DescFile, DescMethod, DescService } from '@bufbuild/protobuf';
 import { EmptySchema } from '@bufbuild/protobuf/wkt';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ROLES } from '../../core/access/grant.ts';
+import { hasCodes, hasScope, ROLES } from '../../core/access/grant.ts';
 import { ruleOf } from './rules.ts';
 import { GuardedCluster, type Limits } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
 
 /** The table is written apart from the rules, so that a slip in one of them shows. */
 const TABLE = `
-  method                       nobody named reader writer operator auditor administrator server
-  Health/Check                 x      x     x      x      x        x       x             x
-  ServerReflection/ServerReflectionInfo . x x      x      x        x       x             x
-  Ledger/CreateAccounts        .      .     .      x      .        .       .             .
-  Ledger/CreateTransfers       .      .     .      x      .        .       .             .
-  Ledger/SubmitTransfers       .      .     .      x      .        .       .             .
-  Ledger/LookupAccounts        .      .     x      .      .        .       .             .
-  Ledger/LookupTransfers       .      .     x      .      .        .       .             .
-  Ledger/GetAccountTransfers   .      .     x      .      .        .       .             .
-  Ledger/GetStatements         .      .     x      .      .        .       .             .
-  Ledger/GetAccountBalance     .      .     x      .      .        .       .             .
-  Ledger/QueryAccounts         .      .     x      .      .        .       .             .
-  Ledger/QueryTransfers        .      .     x      .      .        .       .             .
-  Ledger/WatchEvents           .      .     x      .      .        .       .             .
-  Cluster/GetTopology          .      x     x      x      x        x       x             x
-  Cluster/ListLedgers          .      x     x      x      x        x       x             x
-  Cluster/CreateLedger         .      .     .      .      x        .       .             .
-  Cluster/AddServer            .      .     .      .      x        .       .             .
-  Cluster/RemoveServers        .      .     .      .      x        .       .             .
-  Cluster/DrainZone            .      .     .      .      x        .       .             .
-  Cluster/RestoreZone          .      .     .      .      x        .       .             .
-  Cluster/AddZone              .      .     .      .      x        .       .             .
-  Cluster/SetZone              .      .     .      .      x        .       .             .
-  Cluster/RemoveZone           .      .     .      .      x        .       .             .
-  Cluster/MoveUnit             .      .     .      .      x        .       .             .
-  Cluster/PlaceUnit            .      .     .      .      x        .       .             .
-  Cluster/BalanceUnits         .      .     .      .      x        .       .             .
-  Cluster/SetKeepers           .      .     .      .      x        .       .             .
-  Cluster/Survive              .      .     .      .      x        .       .             .
-  Cluster/ProbeArbiter         .      .     .      .      .        .       .             x
-  Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .
-  Cluster/GetTrialBalance      .      .     .      x      x        x       .             .
-  Audit/GetCheckpoint          .      .     .      .      .        x       .             x
-  Audit/GetAuditKeys           .      .     .      .      .        x       x             x
-  Audit/Seal                   .      .     .      .      .        x       .             .
-  Audit/Export                 .      .     .      .      .        x       .             .
-  Audit/Backup                 .      .     .      .      .        x       .             .
-  Audit/RotateKeys             .      .     .      .      .        .       x             .
-  Audit/Cosign                 .      .     .      .      .        .       .             x
-  Audit/KeepCheckpoints        .      .     .      .      .        .       .             x
-  Access/WhoAmI                .      x     x      x      x        x       x             x
-  Access/ListGrants            .      .     .      .      x        x       x             .
-  Access/GrantRole             .      .     .      .      .        .       x             .
-  Access/RevokeRole            .      .     .      .      .        .       x             .
-  Access/EnableRights          .      .     .      .      .        .       x             .
-  Access/Approve               .      .     .      .      x        .       x             .
-  Access/Reject                .      .     .      .      x        .       x             .
-  Access/GetReadiness          .      .     .      .      .        .       .             x
-  AccessLog/ReadAccessLog      .      .     .      .      .        x       .             .
-  AccessLog/ListNotedHeads     .      .     .      .      .        x       .             .
-  AccessLog/GetAccessLogHead   .      .     .      .      .        .       .             x
+  method                       nobody named reader writer operator auditor administrator server lender compliance
+  Health/Check                 x      x     x      x      x        x       x             x      x      x
+  ServerReflection/ServerReflectionInfo . x x      x      x        x       x             x      x      x
+  Ledger/CreateAccounts        .      .     .      x      .        .       .             .      .      .
+  Ledger/CreateTransfers       .      .     .      x      .        .       .             .      .      .
+  Ledger/SubmitTransfers       .      .     .      x      .        .       .             .      .      .
+  Ledger/LookupAccounts        .      .     x      .      .        .       .             .      .      .
+  Ledger/LookupTransfers       .      .     x      .      .        .       .             .      .      .
+  Ledger/GetAccountTransfers   .      .     x      .      .        .       .             .      .      .
+  Ledger/GetStatements         .      .     x      .      .        .       .             .      .      .
+  Ledger/GetAccountBalance     .      .     x      .      .        .       .             .      .      .
+  Ledger/QueryAccounts         .      .     x      .      .        .       .             .      .      .
+  Ledger/QueryTransfers        .      .     x      .      .        .       .             .      .      .
+  Ledger/WatchEvents           .      .     x      .      .        .       .             .      .      .
+  Cluster/GetTopology          .      x     x      x      x        x       x             x      x      x
+  Cluster/ListLedgers          .      x     x      x      x        x       x             x      x      x
+  Cluster/CreateLedger         .      .     .      .      x        .       .             .      .      .
+  Cluster/AddServer            .      .     .      .      x        .       .             .      .      .
+  Cluster/RemoveServers        .      .     .      .      x        .       .             .      .      .
+  Cluster/DrainZone            .      .     .      .      x        .       .             .      .      .
+  Cluster/RestoreZone          .      .     .      .      x        .       .             .      .      .
+  Cluster/AddZone              .      .     .      .      x        .       .             .      .      .
+  Cluster/SetZone              .      .     .      .      x        .       .             .      .      .
+  Cluster/RemoveZone           .      .     .      .      x        .       .             .      .      .
+  Cluster/MoveUnit             .      .     .      .      x        .       .             .      .      .
+  Cluster/PlaceUnit            .      .     .      .      x        .       .             .      .      .
+  Cluster/BalanceUnits         .      .     .      .      x        .       .             .      .      .
+  Cluster/SetKeepers           .      .     .      .      x        .       .             .      .      .
+  Cluster/Survive              .      .     .      .      x        .       .             .      .      .
+  Cluster/ProbeArbiter         .      .     .      .      .        .       .             x      .      .
+  Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .      .      .
+  Cluster/GetTrialBalance      .      .     .      x      x        x       .             .      .      .
+  Audit/GetCheckpoint          .      .     .      .      .        x       .             x      .      .
+  Audit/GetAuditKeys           .      .     .      .      .        x       x             x      .      .
+  Audit/Seal                   .      .     .      .      .        x       .             .      .      .
+  Audit/Export                 .      .     .      .      .        x       .             .      .      .
+  Audit/Backup                 .      .     .      .      .        x       .             .      .      .
+  Audit/RotateKeys             .      .     .      .      .        .       x             .      .      .
+  Audit/Cosign                 .      .     .      .      .        .       .             x      .      .
+  Audit/KeepCheckpoints        .      .     .      .      .        .       .             x      .      .
+  Access/WhoAmI                .      x     x      x      x        x       x             x      x      x
+  Access/ListGrants            .      .     .      .      x        x       x             .      .      .
+  Access/GrantRole             .      .     .      .      .        .       x             .      .      .
+  Access/RevokeRole            .      .     .      .      .        .       x             .      .      .
+  Access/EnableRights          .      .     .      .      .        .       x             .      .      .
+  Access/Approve               .      .     .      .      x        .       x             .      .      .
+  Access/Reject                .      .     .      .      x        .       x             .      .      .
+  Access/GetReadiness          .      .     .      .      .        .       .             x      .      .
+  AccessLog/ReadAccessLog      .      .     .      .      .        x       .             .      .      .
+  AccessLog/ListNotedHeads     .      .     .      .      .        x       .             .      .      .
+  AccessLog/GetAccessLogHead   .      .     .      .      .        .       .             x      .      .
 `;
 const [COLUMNS, ...ROWS] = TABLE.trim()
   .split('\n')
@@ -94,7 +94,7 @@ describe.each(['cert:cards', 'token:cards', 'local'])('%s', (name) => {
 
   const cases = ROLES.flatMap((role) =>
     Object.keys(SCOPES)
-      .slice(0, role === 'reader' || role === 'writer' ? undefined : 1)
+      .slice(0, hasCodes(role) ? 3 : hasScope(role) ? 2 : 1)
       .map((scope) => ({ role, scope })),
   );
   it.each(cases)('may call the methods of $role, granted for $scope', async ({ role, scope }) => {
