@@ -13,6 +13,7 @@ import {
   SurviveRequestSchema,
 } from '../proto/evenkeel/v1/cluster_pb.ts';
 import {
+  EraseNotesResponseSchema,
   GetAccountBalanceRequestSchema,
   GetAccountTransfersRequestSchema,
   GetStatementsRequestSchema,
@@ -41,6 +42,7 @@ import {
   decodeTransferResults,
   decodeTransfers,
 } from './decode.ts';
+import type { WatchedEvent } from './decode-events.ts';
 import {
   decodeAccountBalance,
   decodeAccountPage,
@@ -61,6 +63,7 @@ import {
 } from './layout.ts';
 import type { LayoutPlan, NewZone, Survives, ZoneSettings } from './layout-types.ts';
 import { encodeRequest, plain } from './messages.ts';
+import { type EraseNoteResult, erasuresOf } from './note.ts';
 import {
   type CallOptions,
   type ClientOptions,
@@ -84,6 +87,8 @@ import type {
   BookedTransfer,
   EventBatch,
   LedgerEvent,
+  NoteErasedEvent,
+  NoteWatchOptions,
   Page,
   PageOptions,
   TransferQuery,
@@ -237,11 +242,25 @@ export class EvenkeelClient {
 
   /**
    * Gives the transfers with these ids as of now, in the order of the ids. Transfers that don't
-   * exist are left out.
+   * exist are left out. With `notes` they have their notes, and at most 2,000 ids may be given.
    */
-  lookupTransfers(ids: readonly bigint[], options: ReadOptions = {}): Promise<Transfer[]> {
-    const encode = () => encodeIds(ids, isConsistent(options));
+  lookupTransfers(
+    ids: readonly bigint[],
+    options: { readonly notes?: boolean | undefined } & ReadOptions = {},
+  ): Promise<Transfer[]> {
+    const encode = () => encodeIds(ids, isConsistent(options), options.notes === true);
     return this.#read('Ledger/LookupTransfers', encode, decodeTransfers, options);
+  }
+
+  /**
+   * Erases the notes of 1 to 256 transfers for good, except for their value days. Gives one result
+   * for each id, in order. It needs the role `compliance`. If a second person must approve, it
+   * rejects with `failed_precondition`, and the text names the request.
+   */
+  eraseNotes(ids: readonly bigint[], options: CallOptions = {}): Promise<EraseNoteResult[]> {
+    const decode = (response: Buffer) =>
+      erasuresOf(ids, fromBinary(EraseNotesResponseSchema, response).results);
+    return this.#write('Ledger/EraseNotes', () => encodeIds(ids), decode, options);
   }
 
   /** Gives an account and a page of its transfers in order of booking, as of now. */
@@ -364,7 +383,9 @@ export class EvenkeelClient {
    * }
    * ```
    */
-  async *watch(options: WatchOptions): AsyncGenerator<LedgerEvent, void, undefined> {
+  watch(options: NoteWatchOptions): AsyncGenerator<LedgerEvent | NoteErasedEvent, void, undefined>;
+  watch(options: WatchOptions): AsyncGenerator<LedgerEvent, void, undefined>;
+  async *watch(options: WatchOptions): AsyncGenerator<WatchedEvent, void, undefined> {
     for await (const { events } of this.#batches(options, false)) yield* events;
   }
 
@@ -381,14 +402,18 @@ export class EvenkeelClient {
    * }
    * ```
    */
-  watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {
+  watchBatches(
+    options: NoteWatchOptions,
+  ): AsyncGenerator<EventBatch<LedgerEvent | NoteErasedEvent>, void, undefined>;
+  watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined>;
+  watchBatches(options: WatchOptions): AsyncGenerator<EventBatch<WatchedEvent>, void, undefined> {
     return this.#batches(options, true);
   }
 
   async *#batches(
     options: WatchOptions,
     tellsCaughtUp: boolean,
-  ): AsyncGenerator<EventBatch, void, undefined> {
+  ): AsyncGenerator<EventBatch<WatchedEvent>, void, undefined> {
     checkCallOptions(options);
     const unary = this.#calls.unaryOptions(false, this.#closing.signal, options.timeoutMs);
     const stream = new EventStream(unary, options, { tellsCaughtUp });

@@ -1,6 +1,6 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { account, balances, endOf, transfer, u64, u128 } from './decode.ts';
-import type { EventAccount, LedgerEvent } from './read-types.ts';
+import type { EventAccount, LedgerEvent, NoteErasedEvent } from './read-types.ts';
 import type { Account, Balances, Transfer } from './types.ts';
 
 const SIDES = ['both', 'debit', 'credit'] as const;
@@ -12,13 +12,16 @@ const KINDS = [
   'posted',
   'voided',
   'expired',
+  'note_erased',
 ] as const;
 const NO_CURSOR = new Uint8Array(0);
 
+export type WatchedEvent = LedgerEvent | NoteErasedEvent;
+
 /** Leaves out events of kinds that only a newer server knows. */
-export function decodeEvents(bytes: Uint8Array): { events: LedgerEvent[]; isCaughtUp: boolean } {
+export function decodeEvents(bytes: Uint8Array): { events: WatchedEvent[]; isCaughtUp: boolean } {
   const reader = new BinaryReader(bytes);
-  const events: LedgerEvent[] = [];
+  const events: WatchedEvent[] = [];
   let isCaughtUp = false;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
@@ -44,6 +47,8 @@ interface Fields {
   creditAccount: Balances | null;
   debitRecord: Account | null;
   creditRecord: Account | null;
+  transferId: bigint;
+  transferTimestamp: bigint;
 }
 
 function readFields(reader: BinaryReader, end: number): Fields {
@@ -60,6 +65,8 @@ function readFields(reader: BinaryReader, end: number): Fields {
     creditAccount: null,
     debitRecord: null,
     creditRecord: null,
+    transferId: 0n,
+    transferTimestamp: 0n,
   };
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -75,17 +82,23 @@ function readFields(reader: BinaryReader, end: number): Fields {
     else if (tag === 0x52) fields.creditAccount = balances(reader);
     else if (tag === 0x5a) fields.debitRecord = account(reader, endOf(reader));
     else if (tag === 0x62) fields.creditRecord = account(reader, endOf(reader));
+    else if (tag === 0x6a) fields.transferId = u128(reader);
+    else if (tag === 0x71) fields.transferTimestamp = u64(reader);
     else reader.skip(tag & 7);
   }
   return fields;
 }
 
-function eventOf(fields: Fields): LedgerEvent | null {
+function eventOf(fields: Fields): WatchedEvent | null {
   const { timestamp, cursor, pendingTransfer } = fields;
   const kind = KINDS[fields.kind] ?? null;
   if (kind === null) return null;
   if (kind === 'account_created') {
     return { kind, timestamp, cursor, account: present(fields.account, 'account') };
+  }
+  if (kind === 'note_erased') {
+    const { transferId, transferTimestamp } = fields;
+    return { kind, timestamp, cursor, transferId, transferTimestamp };
   }
   const side = SIDES[fields.side] ?? 'both';
   const debitAccount = withBalances(fields.debitRecord, fields.debitAccount);

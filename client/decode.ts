@@ -1,4 +1,5 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { decodeNote, type Note } from './note.ts';
 import { accountStatus, transferStatus } from './status.ts';
 import type { Account, AccountResult, Balances, Transfer, TransferResult } from './types.ts';
 
@@ -148,6 +149,7 @@ export function transfer(reader: BinaryReader, end: number): Transfer {
   let timestamp = 0n;
   let state = 0;
   let expiresTimestamp = 0n;
+  let note: Note | null = null;
   const narrow = [0, 0, 0, 0, 0];
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -158,9 +160,10 @@ export function transfer(reader: BinaryReader, end: number): Transfer {
     else if (tag === 0x69) timestamp = u64(reader);
     else if (tag === 0x70) state = reader.uint32();
     else if (tag === 0x79) expiresTimestamp = u64(reader);
+    else if (tag === 0x82) note = decodeNote(reader, endOf(reader));
     else reader.skip(tag & 7);
   }
-  return {
+  const row: Transfer = {
     id: wide[0]!,
     debitAccountId: wide[1]!,
     creditAccountId: wide[2]!,
@@ -177,6 +180,7 @@ export function transfer(reader: BinaryReader, end: number): Transfer {
     pendingState: PENDING_STATES[state] ?? 'none',
     expiresTimestamp,
   };
+  return note === null ? row : Object.assign(row, { note });
 }
 
 export function balances(reader: BinaryReader): Balances {

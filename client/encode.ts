@@ -1,15 +1,19 @@
+import { NOTE_BYTES_MAX } from '../proto/note.ts';
 import { ClientError } from './error.ts';
+import { NOTE_TEXTS, type Note, noteProblem } from './note.ts';
 import { type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 
 /** A request may have so many events. */
 const EVENTS_MAX = 8_190;
 /** The longest event has a tag and a length, six u128, two u64, three u32 and two u16. */
 const EVENT_BYTES_MAX = 3 + 6 * 18 + 2 * 9 + 3 * 6 + 2 * 4;
+/** A note's fields and pairs have tags and lengths, and its value day ten characters. */
+const NOTE_WIRE_BYTES_MAX = NOTE_BYTES_MAX + 128;
 /** A flag has a tag and a 1. */
 const FLAG_BYTES = 2;
 const BALANCES_TAG = 0x10;
 /** Single transfers share chunks of this size, for a buffer each would cost more than encoding. */
-const CHUNK_BYTES = 8 << 10;
+const CHUNK_BYTES = 16 << 10;
 let chunk: Encoder | null = null;
 
 /**
@@ -35,7 +39,9 @@ const U128_MAX = 2n ** 128n - 1n;
 export function encodeTransfer(transfer: NewTransfer): Buffer {
   // A getter of the caller's object may book another transfer meanwhile, which gets another chunk.
   const encoder =
-    chunk !== null && chunk.pos <= CHUNK_BYTES - EVENT_BYTES_MAX ? chunk : new Encoder(CHUNK_BYTES);
+    chunk !== null && chunk.pos <= CHUNK_BYTES - EVENT_BYTES_MAX - NOTE_WIRE_BYTES_MAX
+      ? chunk
+      : new Encoder(CHUNK_BYTES);
   chunk = null;
   const start = encoder.pos;
   encoder.transfer(transfer, 'transfer');
@@ -48,7 +54,7 @@ export function encodeTransfers(transfers: readonly NewTransfer[], balances: boo
   const encoder = new Encoder(count * EVENT_BYTES_MAX + FLAG_BYTES);
   let i = 0;
   try {
-    for (; i < count; i += 1) encoder.transfer(transfers[i]!, 'transfers');
+    for (; i < count; i += 1) encoder.transfer(transfers[i]!, 'transfers', count - i - 1);
   } catch (error) {
     // Only a transfer that is refused is worth the text that names it.
     new Encoder(EVENT_BYTES_MAX).transfer(transfers[i]!, `transfers[${i}]`);
@@ -65,12 +71,14 @@ export function encodeAccounts(accounts: readonly NewAccount[]): Buffer {
   return encoder.finish();
 }
 
-/** `consistent` is field 2 of both look-ups. */
-export function encodeIds(ids: readonly bigint[], consistent = false): Buffer {
+/** `consistent` is field 2 of both look-ups, and `notes` field 3 of that of transfers. */
+export function encodeIds(ids: readonly bigint[], consistent = false, notes = false): Buffer {
   const count = countOf('ids', ids);
-  const encoder = new Encoder(count * 18);
+  const encoder = new Encoder(count * 18 + 2 * FLAG_BYTES);
   for (let i = 0; i < count; i += 1) encoder.element(0x0a, ids[i]!, `ids[${i}]`);
-  return consistent ? Buffer.concat([encoder.finish(), Buffer.of(0x10, 1)]) : encoder.finish();
+  encoder.u32(0x10, Number(consistent), '');
+  encoder.u32(0x18, Number(notes), '');
+  return encoder.finish();
 }
 
 function countOf(what: string, events: readonly unknown[] | undefined): number {
@@ -104,9 +112,9 @@ function checkGiven<Event>(event: Event, needs: readonly (keyof Event & string)[
 
 class Encoder {
   pos = 0;
-  readonly #bytes: Buffer;
+  #bytes: Buffer;
   /** A DataView writes the low 64 bits of a BigInt several times as fast as a Buffer does. */
-  readonly #view: DataView;
+  #view: DataView;
 
   constructor(capacityBytes: number) {
     this.#bytes = Buffer.allocUnsafe(capacityBytes);
@@ -117,7 +125,8 @@ class Encoder {
     return this.#bytes.subarray(start, this.pos);
   }
 
-  transfer(transfer: NewTransfer, path: string): void {
+  /** The buffer grows for a note, and then still has space for `following` plain transfers. */
+  transfer(transfer: NewTransfer, path: string, following = 0): void {
     checkObject(transfer, path);
     if (!hasUsualFields(transfer)) checkGiven(transfer, needsOf(transfer.flags), path);
     const start = this.#open();
@@ -135,6 +144,43 @@ class Encoder {
     this.u32(0x58, transfer.code, path, 'code', 0xffff);
     this.u32(0x60, transfer.flags, path, 'flags', 0xffff);
     this.u64(0x69, transfer.timestamp, path, 'timestamp');
+    const { note } = transfer;
+    if (note !== undefined) this.#note(note, path, following);
+    this.#close(start);
+  }
+
+  #note(note: Note, path: string, following: number): void {
+    const problem = noteProblem(note);
+    if (problem !== null) {
+      const field = problem.field === '' ? 'note' : `note.${problem.field}`;
+      throw new ClientError('invalid_argument', `${path}.${field}: ${problem.text}`);
+    }
+    const needed = this.pos + NOTE_WIRE_BYTES_MAX + following * EVENT_BYTES_MAX + FLAG_BYTES;
+    if (needed > this.#bytes.length) {
+      const bytes = Buffer.allocUnsafe(2 * needed);
+      this.#bytes.copy(bytes, 0, 0, this.pos);
+      this.#bytes = bytes;
+      this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    }
+    // The tag of field 16 has two bytes.
+    this.#bytes[this.pos] = 0x82;
+    this.pos += 1;
+    const start = this.#open(0x01);
+    for (let i = 0; i < NOTE_TEXTS.length; i += 1) this.#text(0x0a + 8 * i, note[NOTE_TEXTS[i]!]);
+    for (const [key, value] of note.metadata === undefined ? [] : Object.entries(note.metadata)) {
+      const pair = this.#open(0x2a);
+      this.#text(0x0a, key);
+      this.#text(0x12, value);
+      this.#close(pair);
+    }
+    this.#text(0x32, note.valueDay);
+    this.#close(start);
+  }
+
+  #text(tag: number, value: string | undefined): void {
+    if (value === undefined || value === '') return;
+    const start = this.#open(tag);
+    this.pos += this.#bytes.write(value, start);
     this.#close(start);
   }
 
@@ -218,9 +264,9 @@ class Encoder {
     this.pos = pos + 1;
   }
 
-  /** Begins an event, which is field 1 of its request. Its length is written by `#close`. */
-  #open(): number {
-    this.#bytes[this.pos] = 0x0a;
+  /** Begins a field whose length `#close` writes. An event is field 1 of its request. */
+  #open(tag = 0x0a): number {
+    this.#bytes[this.pos] = tag;
     this.pos += 2;
     return this.pos;
   }

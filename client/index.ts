@@ -7,6 +7,7 @@ export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';
 export * from './layout-types.ts';
+export { type EraseNoteResult, type Note, type NoteProblem, noteProblem } from './note.ts';
 export type {
   CallOptions,
   ClientOptions,

@@ -46,6 +46,13 @@ export interface TransferQuery extends Omit<AccountQuery, 'unit' | 'at'> {
   readonly amountMax?: bigint;
   /** Gives only pending transfers in this state. */
   readonly pendingState?: Exclude<PendingState, 'none'>;
+  /**
+   * Gives only transfers whose own note has exactly this reference, and is not erased. Order, `from`
+   * and `to` then go by their `timestamp`.
+   */
+  readonly reference?: string;
+  /** Adds the transfers' notes. A page then has at most 2,000 rows. */
+  readonly notes?: boolean;
 }
 
 export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'unit' | 'at'> {
@@ -53,6 +60,8 @@ export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'un
   readonly side?: 'debits' | 'credits';
   /** Adds the account's balances after each transfer. */
   readonly balances?: boolean;
+  /** Adds the transfers' notes. A page then has at most 2,000 rows. */
+  readonly notes?: boolean;
 }
 
 export interface BookedTransfer extends Transfer {
@@ -134,9 +143,20 @@ export interface ExpiryEvent extends TransferEventBase {
 
 export type LedgerEvent = AccountEvent | TransferEvent | ExpiryEvent;
 
+/**
+ * The note of a transfer was erased. Only a watch with `notes` gives this, and only for the unit
+ * that stores the note, which need not be one that has given the transfer.
+ */
+export interface NoteErasedEvent extends EventBase {
+  readonly kind: 'note_erased';
+  readonly transferId: bigint;
+  /** This tells the transfer from one with the same id that another unit has booked. */
+  readonly transferTimestamp: bigint;
+}
+
 /** Events that a server has sent together. There may be none if the batch says `isCaughtUp`. */
-export interface EventBatch {
-  readonly events: readonly LedgerEvent[];
+export interface EventBatch<Event = LedgerEvent> {
+  readonly events: readonly Event[];
   /**
    * With this batch the watch has given all that the unit had acknowledged when the watch began, or
    * when it last said so.
@@ -160,4 +180,9 @@ export interface WatchOptions {
    * and at the latest after the client's `retryWindowMs`. @default `retryWindowMs`
    */
   readonly timeoutMs?: number | undefined;
+}
+
+export interface NoteWatchOptions extends WatchOptions {
+  /** Adds the transfers' notes as they are now, and events of the kind `note_erased`. */
+  readonly notes: boolean;
 }

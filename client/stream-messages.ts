@@ -6,6 +6,9 @@ const BUNDLE_TAG = 0x20;
 /** A message ends with at most two flags, each a tag and a 1. */
 const FLAGS_BYTES_MAX = 2 * 2;
 
+/** Servers take messages of 1 MiB, and only transfers with notes can fill so much. */
+const BUNDLE_BYTES_MAX = 768 << 10;
+
 export interface StreamTransfer {
   /** The transfer as `encodeTransfer` has written it. Every try sends the same bytes. */
   readonly encoded: Buffer;
@@ -30,7 +33,12 @@ export function streamMessages(transfers: readonly StreamTransfer[], bundles: bo
       bytes.set(encoded, at);
       at += encoded.length;
       next += 1;
-    } while (bundles && next < transfers.length && transfers[next]!.balances === balances);
+    } while (
+      bundles &&
+      at - start < BUNDLE_BYTES_MAX &&
+      next < transfers.length &&
+      transfers[next]!.balances === balances
+    );
     if (balances) at = writeFlag(bytes, at, BALANCES_TAG);
     at = writeFlag(bytes, at, next - first > 1 ? BUNDLE_TAG : ANY_ORDER_TAG);
     writeHeader(bytes.subarray(start, at));

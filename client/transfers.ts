@@ -1,4 +1,5 @@
 import { ClientError } from './error.ts';
+import type { Note } from './note.ts';
 import { type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 
 /** A post with this amount takes everything that was reserved. */
@@ -57,18 +58,41 @@ export function pending(transfer: NewTransfer, timeout = 0): NewTransfer {
  */
 export function post(
   of: PendingTransfer,
-  { id, amount = AMOUNT_ALL }: { readonly id: bigint; readonly amount?: bigint },
+  {
+    id,
+    amount = AMOUNT_ALL,
+    note,
+  }: { readonly id: bigint; readonly amount?: bigint; readonly note?: Note | undefined },
 ): NewTransfer {
-  return resolution(of, id, amount, TransferFlag.postPendingTransfer);
+  return resolution(of, id, amount, TransferFlag.postPendingTransfer, note);
 }
 
 /** Releases everything that `of` has reserved. */
-export function voidOf(of: PendingTransfer, { id }: { readonly id: bigint }): NewTransfer {
-  return resolution(of, id, 0n, TransferFlag.voidPendingTransfer);
+export function voidOf(
+  of: PendingTransfer,
+  { id, note }: { readonly id: bigint; readonly note?: Note | undefined },
+): NewTransfer {
+  return resolution(of, id, 0n, TransferFlag.voidPendingTransfer, note);
 }
 
 /** The ledger, the code and the user data are those of the pending transfer. */
-function resolution(of: PendingTransfer, id: bigint, amount: bigint, flags: number): NewTransfer {
+function resolution(
+  of: PendingTransfer,
+  id: bigint,
+  amount: bigint,
+  flags: number,
+  note?: Note,
+): NewTransfer {
   const { id: pendingId, debitAccountId, creditAccountId } = of;
-  return { id, debitAccountId, creditAccountId, amount, pendingId, ledger: 0, code: 0, flags };
+  const transfer = {
+    id,
+    debitAccountId,
+    creditAccountId,
+    amount,
+    pendingId,
+    ledger: 0,
+    code: 0,
+    flags,
+  };
+  return note === undefined ? transfer : { ...transfer, note };
 }

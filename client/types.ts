@@ -1,4 +1,5 @@
 import type { ArbiterStatus, Placement, Survives } from './layout-types.ts';
+import type { Note } from './note.ts';
 import type { PendingState } from './read-types.ts';
 import type { AccountStatus, TransferStatus } from './status.ts';
 
@@ -139,9 +140,16 @@ export interface NewTransfer {
   readonly userData32?: number;
   /** The time at which an imported transfer was booked. The ledger gives it to all others. */
   readonly timestamp?: bigint;
+  /** What the transfer is for. Send the same note with every retry. */
+  readonly note?: Note | undefined;
 }
 
-export interface Transfer extends Required<NewTransfer> {
+export interface Transfer extends Required<Omit<NewTransfer, 'note'>> {
+  /**
+   * Only reads with `notes` give this. A post or void without a note of its own, and so without the
+   * flag `noted`, has that of its pending transfer.
+   */
+  readonly note?: Note;
   readonly pendingState: PendingState;
   /** The time at which a pending transfer expires unless it is resolved before. 0 means never. */
   readonly expiresTimestamp: bigint;

@@ -5,10 +5,10 @@ import type { Call } from './connection/call.ts';
 import { type CallEnd, GrpcStatus, unavailable } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { frame } from './connection/frames.ts';
-import { decodeEvents } from './decode-events.ts';
+import { decodeEvents, type WatchedEvent } from './decode-events.ts';
 import { finalError, gaveUp, reasonOf } from './error.ts';
 import { encodeRequest } from './messages.ts';
-import type { EventBatch, WatchOptions } from './read-types.ts';
+import type { EventBatch, NoteWatchOptions, WatchOptions } from './read-types.ts';
 import { opened, type UnaryOptions } from './unary.ts';
 
 const PATH = '/evenkeel.v1.Ledger/WatchEvents';
@@ -18,7 +18,7 @@ const WAITING_MAX = 4;
 const SERVED_MS = 1_000;
 /** At most this many of the servers that a refusal names are asked. A unit has no more copies. */
 const NAMED_MAX = 8;
-const TOO_OLD = "its release can't report when a watch has caught up: upgrade it";
+const TOO_OLD = "its release can't report when a watch has caught up, or has no notes: upgrade it";
 
 /**
  * Gives the events of one unit, whichever server sends them. When a server is lost, the next one
@@ -27,7 +27,7 @@ const TOO_OLD = "its release can't report when a watch has caught up: upgrade it
  */
 export class EventStream {
   readonly #options: UnaryOptions;
-  readonly #waiting: EventBatch[] = [];
+  readonly #waiting: EventBatch<WatchedEvent>[] = [];
   readonly #tellsCaughtUp: boolean;
   #isResumed = false;
   #watch: WatchOptions;
@@ -50,7 +50,7 @@ export class EventStream {
   }
 
   /** Gives the next events once there are some, or null after the stream was closed. */
-  async next(): Promise<EventBatch | null> {
+  async next(): Promise<EventBatch<WatchedEvent> | null> {
     while (this.#waiting.length === 0) {
       if (this.#error !== null) throw this.#error;
       if (this.#closed) return null;
@@ -168,12 +168,15 @@ export class EventStream {
   }
 }
 
-/** The server doesn't know `tell_caught_up`, but during an upgrade another one may. */
+/** The server doesn't know `tell_caught_up` or `notes`, but during an upgrade another one may. */
 function isTooOld({ code, details }: CallEnd): boolean {
-  return code === GrpcStatus.invalidArgument && /unknown field 4\b/.test(details);
+  return code === GrpcStatus.invalidArgument && /unknown field [45]\b/.test(details);
 }
 
-export function encodeWatch({ unit, after, cursor }: WatchOptions, tellCaughtUp = false): Buffer {
+export function encodeWatch(
+  { unit, after, cursor, notes }: WatchOptions & Partial<NoteWatchOptions>,
+  tellCaughtUp = false,
+): Buffer {
   const from = cursor === undefined ? { after } : { cursor };
-  return encodeRequest(WatchEventsRequestSchema, { unit, ...from, tellCaughtUp }, ['unit']);
+  return encodeRequest(WatchEventsRequestSchema, { unit, ...from, tellCaughtUp, notes }, ['unit']);
 }

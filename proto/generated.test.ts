@@ -47,7 +47,21 @@ function fromDescriptor(files: object): protobuf.Root {
   return Root.fromDescriptor(files);
 }
 
-/** A parsed .proto file names types by their last word alone. */
+/** A parsed .proto file names types by their last word alone, and has no messages for its maps. */
 function plain(schema: protobuf.Root): unknown {
-  return JSON.parse(JSON.stringify(schema).replaceAll('.evenkeel.v1.', ''));
+  const text = JSON.stringify(schema).replaceAll('.evenkeel.v1.', '');
+  return JSON.parse(text, (_, value) => (value?.fields && value.nested ? withMaps(value) : value));
+}
+
+function withMaps({ fields, nested, options: _, ...rest }: protobuf.IType): object {
+  const others: Record<string, unknown> = { ...nested };
+  for (const [name, { id, type }] of Object.entries(fields)) {
+    const entryName = type.split('.').at(-1)!;
+    const entry = nested?.[entryName] as protobuf.IType | undefined;
+    if (entry?.options?.map_entry !== true) continue;
+    const map = { id, keyType: entry.fields.key!.type, type: entry.fields.value!.type };
+    fields[name] = map;
+    delete others[entryName];
+  }
+  return { ...rest, fields, ...(Object.keys(others).length > 0 && { nested: others }) };
 }

@@ -22,4 +22,4 @@ export interface Chain<Asked> {
 }
 
 export type AskedAccount = Required<NewAccount>;
-export type AskedTransfer = Required<NewTransfer>;
+export type AskedTransfer = Required<Omit<NewTransfer, 'note'>>;

@@ -24,6 +24,7 @@ const TABLE = `
   Ledger/QueryAccounts         .      .     x      .      .        .       .             .      .      .
   Ledger/QueryTransfers        .      .     x      .      .        .       .             .      .      .
   Ledger/WatchEvents           .      .     x      .      .        .       .             .      .      .
+  Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
   Cluster/GetTopology          .      x     x      x      x        x       x             x      x      x
   Cluster/ListLedgers          .      x     x      x      x        x       x             x      x      x
   Cluster/CreateLedger         .      .     .      .      x        .       .             .      .      .

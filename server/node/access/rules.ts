@@ -35,6 +35,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     queryAccounts: ['reader'],
     queryTransfers: ['reader'],
     watchEvents: ['reader'],
+    eraseNotes: ['compliance'],
   }),
   ...rows(Cluster, {
     getTopology: ['named'],

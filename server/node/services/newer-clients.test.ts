@@ -20,6 +20,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   GetStatements: { accountIds: [[1]] },
   GetAccountBalance: { accountId: [1] },
   WatchEvents: { unit: 1 },
+  EraseNotes: { ids: [[1]] },
   CreateLedger: { number: 7, currency: 'gold' },
   ListOpenCrossings: { unitId: 1 },
   AddServer: { server: { id: 9, zone: 'hz2', address: 'a:1', peerAddress: 'a:2' } },

@@ -1,0 +1,155 @@
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import {
+  isNoteCharacter,
+  isValueDay,
+  NOTE_BYTES_MAX,
+  NOTE_CHARACTERS_MAX,
+  NOTE_PAIRS_MAX,
+  NoteRefusal,
+} from '../proto/note.ts';
+
+/**
+ * Says what a transfer was for. It is booked with the transfer and never changes, but it can be
+ * erased. Its texts have at most 1,024 bytes of UTF-8 together, and no line breaks or control
+ * characters. An empty text is the same as none, and so is an empty note.
+ */
+export interface Note {
+  /** At most 35 characters, such as the number of an invoice. `queryTransfers` can search for it. */
+  readonly reference?: string | undefined;
+  /** At most 140 characters. */
+  readonly text?: string | undefined;
+  /** The name of the other party, at most 140 characters. */
+  readonly partyName?: string | undefined;
+  /** The IBAN or account number of the other party, at most 34 characters. */
+  readonly partyAccount?: string | undefined;
+  /** At most 8 pairs. */
+  readonly metadata?: Readonly<Record<string, string>> | undefined;
+  /** A date such as `2026-01-31`. It is a label, which affects no balance. */
+  readonly valueDay?: string | undefined;
+  /** Only the ledger sets this. Nothing but `valueDay` is left of an erased note. */
+  readonly erased?: boolean | undefined;
+}
+
+export interface NoteProblem {
+  /** The field of `Note`, or '' for the note as a whole. */
+  readonly field: string;
+  /** What is wrong, and what to do. It never quotes the note. */
+  readonly text: string;
+}
+
+export interface EraseNoteResult {
+  readonly id: bigint;
+  /** `no_note` is also the answer for a post or void that only shows the note of its hold. */
+  readonly status: 'erased' | 'already_erased' | 'no_note' | 'not_found';
+}
+
+/** The texts are fields 1 to 4 of the message, in this order. */
+export const NOTE_TEXTS = ['reference', 'text', 'partyName', 'partyAccount'] as const;
+const FIELDS: readonly string[] = [...NOTE_TEXTS, 'metadata', 'valueDay', 'erased'];
+const ERASURES = ['not_found', 'erased', 'already_erased', 'no_note', 'not_found'] as const;
+const PRINTABLE_ASCII = /^[ -~]*$/;
+const DATE = /^\d{4}-\d\d-\d\d$/;
+
+/** Gives the reason why a server would refuse the note, or null if it would not. */
+export function noteProblem(note: Note): NoteProblem | null {
+  if (!isRecord(note)) return { field: '', text: 'must be an object' };
+  for (const field in note) {
+    if (!FIELDS.includes(field)) {
+      return { field, text: `not a field of a note; use ${FIELDS.slice(0, -1).join(', ')}` };
+    }
+  }
+  let bytes = 0;
+  for (const field of NOTE_TEXTS) {
+    const value = note[field];
+    if (value === undefined) continue;
+    const text = textProblem(value, NOTE_CHARACTERS_MAX[field]);
+    if (text !== null) return { field, text };
+    bytes += Buffer.byteLength(value);
+  }
+  const { metadata, valueDay = '', erased = false } = note;
+  if (metadata !== undefined) {
+    const text = metadataProblem(metadata);
+    if (text !== null) return { field: 'metadata', text };
+    for (const part of Object.entries(metadata).flat()) bytes += Buffer.byteLength(part);
+  }
+  if (valueDay !== '' && !isDate(valueDay))
+    return { field: 'valueDay', text: NoteRefusal.valueDay };
+  if (erased) return { field: 'erased', text: NoteRefusal.erased };
+  return bytes > NOTE_BYTES_MAX ? { field: '', text: NoteRefusal.bytes(bytes) } : null;
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !(Symbol.iterator in value);
+}
+
+function isDate(day: unknown): boolean {
+  return typeof day === 'string' && DATE.test(day) && isValueDay(Number(day.replaceAll('-', '')));
+}
+
+function metadataProblem(metadata: Readonly<Record<string, string>>): string | null {
+  if (!isRecord(metadata)) return 'must be a plain object of texts';
+  const pairs = Object.entries(metadata);
+  if (pairs.length > NOTE_PAIRS_MAX) return NoteRefusal.pairs;
+  for (const [i, [key, value]] of pairs.entries()) {
+    if (key === '') return NoteRefusal.emptyKey;
+    const problem = textProblem(key, Infinity) ?? textProblem(value, Infinity);
+    if (problem !== null) return `pair ${i + 1}: ${problem}`;
+  }
+  return null;
+}
+
+function textProblem(text: unknown, max: number): string | null {
+  if (typeof text !== 'string') return 'must be a text';
+  let count = text.length;
+  if (!PRINTABLE_ASCII.test(text)) {
+    count = 0;
+    for (const character of text) {
+      const code = character.codePointAt(0)!;
+      count += 1;
+      if (!isNoteCharacter(code)) return NoteRefusal.character(code, count);
+    }
+  }
+  return count > max ? NoteRefusal.characters(count, max) : null;
+}
+
+/** The result has only the fields that are set. */
+export function decodeNote(reader: BinaryReader, end: number): Note {
+  const note: { -readonly [Field in keyof Note]: Note[Field] } = {};
+  const pairs: string[][] = [];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    const name = NOTE_TEXTS[(tag >>> 3) - 1];
+    if (name !== undefined) note[name] = textOf(reader);
+    else if (tag === 0x2a) pairs.push(decodePair(new BinaryReader(reader.bytes())));
+    else if (tag === 0x32) note.valueDay = textOf(reader);
+    else if (tag === 0x38) note.erased = reader.bool();
+    else reader.skip(tag & 7);
+  }
+  // An assignment would lose the key `__proto__`.
+  if (pairs.length > 0) note.metadata = Object.fromEntries(pairs);
+  return note;
+}
+
+function decodePair(reader: BinaryReader): string[] {
+  const pair = ['', ''];
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === 0x0a || tag === 0x12) pair[(tag >>> 3) - 1] = textOf(reader);
+    else reader.skip(tag & 7);
+  }
+  return pair;
+}
+
+/** The reader's own decoder drops a byte order mark at the beginning. */
+const UTF_8 = new TextDecoder('utf-8', { ignoreBOM: true });
+
+function textOf(reader: BinaryReader): string {
+  return UTF_8.decode(reader.bytes());
+}
+
+export function erasuresOf(
+  ids: readonly bigint[],
+  results: readonly { readonly status: number }[],
+): EraseNoteResult[] {
+  return results.map(({ status }, i) => ({ id: ids[i]!, status: ERASURES[status] ?? 'not_found' }));
+}
