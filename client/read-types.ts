@@ -41,6 +41,8 @@ export interface AccountQuery {
 }
 
 export interface TransferQuery extends Omit<AccountQuery, 'unit' | 'at'> {
+  /** Asks this unit alone, from 1 on, for the transfers whose home unit it is. */
+  readonly unit?: number;
   /** The amounts `amountMin` and `amountMax` are included themselves. */
   readonly amountMin?: bigint;
   readonly amountMax?: bigint;
@@ -56,6 +58,8 @@ export interface TransferQuery extends Omit<AccountQuery, 'unit' | 'at'> {
 }
 
 export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'unit' | 'at'> {
+  /** Asks this unit alone, from 1 on. Of a spread account it gives its own part. */
+  readonly unit?: number;
   /** Gives only transfers that debit the account, or only those that credit it. */
   readonly side?: 'debits' | 'credits';
   /** Adds the account's balances after each transfer. */

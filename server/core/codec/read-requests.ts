@@ -65,6 +65,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   if (query.accountId.length > 0) throw invalid('query.account_id: is set, must be in account_ids');
   if (query.pageToken.length > 0)
     throw invalid('query.page_token: is set, must be given to GetAccountTransfers');
+  if (query.unit !== 0) throw invalid('query.unit: is set, must be given to GetAccountTransfers');
   const share = Math.floor(READ_ROWS_MAX / count);
   if (query.limit > share)
     throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
@@ -94,7 +95,6 @@ export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
   return {
     ...queryOf(request),
     ...ledgerOf(request),
-    ...(unit !== 0 && { unit }),
     ...(at !== 0n && { at }),
   };
 }
@@ -153,6 +153,7 @@ function queryOf(request: Query): AccountQuery {
     reversed,
     limit: limit === 0 ? READ_ROWS_MAX : limit,
     ...(pageToken.length > 0 && { pageToken }),
+    ...(request.unit !== 0 && { unit: request.unit }),
     ...(ifUserData128.case && { userData128: u128Of(ifUserData128.value, 'user_data_128') }),
     ...(ifUserData64.case && { userData64: ifUserData64.value }),
     ...(ifUserData32.case && { userData32: ifUserData32.value }),

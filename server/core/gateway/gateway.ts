@@ -240,8 +240,10 @@ export class UnitGateway implements Gateway {
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
     return this.#startPage(done, (finish) => {
-      const page = { filter: packAccountTransfers(query), token: query.pageToken ?? NO_TOKEN };
-      const isSpread = isSpreadId(query.accountId, 0);
+      const { unit, pageToken: token = NO_TOKEN } = query;
+      if (unit !== undefined) this.#assertAnswersAlone(unit);
+      const page = { filter: packAccountTransfers(query), token, unit };
+      const isSpread = unit === undefined && isSpreadId(query.accountId, 0);
       return new (isSpread ? SpreadPage : AccountPage)(this.#context, page, finish);
     });
   }
@@ -262,7 +264,9 @@ export class UnitGateway implements Gateway {
 
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
     return this.#query(query, packTransferQuery(query), done, (page, finish) => {
-      return new QueryPage(this.#context, 'transfers', page, finish);
+      const { unit } = query;
+      if (unit !== undefined) this.#assertAnswersAlone(unit);
+      return new QueryPage(this.#context, 'transfers', { ...page, unit }, finish);
     });
   }
 

@@ -20,6 +20,8 @@ export interface PageRequest {
   /** The filter is packed as for the first page. */
   readonly filter: Uint32Array;
   readonly token: Uint8Array;
+  /** Only this unit is asked. */
+  readonly unit?: number | undefined;
 }
 
 const NO_TOKEN = new Uint8Array(0);
@@ -29,9 +31,9 @@ export class AccountPage implements RequestHandle {
   readonly #sent: RequestHandle | null;
 
   /** Throws EvenkeelError if the token doesn't fit. */
-  constructor(context: ReadContext, { filter, token }: PageRequest, done: PageDone) {
+  constructor(context: ReadContext, { filter, token, unit: only }: PageRequest, done: PageDone) {
     const kind = RequestKind.accountTransfers;
-    const unit = context.unitOf(filter, FilterWord.accountId);
+    const unit = only ?? context.unitOf(filter, FilterWord.accountId);
     const cursor = decodeToken(token, kind, filter, [unit])[0]!;
     const asked = unitFilter(filter, cursor, filter[FilterWord.limit]!);
     const rowWords = TRANSFER_ROW_WORDS + (hasBit(filter, FilterBit.balances) ? BALANCES_WORDS : 0);
@@ -74,7 +76,7 @@ export class UnitAccountsPage implements RequestHandle {
   }
 }
 
-/** A page of the accounts or transfers of all units. All units must answer. */
+/** A page of the accounts or transfers of all units, or of the one named. All that are asked must answer. */
 export class QueryPage implements RequestHandle {
   readonly #sent: RequestHandle[] = [];
 
@@ -82,12 +84,12 @@ export class QueryPage implements RequestHandle {
   constructor(
     context: ReadContext,
     what: 'accounts' | 'transfers',
-    { filter, token }: PageRequest,
+    { filter, token, unit }: PageRequest,
     done: PageDone,
   ) {
     const kind = what === 'accounts' ? RequestKind.queryAccounts : RequestKind.queryTransfers;
     const rowWords = what === 'accounts' ? RECORD_WORDS : TRANSFER_ROW_WORDS;
-    const cursors = decodeToken(token, kind, filter, context.units());
+    const cursors = decodeToken(token, kind, filter, unit === undefined ? context.units() : [unit]);
     const limit = unitLimit(filter[FilterWord.limit]!, cursors.length);
     const parts: Part[] = cursors.map((cursor) => ({
       cursor,

@@ -19,13 +19,13 @@ export interface AccountQuery {
   readonly userData32?: number;
   readonly ledger?: number;
   readonly code?: number;
+  /** Only this unit is asked. Of a spread account it gives its own part. */
+  readonly unit?: number;
   /** Only accounts inside count, and transfers that have one. */
   readonly scope?: Scope;
 }
 
 export interface AccountsRequest extends AccountQuery {
-  /** Only this unit is asked. It lists every spread account, with its own part of the balances. */
-  readonly unit?: number;
   /** The balances are those of this time, in ns, and later accounts are left out. Needs `unit`. */
   readonly at?: bigint;
 }
