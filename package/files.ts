@@ -29,6 +29,7 @@ export const COPY_WORKER = code('server/node/books/copy/worker');
 export const AUDIT_WORKER = thread('audit', 'server/node/audit/thread/worker');
 export const EXPORT_WORKER = code('server/node/audit/export/worker');
 export const OPENING_WORKER = code('server/node/process/opening-worker');
+export const JOBS_WORKER = code('server/node/process/jobs-worker');
 export const ARBITER_WORKER = code('server/node/arbiter/worker');
 export const SMALL_CLIENT_WORKER = code('bench/runner/small-client-worker');
 export const CUSTOMERS_WORKER = code('bench/day/customers-worker');

@@ -333,6 +333,7 @@ export class ServerProcess {
     clearInterval(this.#cutOffTimer);
     this.links.close();
     this.#clientServer.forceShutdown();
+    await this.#services.jobs.close();
     await within(FOLD_MS_MAX, () => this.#core.foldAll());
     this.#turns.stop();
     this.#core.stop();

@@ -8,6 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
+import { JOBS_WORKER } from '../../../package/files.ts';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
@@ -22,6 +23,7 @@ import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
 import type { Probed } from '../arbiter/fitness.ts';
 import type { Audit } from '../audit/audit.ts';
+import { JobThread } from '../jobs/thread.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
@@ -89,6 +91,8 @@ export interface ServiceDeps {
 }
 
 export interface ServicesHandle {
+  /** Must be closed when the server stops. */
+  readonly jobs: JobThread;
   /** Sets what health checks say of "" and "evenkeel.v1.Ledger". They begin as not serving. */
   setServing(serving: boolean): void;
   /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
@@ -102,6 +106,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const doors = openDoors(gateway, deps.onWritten);
   const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, onDefect);
+  const jobs = new JobThread(JOBS_WORKER, onDefect);
   const handlers = new Map<DescService, UntypedServiceImplementation>();
   const serve = (service: DescService, byName: UntypedServiceImplementation) => {
     handlers.set(service, byName);
@@ -139,6 +144,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   health.addToServer(server);
   let isServing = false;
   return {
+    jobs,
     handlerOf: ({ parent, name }) => handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>,
     setServing(serving) {
       // The health service tells its watchers of each setStatus, changed or not.

@@ -1,0 +1,26 @@
+/** The logic thread sends these. `job` is a number that is never used twice. */
+export type ToWorker =
+  | { readonly type: 'run'; readonly job: number; readonly kind: string; readonly input: unknown }
+  | { readonly type: 'cancel'; readonly job: number }
+  | {
+      readonly type: 'answer';
+      readonly job: number;
+      readonly question: number;
+      readonly answer: unknown;
+    };
+
+export type FromWorker =
+  | { readonly type: 'done'; readonly job: number; readonly result: unknown }
+  /** `code` is that of an EvenkeelError, or null for a defect. */
+  | {
+      readonly type: 'failed';
+      readonly job: number;
+      readonly code: string | null;
+      readonly text: string;
+    }
+  | {
+      readonly type: 'ask';
+      readonly job: number;
+      readonly question: number;
+      readonly asked: unknown;
+    };

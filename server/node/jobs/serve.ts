@@ -1,0 +1,61 @@
+import { parentPort } from 'node:worker_threads';
+import { EvenkeelError } from '../../core/error.ts';
+import type { FromWorker, ToWorker } from './messages.ts';
+
+/** Asks the logic thread. Once the job has ended or was cancelled, this rejects with `unavailable`. */
+export type Ask<Asked, Answer> = (asked: Asked) => Promise<Answer>;
+
+export type JobHandler = (input: never, ask: Ask<unknown, never>) => unknown;
+
+type Questions = Map<number, PromiseWithResolvers<never>>;
+
+/** Runs the jobs of a `JobThread`. The code for a kind of job is loaded when the first one comes. */
+export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHandler>>>): void {
+  const port = parentPort!;
+  const handlers = new Map<string, Promise<JobHandler>>();
+  const running = new Map<number, Questions>();
+  let lastQuestion = 0;
+
+  const send = (message: FromWorker) => port.postMessage(message);
+  const end = (job: number) => {
+    for (const { reject } of running.get(job)?.values() ?? []) reject(ended());
+    running.delete(job);
+  };
+  const ask = (job: number, asked: unknown) => {
+    const questions = running.get(job);
+    if (questions === undefined) return Promise.reject(ended());
+    const question = ++lastQuestion;
+    send({ type: 'ask', job, question, asked });
+    questions.set(question, Promise.withResolvers());
+    return questions.get(question)!.promise;
+  };
+  const run = async (job: number, kind: string, input: unknown) => {
+    running.set(job, new Map());
+    try {
+      if (!handlers.has(kind)) handlers.set(kind, loaders[kind]!());
+      const handle = await handlers.get(kind)!;
+      if (!running.has(job)) return;
+      send({ type: 'done', job, result: await handle(input as never, (one) => ask(job, one)) });
+    } catch (error) {
+      if (!(error instanceof EvenkeelError))
+        send({ type: 'failed', job, code: null, text: String(error) });
+      else send({ type: 'failed', job, code: error.code, text: error.message });
+    } finally {
+      end(job);
+    }
+  };
+
+  port.on('message', (message: ToWorker) => {
+    if (message.type === 'run') void run(message.job, message.kind, message.input);
+    else if (message.type === 'cancel') end(message.job);
+    else {
+      const questions = running.get(message.job);
+      questions?.get(message.question)?.resolve(message.answer as never);
+      questions?.delete(message.question);
+    }
+  });
+}
+
+function ended(): EvenkeelError {
+  return new EvenkeelError('unavailable', 'a call that this one waited for has ended; ask again');
+}

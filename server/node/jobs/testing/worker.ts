@@ -1,0 +1,17 @@
+import { threadId } from 'node:worker_threads';
+import { EvenkeelError } from '../../../core/error.ts';
+import { serveJobs } from '../serve.ts';
+
+let cancelled = 0;
+
+serveJobs({
+  state: async () => () => ({ threadId, cancelled }),
+  ask: async () => (input, ask) =>
+    ask(input).catch(() => {
+      cancelled += 1;
+    }),
+  fail: async () => (code: string | null) => {
+    throw code === null ? new TypeError('a defect') : new EvenkeelError(code, 'a refusal');
+  },
+  exit: async () => () => process.exit(3),
+});

@@ -1,0 +1,119 @@
+import { Worker } from 'node:worker_threads';
+import { EvenkeelError } from '../../core/error.ts';
+import type { FromWorker, ToWorker } from './messages.ts';
+
+/** A thread that has died is not started again for this long, so that it can't fail in a loop. */
+export const RESTART_MS = 1_000;
+/** A job that needs more ends the thread, and not the server. */
+const HEAP_MIB_MAX = 1_024;
+
+export interface JobOptions<Asked> {
+  /** Cancels the job. `run` then rejects at once, with the signal's reason. */
+  readonly left?: AbortSignal;
+  /** Answers the job's questions, on the logic thread. It must not reject. */
+  readonly answer?: (asked: Asked) => Promise<unknown>;
+}
+
+interface Job extends JobOptions<never> {
+  readonly resolve: (result: never) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * Runs the parts of calls that must stay off the logic thread, in one worker that the first job
+ * starts. Jobs run concurrently and keep nothing that a restart could lose. Each user of the thread
+ * limits its own jobs.
+ */
+export class JobThread {
+  readonly #entry: URL;
+  readonly #report: (error: unknown) => void;
+  readonly #jobs = new Map<number, Job>();
+  #worker: Worker | null = null;
+  #lastJob = 0;
+  #mayStartMs = 0;
+
+  /** The module at `entry` calls `serveJobs`. `report` hears why a thread has died. */
+  constructor(entry: URL, report: (error: unknown) => void) {
+    this.#entry = entry;
+    this.#report = report;
+  }
+
+  /**
+   * Input and result are structured clones. Rejects with what the job throws, with `outcome_unknown`
+   * if the thread dies meanwhile, and with `unavailable` until it can be started again.
+   */
+  async run<Result, Asked = never>(
+    kind: string,
+    input: unknown,
+    options: JobOptions<Asked> = {},
+  ): Promise<Result> {
+    const { left } = options;
+    left?.throwIfAborted();
+    this.#worker ??= this.#start();
+    const job = ++this.#lastJob;
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    const cancel = () => {
+      this.#send({ type: 'cancel', job });
+      reject(left!.reason);
+    };
+    this.#send({ type: 'run', job, kind, input });
+    this.#jobs.set(job, { ...options, resolve, reject });
+    left?.addEventListener('abort', cancel);
+    try {
+      return await promise;
+    } finally {
+      this.#jobs.delete(job);
+      left?.removeEventListener('abort', cancel);
+    }
+  }
+
+  async close(): Promise<void> {
+    const worker = this.#worker;
+    this.#lose('this server is stopping', Number.POSITIVE_INFINITY);
+    await worker?.terminate();
+  }
+
+  #start(): Worker {
+    if (performance.now() < this.#mayStartMs) {
+      const text = "this server's worker thread is not running; ask another server";
+      throw new EvenkeelError('unavailable', text, { nothingDone: true });
+    }
+    const resourceLimits = { maxOldGenerationSizeMb: HEAP_MIB_MAX };
+    const worker = new Worker(this.#entry, { name: 'jobs', resourceLimits });
+    const died = (error: unknown) => {
+      if (this.#worker !== worker) return;
+      this.#lose("this server's worker thread has ended", performance.now() + RESTART_MS);
+      this.#report(error);
+    };
+    worker.on('message', (message: FromWorker) => this.#take(message));
+    worker.on('error', died);
+    worker.on('exit', (code) => died(new Error(`the thread for jobs exited with ${code}`)));
+    worker.unref();
+    return worker;
+  }
+
+  #lose(why: string, mayStartMs: number): void {
+    this.#worker = null;
+    this.#mayStartMs = mayStartMs;
+    const error = new EvenkeelError('outcome_unknown', `${why}; send the same request again`);
+    for (const { reject } of this.#jobs.values()) reject(error);
+  }
+
+  #take(message: FromWorker): void {
+    const job = this.#jobs.get(message.job);
+    if (job === undefined) return;
+    if (message.type === 'done') job.resolve(message.result as never);
+    else if (message.type === 'failed') {
+      const { code, text } = message;
+      job.reject(code === null ? new Error(text) : new EvenkeelError(code, text));
+    } else {
+      void job.answer!(message.asked as never).then((answer) =>
+        this.#send({ type: 'answer', job: message.job, question: message.question, answer }),
+      );
+    }
+  }
+
+  #send(message: ToWorker): void {
+    this.#worker?.postMessage(message);
+  }
+}

@@ -1,0 +1,7 @@
+// The thread of jobs/thread.ts begins here.
+
+import { serveJobs } from '../jobs/serve.ts';
+import { workInBackground } from '../priority.ts';
+
+workInBackground();
+serveJobs({});
