@@ -1,3 +1,4 @@
+export { currencyOf } from '../proto/currency.ts';
 export * from './access-types.ts';
 export { formatAmount, parseAmount } from './amount.ts';
 export { EvenkeelClient } from './client.ts';

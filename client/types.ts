@@ -185,6 +185,11 @@ export interface Ledger {
    * that the standard gives it.
    */
   readonly scale: number;
+  /**
+   * An ISO 4217 code beside the name, which ledgers may share. `createLedger` gives it once, also to a
+   * ledger that exists. `currencyOf` falls back on the name.
+   */
+  readonly currencyCode?: string | undefined;
 }
 
 export interface Topology {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { EvenkeelClient, Ledger } from '../../client/index.ts';
-import { isoScale } from '../../server/core/registry/iso-4217.ts';
+import { currencyOf, type EvenkeelClient, type Ledger } from '../../client/index.ts';
+import { isoScale } from '../../proto/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
@@ -10,6 +10,7 @@ import { asList } from '../options/list.ts';
 
 interface AddFlags extends ConnectionFlags {
   readonly scale?: string;
+  readonly currency?: string;
 }
 
 export function register(program: Command): void {
@@ -17,9 +18,13 @@ export function register(program: Command): void {
   withConnection(
     ledger
       .command('add <number> <code>')
-      .option('--scale <n>', 'decimal places, 0 to 18 (default: what ISO 4217 gives the code)'),
+      .option('--scale <n>', 'decimal places, 0 to 18 (default: what ISO 4217 gives the code)')
+      .option(
+        '--currency <code>',
+        'the ISO 4217 currency of a ledger with a name of your own, such as CNY',
+      ),
   ).action((number: string, code: string, flags: AddFlags) => {
-    const definition = definitionOf(number, code, flags.scale);
+    const definition = definitionOf(number, code, flags.scale, flags.currency);
     return withClient(flags, (client) => add(client, definition, flags));
   });
   withConnection(asList(ledger.command('list'))).action((flags: ConnectionFlags) =>
@@ -31,15 +36,35 @@ export function register(program: Command): void {
  * A ledger can't be changed later, so a code that ISO 4217 doesn't have needs a scale. Without one
  * it is probably mistyped.
  */
-export function definitionOf(number: string, code: string, scaleText?: string): Ledger {
-  const scale = scaleText === undefined ? isoScale(code) : parseWhole('--scale', scaleText, 18);
+export function definitionOf(
+  number: string,
+  code: string,
+  scaleText?: string,
+  currencyText?: string,
+): Ledger {
+  if (currencyText !== undefined && isoScale(currencyText) === undefined)
+    throw new MisuseError(
+      `--currency takes a currency of ISO 4217, such as CNY, got '${currencyText}'`,
+    );
+  const scale =
+    scaleText === undefined ? isoScale(currencyText ?? code) : parseWhole('--scale', scaleText, 18);
   if (scale === undefined) {
-    throw new MisuseError(`'${code}' is not an ISO 4217 code: a name of your own needs --scale`);
+    throw new MisuseError(
+      `'${code}' is not an ISO 4217 code: a name of your own needs --scale or --currency`,
+    );
   }
   const currency = isoScale(code) === undefined ? code : code.toUpperCase();
-  const ledger = { number: parseWhole('number', number, 0xffff_ffff, 1), currency, scale };
-  const problem = ledgerProblem({ ledger: ledger.number, currency, scale });
-  if (problem !== null) throw new MisuseError(problem.replace(/^currency:/, 'code:'));
+  const ledger = {
+    number: parseWhole('number', number, 0xffff_ffff, 1),
+    currency,
+    scale,
+    ...(currencyText !== undefined && { currencyCode: currencyText.toUpperCase() }),
+  };
+  const problem = ledgerProblem({ ...ledger, ledger: ledger.number });
+  if (problem !== null)
+    throw new MisuseError(
+      problem.replace(/^currency:/, 'code:').replace(/^currency_code:/, '--currency:'),
+    );
   return ledger;
 }
 
@@ -48,7 +73,10 @@ async function add(client: EvenkeelClient, ledger: Ledger, flags: AddFlags): Pro
   const status = existed ? 'exists' : 'created';
   if (flags.json)
     console.log(toJson({ ...ledger, existed, ledger: ledger.number, status, ok: true }));
-  else console.log(`ledger ${ledger.number} ${ledger.currency}: ${status}`);
+  else
+    console.log(
+      `ledger ${ledger.number} ${ledger.currency}: ${status}${ledger.currencyCode ? `, in ${ledger.currencyCode}` : ''}`,
+    );
 }
 
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
@@ -57,6 +85,13 @@ async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<voi
     for (const ledger of ledgers) console.log(toJson({ ...ledger, ledger: ledger.number }));
     return;
   }
-  const rows = ledgers.map(({ number, currency, scale }) => [`${number}`, currency, `${scale}`]);
-  console.log(table([['number', 'currency', 'scale'], ...rows]));
+  const rows = ledgers.map((one) => [
+    `${one.number}`,
+    one.currency,
+    `${one.scale}`,
+    currencyOf(one),
+  ]);
+  const columns = ledgers.some((one) => currencyOf(one) !== one.currency) ? 4 : 3;
+  const header = ['number', 'currency', 'scale', 'amounts in'];
+  console.log(table([header, ...rows].map((row) => row.slice(0, columns))));
 }

@@ -126,6 +126,8 @@ export interface LedgerDefinition {
   readonly ledger: number;
   readonly currency: string;
   readonly scale: number;
+  /** An ISO 4217 code. It may be added later, and then never changes. */
+  readonly currencyCode?: string | undefined;
 }
 
 export const REGISTRY_UNIT = 0;

@@ -1,5 +1,5 @@
-import { type Ledger, parseId as parseU128 } from '../../client/index.ts';
-import { isoNumber } from '../../server/core/registry/iso-4217.ts';
+import { currencyOf, type Ledger, parseId as parseU128 } from '../../client/index.ts';
+import { isoNumber } from '../../proto/iso-4217.ts';
 import { comparableName, isNumberText } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from './exit.ts';
 import { parseMoney } from './money.ts';
@@ -72,14 +72,14 @@ export function parseLedger(ledgers: readonly Ledger[], text: string): Ledger {
 }
 
 /** Reads an amount in the ledger's form, which may not be below 0. */
-export function parseAmount(
-  text: string,
-  { currency, number, scale }: Ledger,
-  what = 'amount',
-): bigint {
+export function parseAmount(text: string, ledger: Ledger, what = 'amount'): bigint {
+  const { currency: name, number, scale } = ledger;
+  // The ledger's name may stand in place of its currency.
+  const isNamed = text.trim().startsWith(`${name} `) || text.trim().endsWith(` ${name}`);
+  const code = isNamed ? name : currencyOf(ledger);
   let minor: bigint;
   try {
-    minor = parseMoney(text, { code: currency, numeric: number, scale });
+    minor = parseMoney(text, { code, numeric: number, scale });
   } catch (error) {
     throw new MisuseError(`${what}: ${(error as Error).message}`, { cause: error });
   }

@@ -1,4 +1,4 @@
-import { type Balances, jsonReplacer, type Ledger } from '../../client/index.ts';
+import { type Balances, currencyOf, jsonReplacer, type Ledger } from '../../client/index.ts';
 import { formatMoney } from './money.ts';
 
 /** Writes a value as one line of JSON, in which ids have the form that the command line takes. */
@@ -16,7 +16,7 @@ export function amountText(
 ): string {
   const known = ledgers.find(({ number }) => number === ledger);
   if (known === undefined) return `${minor}`;
-  return formatMoney(minor, { code: known.currency, numeric: ledger, scale: known.scale });
+  return formatMoney(minor, { code: currencyOf(known), numeric: ledger, scale: known.scale });
 }
 
 /** Gives the lines that show an account's balances. */

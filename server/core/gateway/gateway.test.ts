@@ -53,7 +53,12 @@ function setUp(knownRules: number = RuleVersion.last) {
   const gateway = new UnitGateway(
     registry as unknown as RegistryUnit,
     router,
-    new RegistryLedgers(router, open, () => {}),
+    new RegistryLedgers(
+      router,
+      open,
+      () => {},
+      () => null,
+    ),
     open,
     () => clock.nowMs,
     () => 0,

@@ -1,6 +1,8 @@
 import { EvenkeelError } from '../error.ts';
+import { decodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import type { LayoutRefusal } from '../placement/request.ts';
 import { isNumberText, ledgerProblem } from '../registry/ledger-definition.ts';
 import { decodeLedgers, encodeLedgers } from '../registry/request.ts';
 import { LedgerOutcome } from '../registry/state.ts';
@@ -15,7 +17,8 @@ import type { OpenRequests } from './open-requests.ts';
 export interface Ledgers {
   /**
    * Adds a ledger, or finds the same one there. Fails with `invalid_request`, `ledger_differs`,
-   * `ledger_name_taken` or `too_many_ledgers`.
+   * `ledger_name_taken` or `too_many_ledgers`, and for a currency code with `release_too_old` or
+   * `server_silent`.
    */
   create(ledger: LedgerDefinition, done: CreateLedgerDone): RequestHandle;
   /** Lists all ledgers in the order of their numbers. Linearizable. */
@@ -35,8 +38,15 @@ export class RegistryLedgers implements Ledgers {
   readonly #router: Router;
   readonly #open: OpenRequests;
   readonly #wake: () => void;
+  readonly #currencyRefusal: () => LayoutRefusal | null;
 
-  constructor(router: Router, open: OpenRequests, wake: () => void) {
+  constructor(
+    router: Router,
+    open: OpenRequests,
+    wake: () => void,
+    currencyRefusal: () => LayoutRefusal | null,
+  ) {
+    this.#currencyRefusal = currencyRefusal;
     this.#router = router;
     this.#open = open;
     this.#wake = wake;
@@ -46,17 +56,24 @@ export class RegistryLedgers implements Ledgers {
   create(ledger: LedgerDefinition, done: CreateLedgerDone): RequestHandle {
     const problem = ledgerProblem(ledger);
     if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    const refusal = ledger.currencyCode === undefined ? null : this.#currencyRefusal();
+    // As the registry's leader an older server would never answer.
+    if (refusal?.code === 'release_too_old') throw refused(refusal);
     return this.#ask(RequestKind.createLedger, encodeLedgers([ledger]), (error, words) => {
       if (error !== null) {
         done(error, false);
         return;
       }
       const outcome = words[0]!;
+      if (outcome === LedgerOutcome.refused) {
+        done(refused(decodeJson(words.slice(1)) as LayoutRefusal), false);
+        return;
+      }
       const [there] = decodeLedgers(words.subarray(1));
       if (outcome === LedgerOutcome.differs) done(differs(ledger, there!), false);
       else if (outcome === LedgerOutcome.nameTaken) done(nameTaken(ledger, there!), false);
       else if (outcome === LedgerOutcome.full) done(full(), false);
-      else done(null, outcome === LedgerOutcome.exists);
+      else done(null, outcome !== LedgerOutcome.created);
     });
   }
 
@@ -76,8 +93,13 @@ export class RegistryLedgers implements Ledgers {
   }
 }
 
+function refused({ code, message }: LayoutRefusal): EvenkeelError {
+  return new EvenkeelError(code, `${code}: ${message}`);
+}
+
 function differs(asked: LedgerDefinition, there: LedgerDefinition): EvenkeelError {
-  const text = ({ currency, scale }: LedgerDefinition) => `${currency} with scale ${scale}`;
+  const text = ({ currency, scale, currencyCode }: LedgerDefinition) =>
+    `${currency} with scale ${scale}${currencyCode === undefined ? '' : ` and currency_code ${currencyCode}`}`;
   return new EvenkeelError(
     'ledger_differs',
     `ledger_differs: ledger ${asked.ledger} is ${text(there)}, not ${text(asked)}; a ledger never changes, use another number`,

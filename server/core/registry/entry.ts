@@ -26,6 +26,8 @@ export type RegistryEntry =
   | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: Revision }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
+  /** Adds a ledger with a currency code, or gives it one. It needs RuleVersion.notes on all servers. */
+  | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
 /** An entry always gives the same bytes: only known fields are written, in a fixed order. */
@@ -44,7 +46,8 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'layout':
       return entry;
     case 'ledger':
-      return { entry: 'ledger', ledger: plainLedger(entry.ledger) };
+    case 'currency':
+      return { entry: entry.entry, ledger: plainLedger(entry.ledger) };
     case 'cluster':
       return { entry: 'cluster', change: plainChange(entry.change) };
   }
@@ -73,6 +76,7 @@ const KNOWN: readonly string[] = [
   'topologyWithRights',
   'succession',
   'ledger',
+  'currency',
   'cluster',
   'access',
   'strictFourEyes',
@@ -102,6 +106,11 @@ export function plainTopology({ zones, servers, ledgers, units, copies }: Topolo
   };
 }
 
-function plainLedger({ ledger, currency, scale }: LedgerDefinition): LedgerDefinition {
-  return { ledger, currency, scale };
+function plainLedger({
+  ledger,
+  currency,
+  scale,
+  currencyCode,
+}: LedgerDefinition): LedgerDefinition {
+  return { ledger, currency, scale, ...(currencyCode !== undefined && { currencyCode }) };
 }

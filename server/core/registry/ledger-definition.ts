@@ -1,5 +1,6 @@
+import { currencyCodeOf } from '../../../proto/currency.ts';
+import { isoScale } from '../../../proto/iso-4217.ts';
 import type { LedgerDefinition } from '../topology.ts';
-import { isoScale } from './iso-4217.ts';
 
 /**
  * At scale 18, 2^128 minor units still leave 20 digits before the point, and nobody uses finer
@@ -18,7 +19,8 @@ const NAME =
  * Says what is wrong with a ledger's definition, beginning with the field, or null. It matters
  * because a ledger can't be changed later.
  */
-export function ledgerProblem({ ledger, currency, scale }: LedgerDefinition): string | null {
+export function ledgerProblem(definition: LedgerDefinition): string | null {
+  const { ledger, currency, scale } = definition;
   if (!Number.isInteger(ledger) || ledger < 1 || ledger > U32_MAX) {
     return `number: ${ledger}, must be 1 .. ${U32_MAX}`;
   }
@@ -33,7 +35,19 @@ export function ledgerProblem({ ledger, currency, scale }: LedgerDefinition): st
   if (standard !== undefined && scale !== standard) {
     return `scale: ${scale}, but ${currency} has ${standard} decimal places by ISO 4217; for another scale use a name of your own, such as ${currency}-${scale}`;
   }
-  return null;
+  return codeProblem(definition);
+}
+
+function codeProblem({ currency, scale, currencyCode }: LedgerDefinition): string | null {
+  if (currencyCode === undefined) return null;
+  const standard = /^[A-Z]{3}$/.test(currencyCode) ? isoScale(currencyCode) : undefined;
+  if (standard === undefined)
+    return 'currency_code: must be a currency of ISO 4217 in capitals, such as CNY; leave it out for anything else';
+  if (standard !== scale)
+    return `currency_code: ${currencyCode} has ${standard} decimal places by ISO 4217, and the scale is ${scale}; correct one of them`;
+  const told = isoScale(currency) === undefined ? currencyCodeOf({ currency, scale }) : currency;
+  if (told === null || told.toUpperCase() === currencyCode) return null;
+  return `currency_code: ${currencyCode}, but the name ${currency} stands for ${told}; correct one of them`;
 }
 
 /**
@@ -62,6 +76,8 @@ export function isNumberText(name: string): boolean {
   return /^\p{Nd}*$/u.test(comparableName(name));
 }
 
+/** A definition without a currency code agrees with any code. */
 export function isSameLedger(a: LedgerDefinition, b: LedgerDefinition): boolean {
-  return a.ledger === b.ledger && a.currency === b.currency && a.scale === b.scale;
+  const isSameCode = (a.currencyCode ?? b.currencyCode) === (b.currencyCode ?? a.currencyCode);
+  return a.ledger === b.ledger && a.currency === b.currency && a.scale === b.scale && isSameCode;
 }

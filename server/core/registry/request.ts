@@ -9,10 +9,12 @@ import { ledgerProblem } from './ledger-definition.ts';
 
 /**
  * A ledger is its number, its scale and the length of its name in bytes. The name follows, filled
- * up to whole words with zeros.
+ * up to whole words with zeros. The three bytes above the scale have the currency code, or zeros. No
+ * code exists while a server is too old to know that.
  */
 const HEADER_WORDS = 3;
 const WORD_BYTES = 4;
+const CODE_BYTES = 3;
 
 export function encodeLedgers(ledgers: readonly LedgerDefinition[]): Uint32Array {
   const names = ledgers.map(({ currency }) => new TextEncoder().encode(currency));
@@ -20,10 +22,13 @@ export function encodeLedgers(ledgers: readonly LedgerDefinition[]): Uint32Array
   for (const name of names) length += HEADER_WORDS + nameWords(name.length);
   const words = new Uint32Array(length);
   let at = 0;
-  ledgers.forEach(({ ledger, scale }, i) => {
+  ledgers.forEach(({ ledger, scale, currencyCode = '' }, i) => {
     const name = names[i]!;
     words[at] = ledger;
     words[at + 1] = scale;
+    new Uint8Array(words.buffer, (at + 1) * WORD_BYTES + 1, CODE_BYTES).set(
+      new TextEncoder().encode(currencyCode),
+    );
     words[at + 2] = name.length;
     new Uint8Array(words.buffer, (at + HEADER_WORDS) * WORD_BYTES, name.length).set(name);
     at += HEADER_WORDS + nameWords(name.length);
@@ -40,10 +45,12 @@ export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
     const end = at + HEADER_WORDS + nameWords(nameBytes ?? Number.POSITIVE_INFINITY);
     if (nameBytes === undefined || end > words.length) throw new RangeError('a ledger is cut off');
     const name = words.slice(at + HEADER_WORDS, end);
+    const code = new Uint8Array(words.slice(at + 1, at + 2).buffer, 1, CODE_BYTES);
     ledgers.push({
       ledger: words[at]!,
-      scale: words[at + 1]!,
+      scale: words[at + 1]! & 0xff,
       currency: decoder.decode(new Uint8Array(name.buffer, 0, nameBytes)),
+      ...(code.some(Boolean) && { currencyCode: decoder.decode(code) }),
     });
     at = end;
   }

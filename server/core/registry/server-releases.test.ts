@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { topologyOf } from '../placement/situation.fixture.ts';
-import { releaseRefusal } from './server-releases.ts';
+import { currencyReleaseRefusal, releaseRefusal } from './server-releases.ts';
 
 it.each([
   [undefined, RuleVersion.layout, false],
@@ -17,3 +17,14 @@ it.each([
     expect(releaseRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
   },
 );
+
+it.each([
+  [undefined, RuleVersion.notes, false],
+  ['release_too_old', RuleVersion.notes - 1, true],
+  ['server_silent', 0, false],
+  [undefined, 0, true],
+])('a currency code is refused as %s beside rules %i', (code, third, hasGoneOver) => {
+  const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.notes);
+  const known = { ruleVersionOf, hasUnitGoneOver: () => hasGoneOver };
+  expect(currencyReleaseRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
+});

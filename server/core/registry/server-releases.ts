@@ -8,8 +8,8 @@ import type { Topology } from '../topology.ts';
 export interface KnownReleases {
   /** The newest rules that a server can apply, this one included; 0 while it is silent. */
   readonly ruleVersionOf: (server: ServerId) => number;
-  /** True if a unit on this server has gone over to RuleVersion.layout. */
-  readonly hasUnitGoneOver: () => boolean;
+  /** True if a unit on this server has gone over to these rules. */
+  readonly hasUnitGoneOver: (rules: number) => boolean;
 }
 
 /**
@@ -30,10 +30,35 @@ export function releaseRefusal(
       `server ${older.id} is of an older release, in which zones and replicas never change; upgrade it first`,
     );
   const silent = versions.find(({ version }) => version === 0);
-  if (silent === undefined || known.hasUnitGoneOver()) return null;
+  if (silent === undefined || known.hasUnitGoneOver(RuleVersion.layout)) return null;
   return refusal(
     'server_silent',
     `server ${silent.id} does not answer, and may be of an older release; start it, or remove it`,
+  );
+}
+
+/**
+ * Refuses unless every server can read an entry with a currency code. A silent server can if there
+ * is a code already, or if a unit has gone over to the rules, which waits for all servers.
+ */
+export function currencyReleaseRefusal(
+  { servers, ledgers }: Topology,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < RuleVersion.notes);
+  const older = unfit.find(({ id }) => known.ruleVersionOf(id) > 0);
+  if (older !== undefined)
+    return refusal(
+      'release_too_old',
+      `currency_code: server ${older.id} is of an older release, which knows no currency codes; upgrade it first`,
+    );
+  const isProved =
+    ledgers.some(({ currencyCode }) => currencyCode !== undefined) ||
+    known.hasUnitGoneOver(RuleVersion.notes);
+  if (unfit.length === 0 || isProved) return null;
+  return refusal(
+    'server_silent',
+    `currency_code: server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,
   );
 }
 

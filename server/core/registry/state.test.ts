@@ -26,6 +26,30 @@ function registry(...entries: RegistryEntry[]) {
 }
 
 describe('the registry', () => {
+  it('gives a ledger a currency code once, which a restore and a configuration leave alone', () => {
+    const bank = { ledger: 7, currency: 'bank', scale: 2 };
+    const coded = (currencyCode: string): RegistryEntry => ({
+      entry: 'currency',
+      ledger: { ...bank, currencyCode },
+    });
+    const { state } = registry(add(bank));
+    expect(state.topology!.ledgers).toEqual([bank, EUR]);
+    const { codeAdded, exists, differs } = LedgerOutcome;
+    const later = [coded('CNY'), coded('CNY'), add(bank), coded('USD')];
+    expect(later.map((entry, i) => state.apply(entry, i + 3))).toEqual([
+      codeAdded,
+      exists,
+      exists,
+      differs,
+    ]);
+    const ledgers = [{ ...bank, currencyCode: 'CNY' }, EUR];
+    expect(state.topology!.ledgers).toEqual(ledgers);
+    expect(registry(coded('CNY')).state.topology!.ledgers).toEqual(ledgers);
+    const first = encodeRegistryEntry({ entry: 'topology', topology: state.topology! });
+    expect(decodeRegistryEntry(first)).toMatchObject({ topology: { ledgers } });
+    expect(() => checkConfigured(state, { ...TOPOLOGY, ledgers: [bank] })).not.toThrow();
+  });
+
   it('holds nothing before its first entry, and of topologies the first only', () => {
     const state = new RegistryState();
     expect([state.topology, state.slotOwners]).toEqual([null, null]);

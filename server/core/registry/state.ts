@@ -39,6 +39,10 @@ export const LedgerOutcome = {
   full: 4,
   /** A ledger with another number has this name. */
   nameTaken: 5,
+  /** The ledger was there without a currency code, and gets the one that is asked for. */
+  codeAdded: 6,
+  /** A server may be unable to read a currency code. The refusal follows as JSON. */
+  refused: 7,
 } as const;
 
 /**
@@ -48,6 +52,7 @@ export const LedgerOutcome = {
 export class RegistryState {
   /** The list of ledgers in here may be out of date; it is rebuilt when somebody asks. */
   #topology: Topology | null = null;
+  #areLedgersStale = false;
   #slotOwners: Uint16Array | null = null;
   #ledgers = new Map<number, LedgerDefinition>();
   /** Removed servers stay in this map, because they vote until their groups have let them go. */
@@ -77,7 +82,8 @@ export class RegistryState {
 
   /** This is null before the first entry. */
   get topology(): Topology | null {
-    if (this.#topology !== null && this.#topology.ledgers.length < this.#ledgers.size) {
+    if (this.#topology !== null && this.#areLedgersStale) {
+      this.#areLedgersStale = false;
       // Numbers are unique, so the order of insertion decides nothing.
       const ledgers = [...this.#ledgers.values()].toSorted((a, b) => a.ledger - b.ledger);
       this.#topology = { ...this.#topology, ledgers };
@@ -135,11 +141,13 @@ export class RegistryState {
     return this.#ledgers.get(number);
   }
 
-  /** The outcome that `apply` would give. Once it is not `created` it never changes. */
+  /** The outcome that `apply` would give. Only `created` and `codeAdded` change the state. */
   outcomeOf(ledger: LedgerDefinition): number {
     const known = this.#ledgers.get(ledger.ledger);
     if (known !== undefined) {
-      return isSameLedger(known, ledger) ? LedgerOutcome.exists : LedgerOutcome.differs;
+      if (!isSameLedger(known, ledger)) return LedgerOutcome.differs;
+      const addsCode = known.currencyCode === undefined && ledger.currencyCode !== undefined;
+      return addsCode ? LedgerOutcome.codeAdded : LedgerOutcome.exists;
     }
     return this.#ledgers.size < LEDGERS_MAX ? LedgerOutcome.created : LedgerOutcome.full;
   }
@@ -199,7 +207,10 @@ export class RegistryState {
       return LedgerOutcome.created;
     }
     const outcome = this.outcomeOf(entry.ledger);
-    if (outcome === LedgerOutcome.created) this.#ledgers.set(entry.ledger.ledger, entry.ledger);
+    if (outcome === LedgerOutcome.created || outcome === LedgerOutcome.codeAdded) {
+      this.#ledgers.set(entry.ledger.ledger, entry.ledger);
+      this.#areLedgersStale = true;
+    }
     return outcome;
   }
 }

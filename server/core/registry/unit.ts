@@ -6,7 +6,8 @@
  *
  * The first leader proposes the topology from its configuration. From then on the log counts, and a
  * server whose configuration contradicts it on the units, a server's zone or a ledger stops with
- * `topology_differs`. A ledger never changes, and the id of a removed server is never used again.
+ * `topology_differs`. A ledger never changes, except that it may get a currency code. The id of a
+ * removed server is never used again.
  *
  * A change is judged in two places. The leader refuses by what only it can see, such as which
  * servers answer, before it proposes. Apply depends on the log alone, so that all replicas agree
@@ -58,6 +59,7 @@ import { RegistryStateMachine, replayCommitted } from './replay.ts';
 import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.ts';
 import {
   arbiterReleaseRefusal,
+  currencyReleaseRefusal,
   type KnownReleases,
   newerRolesRefusal,
   releaseRefusal,
@@ -212,6 +214,11 @@ export class RegistryUnit {
     );
   }
 
+  /** Says why a currency code may not be written yet, or null. */
+  get currencyRefusal(): LayoutRefusal | null {
+    return this.topology && currencyReleaseRefusal(this.topology, this.#options);
+  }
+
   /** Gives a server that is known to lack these rules. */
   serverBefore(rules: number): ServerId | undefined {
     return this.topology?.servers
@@ -291,11 +298,19 @@ export class RegistryUnit {
   #create(asked: RegistryRequest): void {
     const ledger = decodeLedgers(asWords(asked.request.body))[0]!;
     const outcome = this.#state.outcomeOf(ledger);
-    if (outcome !== LedgerOutcome.created) {
+    if (outcome !== LedgerOutcome.created && outcome !== LedgerOutcome.codeAdded) {
       this.#answer(asked, outcome, ledger);
       return;
     }
-    const named = this.#state.ledgerNamedLike(ledger);
+    const hasCode = ledger.currencyCode !== undefined;
+    const refusal = hasCode ? this.currencyRefusal : null;
+    if (refusal !== null) {
+      const words = Uint32Array.of(LedgerOutcome.refused, ...encodeJson(refusal));
+      this.#reply(asked, ReplyOutcome.done, words);
+      return;
+    }
+    const named =
+      outcome === LedgerOutcome.created ? this.#state.ledgerNamedLike(ledger) : undefined;
     if (named !== undefined) {
       this.#answer(asked, LedgerOutcome.nameTaken, named);
       return;
@@ -304,13 +319,13 @@ export class RegistryUnit {
     const name = comparableName(ledger.currency);
     if (
       this.#proposed.some(
-        ({ entry }) => entry.entry === 'ledger' && comparableName(entry.ledger.currency) === name,
+        ({ entry }) => 'ledger' in entry && comparableName(entry.ledger.currency) === name,
       )
     ) {
       this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
       return;
     }
-    this.#proposeFor(asked, { entry: 'ledger', ledger });
+    this.#proposeFor(asked, { entry: hasCode ? 'currency' : 'ledger', ledger });
   }
 
   /** A change that is asked for again, because its answer was lost, is refused as already made. */
@@ -427,7 +442,7 @@ export class RegistryUnit {
     if (this.#proposed[0]?.index !== entry.index) return;
     const { term, entry: made, answer: planned, ...asked } = this.#proposed.shift()!;
     if (term !== entry.term) this.#reply(asked, ReplyOutcome.unknown, NO_WORDS);
-    else if (made.entry === 'ledger') this.#answer(asked, outcome, made.ledger);
+    else if ('ledger' in made) this.#answer(asked, outcome, made.ledger);
     else {
       const answer =
         made.entry === 'access'

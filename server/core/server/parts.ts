@@ -147,8 +147,8 @@ export function openRegistry(shared: SharedParts, state: RegistryState): Registr
       isFit: (server) => (server === self ? health.ailment === null : health.isFit(server)),
       ruleVersionOf: (server) =>
         server === self ? release.ruleVersion : health.ruleVersionOf(server),
-      hasUnitGoneOver: () =>
-        replicas.units.some(({ machine }) => machine.ruleVersion >= RuleVersion.layout),
+      hasUnitGoneOver: (rules) =>
+        replicas.units.some(({ machine }) => machine.ruleVersion >= rules),
       sendRaft: (message) => peers.sendRaft(REGISTRY_UNIT, message),
     },
     log,

@@ -197,7 +197,12 @@ export class Server implements PeerHandlers {
     );
     const onWork = (unit: number) => this.#rounds.mark(unit);
     this.#leadership = new Leadership({ self, units: replicas.all, health, log, onWork });
-    const ledgers = new RegistryLedgers(this.#router, this.#open, () => env.wake());
+    const ledgers = new RegistryLedgers(
+      this.#router,
+      this.#open,
+      () => env.wake(),
+      () => this.registry.currencyRefusal,
+    );
     this.ledgers = ledgers;
     this.changes = new ClusterChanges(this.#router, this.#open, () => env.wake(), this.registry);
     this.#gateway = openGateway(shared, this.registry, ledgers, this.#open);

@@ -62,11 +62,7 @@ export function topologyView(
       certNames: servers.map(certNameOf),
       removedServerIds: [...(topology?.removed ?? [])],
     },
-    ledgers: (topology?.ledgers ?? []).map(({ ledger, currency, scale }) => ({
-      number: ledger,
-      currency,
-      scale,
-    })),
+    ledgers: (topology?.ledgers ?? []).map(({ ledger, ...rest }) => ({ number: ledger, ...rest })),
     units: Array.from({ length: config.units }, (_, i) => {
       const id = i + 1;
       const unit = core.unit(id);

@@ -32,9 +32,10 @@ export function clusterHandlers(deps: ServiceDeps) {
       return null;
     }),
     CreateLedger: methodHandler(method.createLedger, onDefect, (request, reply) => {
-      const { number, currency, scale } = request;
-      return ledgers.create({ ledger: number, currency, scale }, (error, existed) =>
-        reply(error, () => ({ ledger: { number, currency, scale }, existed })),
+      const { number, currency, scale, currencyCode } = request;
+      const ledger = { ledger: number, currency, scale, ...(currencyCode && { currencyCode }) };
+      return ledgers.create(ledger, (error, existed) =>
+        reply(error, () => ({ ledger: infoOf(ledger), existed })),
       );
     }),
     ListLedgers: methodHandler(method.listLedgers, onDefect, (_, reply) =>
@@ -94,6 +95,6 @@ export function changeCluster(
   });
 }
 
-function infoOf({ ledger, currency, scale }: LedgerDefinition) {
-  return { number: ledger, currency, scale };
+function infoOf({ ledger, ...rest }: LedgerDefinition) {
+  return { number: ledger, ...rest };
 }

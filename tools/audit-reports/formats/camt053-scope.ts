@@ -1,6 +1,7 @@
 import type { Ledger } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { isoScale } from '../../../server/core/registry/iso-4217.ts';
+import { currencyCodeOf } from '../../../proto/currency.ts';
+import { isoScale } from '../../../proto/iso-4217.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
@@ -23,16 +24,9 @@ export interface CamtScope {
   readonly currency?: string;
 }
 
-/**
- * Two ledgers can't share a name, so the currency may be a part of it: EUR-4 has four decimals, and
- * minibank-CNY has those of CNY. Gives null for a name that tells none.
- */
-export function currencyOf({ currency: name, scale }: Ledger): string | null {
-  if (CURRENCY.test(name)) return name;
-  const [first, last] = [name.slice(0, 3), /[-_ ]([A-Z]{3})$/.exec(name)?.[1]];
-  if (name === `${first}-${scale}` && CURRENCY.test(first) && isoScale(first) !== undefined)
-    return first;
-  return last !== undefined && isoScale(last) === scale ? last : null;
+/** The schema takes any three capitals, such as XAU. Gives null for a ledger without a currency. */
+export function currencyOf(ledger: Ledger): string | null {
+  return currencyCodeOf(ledger) ?? (CURRENCY.test(ledger.currency) ? ledger.currency : null);
 }
 
 /** Nobody owns a clearing account, so it gets no statement. */
