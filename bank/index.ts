@@ -26,3 +26,21 @@ export { openLoan } from './loans/open.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
 export { repay } from './loans/repay.ts';
 export { type Standing, standingOf } from './loans/standing.ts';
+export { type Claim, claimName } from './names/claim.ts';
+export {
+  allNames,
+  type ClaimedName,
+  type NamedAccount,
+  namesOf,
+  resolveNames,
+} from './names/claims.ts';
+export { isIban, parseName } from './names/name.ts';
+export { type Chart, type ChartCode, type CodeClass, chartOf } from './reports/chart.ts';
+export {
+  type BalanceSheet,
+  balanceSheet,
+  type ProfitAndLoss,
+  profitAndLoss,
+  type ReportLine,
+  type ReportSection,
+} from './reports/reports.ts';

@@ -31,6 +31,9 @@ export const OwnCode = {
   diaryContra: 9902,
 } as const;
 
+/** The claims of names are booked between these spread accounts, in any ledger that has a name. */
+export const NameCode = { names: 9903, namesContra: 9904 } as const;
+
 /** The units' clearing accounts have this code. They hold what is between units, and no query lists them. */
 export const CLEARING = 0;
 
@@ -71,6 +74,10 @@ export const TransferCode = {
   cut: 9005,
   closingBalance: 9006,
   worked: 9007,
+  /** Claims a name for an account. names/claims.ts has the layout. */
+  name: 9008,
+  /** Gives the code in `userData32` the class in `userData128`, and the name in its note. */
+  chart: 9009,
 } as const;
 
 /** This keeps the bank's ids apart from the small numbers that people give their own accounts. */

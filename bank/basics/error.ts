@@ -14,6 +14,8 @@ export type BankErrorCode =
   | 'loan_differs'
   | 'over_limit'
   | 'insufficient_funds'
+  | 'account_unknown'
+  | 'name_taken'
   | 'id_used'
   | 'ids_taken'
   | 'release_too_old'

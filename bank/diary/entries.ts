@@ -1,4 +1,4 @@
-import { id, type NewTransfer, type Transfer } from '../../client/index.ts';
+import { id, type NewTransfer, type Note, type Transfer } from '../../client/index.ts';
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
@@ -15,6 +15,7 @@ export interface Entry {
   readonly page: Day;
   readonly userData32: number;
   readonly userData128: bigint;
+  readonly note?: Note;
 }
 
 /** A unit was cut at this time, which belongs to the closed day. */

@@ -1,9 +1,11 @@
 import type { EvenkeelClient } from '../../client/index.ts';
 import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
 import type { SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
+import { enterChart } from '../reports/chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
@@ -20,6 +22,8 @@ export interface Opened {
   readonly lateTerms: readonly Terms[];
   /** These terms of the institution are yet to begin, and the charter leaves them out. */
   readonly unlistedTerms: readonly Terms[];
+  /** The call has given so many codes a name and a class, or corrected them. */
+  readonly chartedCodes: number;
 }
 
 /** A change is made anew this often if others come between its read and its booking. */
@@ -46,7 +50,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
         `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
       );
   }
-  await client.createLedger(ledger);
+  await client.createLedger(ledger).catch(tooOldFor('currency'));
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
   if (institution === null) {
@@ -54,7 +58,9 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
     institution = (await Institution.find(client, ledger, units))!;
   }
   const corrected = await correctOpening(institution, charter);
-  return { institution, isNew, corrected, ...(await addTerms(institution, charter.terms)) };
+  const terms = await addTerms(institution, charter.terms);
+  const chartedCodes = await enterChart(institution, charter.chart ?? []);
+  return { institution, isNew, corrected, ...terms, chartedCodes };
 }
 
 async function correctOpening(

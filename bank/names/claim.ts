@@ -1,0 +1,125 @@
+import { randomInt } from 'node:crypto';
+import { AccountFlag, type EvenkeelClient, formatId, id } from '../../client/index.ts';
+import {
+  BorrowerCode,
+  borrowerAccountId,
+  hasOwnId,
+  NameCode,
+  ownAccountId,
+  siblingId,
+  spareAccountId,
+  TransferCode,
+} from '../basics/chart.ts';
+import { createUnlessTaken } from '../basics/create-accounts.ts';
+import { BankError, refused } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
+import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
+import { parseName } from './name.ts';
+
+export interface Claim {
+  /** An IBAN or account number, as people write it. */
+  readonly name: string;
+  readonly accountId: bigint;
+  /** If this is given, an account of another ledger counts as unknown. */
+  readonly ledger?: number | undefined;
+}
+
+/**
+ * Gives an account a name for good, which no other account of its ledger can have. `isNew` is false
+ * if it had the name before. Rejects with `bad_input`, `account_unknown`, `name_taken` or
+ * `release_too_old`.
+ */
+export async function claimName(
+  client: EvenkeelClient,
+  { accountId, ...claim }: Claim,
+): Promise<NamedAccount & { readonly isNew: boolean }> {
+  const name = parseName('name', claim.name);
+  const [account] = await client.lookupAccounts([accountId]);
+  if (account === undefined || account.ledger !== (claim.ledger ?? account.ledger))
+    throw new BankError(
+      'account_unknown',
+      `account: there is no account ${formatId(accountId)}${claim.ledger === undefined ? '' : ` in ledger ${claim.ledger}`}; check the id, or create the account first`,
+    );
+  const { ledger } = account;
+  const key = keyOf(name);
+  const holder = async () => (await claimsInForce(client, key, ledger))[0];
+  let held = await holder();
+  let isNew = false;
+  if (held === undefined) {
+    await assertNoId(client, name, ledger, accountId);
+    const names = await namesAccount(client, ledger);
+    const transfer = {
+      ...key,
+      debitAccountId: names,
+      creditAccountId: siblingId(names, NameCode.namesContra),
+      amount: 0n,
+      ledger,
+      code: TransferCode.name,
+      userData128: accountId,
+      note: { text: name },
+    };
+    // If the first id is taken and no claim has it, a stranger has.
+    for (const transferId of [claimId(ledger, key), id()]) {
+      const result = await client
+        .transfer({ ...transfer, id: transferId })
+        .catch(tooOldFor('name'));
+      held = await holder();
+      isNew = result.status === 'created' && held?.id === transferId;
+      if (held !== undefined) break;
+      if (!/^(exists|id_already_failed)/.test(result.status)) throw refused('the name', [result]);
+    }
+  }
+  if (held?.userData128 === accountId) return { name, ledger, accountId, isNew };
+  if (held === undefined)
+    throw new BankError('ids_taken', 'the ids for the name are taken; ask again');
+  throw new BankError(
+    'name_taken',
+    `name: account ${formatId(held.userData128)} of ledger ${ledger} has it, and a name never moves; take another`,
+  );
+}
+
+/** People and scripts write ids and borrowers in digits too, and must not find them taken over. */
+async function assertNoId(
+  client: EvenkeelClient,
+  name: string,
+  ledger: number,
+  accountId: bigint,
+): Promise<void> {
+  if (!/^\d+$/.test(name)) return;
+  const number = BigInt(name);
+  const borrower =
+    number < 2n ** 64n ? [borrowerAccountId(ledger, number, BorrowerCode.current)] : [];
+  const found = await client.lookupAccounts([number, ...borrower]);
+  const other = found.find((one) => one.ledger === ledger && one.id !== accountId);
+  if (other === undefined) return;
+  throw new BankError(
+    'name_taken',
+    `name: in ledger ${ledger} these digits are the id of ${other.id === number ? 'another account' : 'a borrower'}; take another name, or put letters in front`,
+  );
+}
+
+/**
+ * Gives the account that a ledger's claims debit, and creates it for the first. Where a stranger has
+ * its usual id, spare ones are drawn. There may be several, since all lie in one unit.
+ */
+async function namesAccount(client: EvenkeelClient, ledger: number): Promise<bigint> {
+  const usual = ownAccountId(ledger, NameCode.names);
+  const create = (names: bigint) =>
+    createUnlessTaken(
+      client,
+      'the accounts for names',
+      Object.values(NameCode).map((code) => ({
+        id: siblingId(names, code),
+        ledger,
+        code,
+        flags: AccountFlag.spread,
+      })),
+      { isSpare: names !== usual },
+    );
+  if (await create(usual)) return usual;
+  for await (const account of client.queryAccounts({ ledger, code: NameCode.names }))
+    if (account.id !== usual && hasOwnId(account.id, ledger, NameCode.names)) return account.id;
+  const spare = spareAccountId(usual, randomInt(2 ** 32));
+  if (await create(spare)) return spare;
+  throw new BankError('ids_taken', 'the ids of the accounts for names are taken; ask again');
+}

@@ -1,0 +1,142 @@
+import { hash } from 'node:crypto';
+import {
+  type Account,
+  type CallOptions,
+  type EvenkeelClient,
+  type Transfer,
+  TransferFlag,
+} from '../../client/index.ts';
+import { hasOwnId, NameCode, TransferCode } from '../basics/chart.ts';
+import { derivedId } from '../basics/derived-id.ts';
+import { inParallel } from '../basics/in-parallel.ts';
+import { parseName } from './name.ts';
+
+// A claim is a transfer of 0 from its ledger's account with the code `NameCode.names`. `userData128`
+// is the named account, `userData64` and `userData32` are 96 bits of the name's hash, and the note's
+// text is the name. One unit books all claims, and a ledger's oldest claim of a name holds. So a name
+// rests neither on its note, which may be erased, nor on an id, which a stranger may take.
+
+export type NameReader = Pick<EvenkeelClient, 'queryTransfers' | 'lookupAccounts'>;
+
+export interface NamedAccount {
+  readonly name: string;
+  readonly ledger: number;
+  readonly accountId: bigint;
+}
+
+export interface ClaimedName extends Omit<NamedAccount, 'name'> {
+  /** Null if the claim's note was erased. The name still leads to the account then. */
+  readonly name: string | null;
+  /** Erasing the note of this transfer erases the name's text. */
+  readonly transferId: bigint;
+  readonly timestamp: bigint;
+}
+
+export type NameKey = Pick<Transfer, 'userData64' | 'userData32'>;
+
+const NAMES_AT_ONCE = 16;
+/** The accounts of so many claims are checked with one look-up. */
+const CLAIMS_AT_ONCE = 2_000;
+
+/** Books that exist rest on this form, so it must never change. */
+export function keyOf(name: string): NameKey {
+  const hashed = hash('sha256', `name/${name}`, 'buffer');
+  return { userData64: hashed.readBigUInt64BE(0), userData32: hashed.readUInt32BE(8) };
+}
+
+/** With this id the ledger books only one of several claims that overlap. */
+export function claimId(ledger: number, { userData64, userData32 }: NameKey): bigint {
+  return derivedId(0, `the name ${userData64}/${userData32} of ledger ${ledger}`, 0);
+}
+
+/**
+ * Gives the accounts that have each name, one for each ledger that the caller may read, or only that
+ * of `ledger`. Throws `bad_input`, before anything is asked, if a text is no name.
+ */
+export async function resolveNames(
+  client: NameReader,
+  texts: readonly string[],
+  { ledger, ...options }: { readonly ledger?: number | undefined } & CallOptions = {},
+): Promise<NamedAccount[][]> {
+  const names = texts.map((text, i) => parseName(`names[${i}]`, text));
+  const found: NamedAccount[][] = [];
+  await inParallel([...names.entries()], NAMES_AT_ONCE, async ([i, name]) => {
+    const claims = await claimsInForce(client, keyOf(name), ledger, options);
+    found[i] = claims.map((claim) => ({
+      name,
+      ledger: claim.ledger,
+      accountId: claim.userData128,
+    }));
+  });
+  return found;
+}
+
+/** Gives the names of an account, oldest first. */
+export async function namesOf(client: NameReader, accountId: bigint): Promise<ClaimedName[]> {
+  const query = { code: TransferCode.name, userData128: accountId };
+  // Servers that are too old for notes have no names, and would refuse the query that asks for them.
+  const some = await Array.fromAsync(client.queryTransfers({ ...query, limit: 1 }));
+  if (some.length === 0) return [];
+  return Array.fromAsync(listed(client, client.queryTransfers({ ...query, notes: true })));
+}
+
+/** Gives all names of a ledger, or of all that the caller may read, oldest first. */
+export function allNames(client: NameReader, ledger?: number): AsyncGenerator<ClaimedName> {
+  const query = { code: TransferCode.name, notes: true, ...(ledger !== undefined && { ledger }) };
+  return listed(client, client.queryTransfers(query));
+}
+
+/** Gives the claim that holds in each ledger. */
+export async function claimsInForce(
+  client: NameReader,
+  key: NameKey,
+  ledger: number | undefined,
+  options: CallOptions = {},
+): Promise<Transfer[]> {
+  const query = { ...key, code: TransferCode.name, ...(ledger !== undefined && { ledger }) };
+  const oldest = new Map<number, Transfer>();
+  for await (const claim of genuine(client, client.queryTransfers(query, options), options))
+    if (!oldest.has(claim.ledger)) oldest.set(claim.ledger, claim);
+  return [...oldest.values()];
+}
+
+async function* listed(
+  client: NameReader,
+  rows: AsyncIterable<Transfer>,
+): AsyncGenerator<ClaimedName> {
+  for await (const claim of genuine(client, rows, {})) {
+    const { id, ledger, userData64, userData32, timestamp, note } = claim;
+    const key = { userData64, userData32 };
+    // Only a claim with another id than the derived one can have come second.
+    if (id !== claimId(ledger, key) && (await claimsInForce(client, key, ledger))[0]?.id !== id)
+      continue;
+    const text = note?.text ?? '';
+    const name = /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
+    yield { name, ledger, accountId: claim.userData128, transferId: id, timestamp };
+  }
+}
+
+/** Any transfer may have a claim's code and user data, and any account an id like that of the names. */
+async function* genuine(
+  client: NameReader,
+  rows: AsyncIterable<Transfer>,
+  options: CallOptions,
+): AsyncGenerator<Transfer> {
+  const checked = async (claims: readonly Transfer[]) => {
+    const ids = new Set(claims.flatMap((one) => [one.debitAccountId, one.userData128]));
+    const found = ids.size === 0 ? [] : await client.lookupAccounts([...ids], options);
+    const accounts = new Map<bigint, Account>(found.map((account) => [account.id, account]));
+    return claims.filter(
+      ({ debitAccountId, userData128, ledger }) =>
+        accounts.get(debitAccountId)?.code === NameCode.names &&
+        accounts.get(userData128)?.ledger === ledger,
+    );
+  };
+  const claims: Transfer[] = [];
+  for await (const row of rows) {
+    const isPlain = row.amount === 0n && (row.flags & ~TransferFlag.noted) === 0;
+    if (isPlain && hasOwnId(row.debitAccountId, row.ledger, NameCode.names)) claims.push(row);
+    if (claims.length === CLAIMS_AT_ONCE) yield* await checked(claims.splice(0));
+  }
+  yield* await checked(claims);
+}

@@ -1,0 +1,114 @@
+import type { Transfer } from '../../client/index.ts';
+import { BorrowerCode, NameCode, OwnCode, TransferCode } from '../basics/chart.ts';
+import { BankError } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
+import { type Entry, pageKey } from '../diary/entries.ts';
+import type { Institution } from '../institution/institution.ts';
+
+/** The books have a class by its place in this list, so new ones go to the end. */
+export const CODE_CLASSES = ['asset', 'liability', 'equity', 'income', 'expense', 'memo'] as const;
+export type CodeClass = (typeof CODE_CLASSES)[number];
+
+export interface ChartCode {
+  readonly code: number;
+  /** Empty if the note that had it was erased. */
+  readonly name: string;
+  readonly class: CodeClass;
+}
+
+/** An institution's chart of accounts, by code. */
+export type Chart = ReadonlyMap<number, ChartCode>;
+
+const BANK_CODES = { ...OwnCode, ...BorrowerCode, ...NameCode };
+const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, CodeClass]>> = {
+  cash: ['Cash', 'asset'],
+  principal: ['Loans to customers', 'asset'],
+  interestDue: ['Interest due', 'asset'],
+  feesDue: ['Fees due', 'asset'],
+  accrued: ['Accrued interest', 'asset'],
+  corrections: ['Corrections in transit', 'asset'],
+  current: ['Current accounts', 'liability'],
+  interestIncome: ['Interest income', 'income'],
+  feeIncome: ['Fee income', 'income'],
+  losses: ['Loan losses', 'expense'],
+  undrawn: ['Undrawn credit lines', 'memo'],
+  granted: ['Credit lines, contra', 'memo'],
+  diary: ['Control records', 'memo'],
+  diaryContra: ['Control records, contra', 'memo'],
+  names: ['Account names', 'memo'],
+  namesContra: ['Account names, contra', 'memo'],
+};
+
+/** The bank's own codes. An institution may rename them, but their classes are fixed. */
+export const BANK_CHART: Chart = new Map(
+  Object.entries(BANK_NAMES).map(([key, [name, codeClass]]) => {
+    const code = BANK_CODES[key as keyof typeof BANK_CODES];
+    return [code, { code, name, class: codeClass }];
+  }),
+);
+
+/** No day has this page of the diary, so earlier releases never read it. */
+const CHART_PAGE = 0xffff_ffff;
+/** A change is made anew this often if others come between its read and its booking. */
+const TRIES_MAX = 64;
+
+/** Gives the institution's chart as it is now. */
+export async function chartOf(institution: Institution): Promise<Chart> {
+  return chartFrom(await entriesOf(institution));
+}
+
+/** Enters the codes that are new or differ, all or none, and gives their number. */
+export async function enterChart(
+  institution: Institution,
+  asked: readonly ChartCode[],
+): Promise<number> {
+  if (asked.length === 0) return 0;
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const entries = await entriesOf(institution);
+    const chart = chartFrom(entries);
+    const changed = asked.filter(
+      (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
+    );
+    if (changed.length === 0) return 0;
+    const booked = await institution.diary
+      .enter(0, `the chart after ${entries.length}`, changed.map(chartEntry))
+      .catch(tooOldFor('chart'));
+    if (booked === 'created') return changed.length;
+  }
+  throw new BankError('refused', 'others kept changing the chart; ask again');
+}
+
+function chartEntry({ code, name, class: codeClass }: ChartCode): Entry {
+  return {
+    code: TransferCode.chart,
+    page: CHART_PAGE,
+    userData32: code,
+    userData128: BigInt(CODE_CLASSES.indexOf(codeClass)),
+    note: { text: name },
+  };
+}
+
+async function entriesOf({
+  client,
+  diary,
+  ledger: { number: ledger },
+}: Institution): Promise<Transfer[]> {
+  const query = { ledger, code: TransferCode.chart, userData64: pageKey(ledger, CHART_PAGE) };
+  // Servers that are too old for notes have no entries, and would refuse the query that asks for them.
+  const some = await Array.fromAsync(client.queryTransfers({ ...query, limit: 1 }));
+  if (some.length === 0) return [];
+  const found = await Array.fromAsync(client.queryTransfers({ ...query, notes: true }));
+  return found.filter(({ debitAccountId }) => debitAccountId === diary.accountId);
+}
+
+/** The newest entry of a code holds. */
+function chartFrom(entries: readonly Transfer[]): Chart {
+  const chart = new Map(BANK_CHART);
+  for (const { userData32: code, userData128, note } of entries) {
+    const builtIn = BANK_CHART.get(code);
+    const codeClass = builtIn?.class ?? CODE_CLASSES[Number(userData128)];
+    if (codeClass !== undefined)
+      chart.set(code, { code, name: note?.text || (builtIn?.name ?? ''), class: codeClass });
+  }
+  return chart;
+}
