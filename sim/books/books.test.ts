@@ -3,6 +3,7 @@ import { type AuditedBooks, describeAudit } from '../../server/core/books/audit.
 import { describeBooks } from '../../server/core/books/books.conformance.ts';
 import { emptyFold, FoldMaker } from '../../server/core/books/books.fixture.ts';
 import { describeCopies } from '../../server/core/books/copy.conformance.ts';
+import { describeNotes } from '../../server/core/books/notes.conformance.ts';
 import { SimulatedBooks } from './books.ts';
 
 const make = (): AuditedBooks => {
@@ -25,6 +26,7 @@ const make = (): AuditedBooks => {
 
 describeBooks('simulated books', make);
 describeCopies('simulated books', make);
+describeNotes('simulated books', make);
 describeAudit('simulated books', make);
 
 describe('a crash', () => {

@@ -9,6 +9,7 @@ import type {
 } from '../../server/core/books/books.ts';
 import type { BooksBuild, BooksReading, BooksState } from '../../server/core/books/copy.ts';
 import { foldBytes } from '../../server/core/books/fold.ts';
+import type { ReferencePage, ReferenceQuery } from '../../server/core/books/notes.ts';
 import { type KeptRows, SimulatedBuild, SimulatedReading } from './copies.ts';
 import { SyncedTables } from './synced.ts';
 import { BooksTables } from './tables.ts';
@@ -152,6 +153,15 @@ export class SimulatedBooks implements Books {
     this.#failSyncs = count;
   }
 
+  get erasedIndex(): number {
+    return this.#tables.erasedIndex;
+  }
+
+  /** What a power cut would bring back is overwritten once the erasure is durable. */
+  scrub(done: (error: Error | null, isDone: boolean) => void): void {
+    this.sync((error) => done(error, error === null));
+  }
+
   index(): number {
     return this.#tables.index;
   }
@@ -178,6 +188,18 @@ export class SimulatedBooks implements Books {
 
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
     return this.#tables.requestedAt(timestamps);
+  }
+
+  notesAt(keys: Uint32Array): (Uint32Array | null)[] {
+    return this.#tables.notes.at(keys);
+  }
+
+  notesWithReference(query: ReferenceQuery): ReferencePage {
+    return this.#tables.notes.withReference(query);
+  }
+
+  notesBetween(after: number, through: number, limit: number): Uint32Array {
+    return this.#tables.notes.between(after, through, limit);
   }
 
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {

@@ -172,7 +172,8 @@ function neverChanges({ table }: BooksChunk): boolean {
     table === CopyTable.transfers ||
     table === CopyTable.requested ||
     table === CopyTable.history ||
-    table === CopyTable.events
+    table === CopyTable.events ||
+    table === CopyTable.notes
   );
 }
 

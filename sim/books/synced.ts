@@ -57,6 +57,7 @@ export class SyncedTables {
     const copy = new BooksTables(this.#unit);
     for (const chunk of tables.copyOut(0n, 0)) copy.copyIn(chunk);
     copy.copied(tables.state());
+    copy.erasedIndex = tables.erasedIndex;
     return copy;
   }
 }

@@ -36,6 +36,7 @@ import {
   assertFold,
   wrongIndex,
 } from '../../server/core/books/fold.ts';
+import { erasuresIn, hasAskedErasure } from '../../server/core/books/notes.ts';
 import { hasOwnId, isPendingTransfer, legOf, sideOf } from '../../server/core/books/row.ts';
 import { assertScan, isInScan } from '../../server/core/books/scan.ts';
 import { addFold, NO_ROW_SUMS } from '../../server/core/books/sum.ts';
@@ -44,6 +45,7 @@ import { u64At } from '../../server/core/words.ts';
 import { AccountRows } from './account-rows.ts';
 import { CrossingTables } from './crossings.ts';
 import { HistoryTable } from './history.ts';
+import { NoteTable } from './notes.ts';
 import { PendingTable } from './pendings.ts';
 import { IdIndex, RowStore } from './rows.ts';
 
@@ -51,6 +53,8 @@ const PIECE_WORDS = 16_384 * ACCOUNT_ROW_WORDS;
 
 /** These tables are durable. A fold goes in whole, or throws and changes nothing. */
 export class BooksTables {
+  readonly notes = new NoteTable();
+  erasedIndex = 0;
   readonly #unit: number;
   #index = 0;
   #term = 0;
@@ -123,6 +127,8 @@ export class BooksTables {
     this.#crossings.put(fold);
     this.#seals = newestSeals(this.#seals, fold.seals);
     this.#events.append(fold.events);
+    this.notes.put(fold.notes);
+    if (hasAskedErasure(fold.events)) this.erasedIndex = fold.throughIndex;
     this.#keyGeneration = fold.keyGeneration;
     this.#index = fold.throughIndex;
     this.#term = fold.throughTerm;
@@ -203,6 +209,7 @@ export class BooksTables {
       [CopyTable.channels, channels],
       [CopyTable.seals, this.#seals],
       [CopyTable.events, rowsOf(this.#events, events, events + rowsMax)],
+      [CopyTable.notes, this.notes.between(events, events + rowsMax, rowsMax)],
     ];
     return tables.flatMap(([table, rows]) => [...chunksOf(table, rows)]);
   }
@@ -248,6 +255,10 @@ export class BooksTables {
         break;
       case CopyTable.events:
         this.#events.append(rows);
+        this.notes.put(erasuresIn(rows));
+        break;
+      case CopyTable.notes:
+        this.notes.put(rows);
         break;
     }
   }
@@ -272,6 +283,7 @@ export class BooksTables {
   /** The state comes after all chunks. */
   copied(state: BooksState): void {
     this.#index = state.index;
+    if (hasAskedErasure(rowsOf(this.#events, 0))) this.erasedIndex = state.index;
     this.#term = state.term;
     this.#lastTimestamp = state.lastTimestamp;
     this.#digest = state.digest;

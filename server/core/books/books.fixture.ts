@@ -13,7 +13,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { putU64, u64At } from '../words.ts';
+import { concat, putU64, u64At } from '../words.ts';
 import { MadeAccounts } from './accounts.fixture.ts';
 import {
   MadeCrossings,
@@ -36,6 +36,8 @@ export interface FoldSize {
   readonly accounts?: number;
   readonly transfers?: number;
   readonly burnt?: number;
+  /** These notes and erasures (notes.fixture.ts) get their sequences. */
+  readonly notes?: readonly Uint32Array[];
 }
 
 export interface FoldMakerOptions {
@@ -105,6 +107,7 @@ export class FoldMaker {
       putU64(burnt, at + BurntRowWord.timestamp, this.#newTimestamp());
     }
     this.#events.addBurnt(this.#lastRow, burnt);
+    for (const note of size.notes ?? []) this.#events.addNote(this.#lastRow, note);
     const afterIndex = this.#index;
     this.#index += 1;
     const isSealed = !this.#plain && transfers.length > 0;
@@ -123,6 +126,7 @@ export class FoldMaker {
       ...this.#crossings.take(),
       seals,
       events: this.#events.take(),
+      notes: concat(size.notes ?? []),
     };
   }
 

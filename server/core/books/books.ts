@@ -20,8 +20,10 @@
  * and sums of checksums that don't depend on the borders of folds (sum.ts) then show whether the
  * result equals the source. catch-up/ has the protocol.
  */
+
 import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import type { BooksBuild, BooksReading, BooksState } from './copy.ts';
+import type { ReferencePage, ReferenceQuery } from './notes.ts';
 
 /**
  * The durable books of one unit. A commit holds whole entries and the index that the books then
@@ -82,6 +84,26 @@ export interface Books {
    * others. The timestamps are given as for `rowsAt`.
    */
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
+  /**
+   * Finds notes by the id and timestamp of their transfers; `keys` has NOTE_KEY_WORDS for each. The
+   * result has, in the same order, the newest packed note (note.ts) with that key, or null. Of an
+   * erased note it has the head.
+   */
+  notesAt(keys: Uint32Array): (Uint32Array | null)[];
+  /** The keys of the notes with a reference, by timestamp. One call does a bounded amount of work. */
+  notesWithReference(query: ReferenceQuery): ReferencePage;
+  /**
+   * The first `limit` packed notes whose events have a sequence above `after` and up to `through`,
+   * as they are now: of an erased note the result has the head.
+   */
+  notesBetween(after: number, through: number, limit: number): Uint32Array;
+  /** No later entry in the books has an erasure that a user asked for. It is 0 if none has. */
+  readonly erasedIndex: number;
+  /**
+   * Removes from the files of the books in force what committed erasures have overwritten, later.
+   * `isDone` is false if a reader still needs the former state; the caller then tries again.
+   */
+  scrub(done: (error: Error | null, isDone: boolean) => void): void;
   /**
    * Up to `limit` ids that are taken, burnt ones too, in ascending order and of four words each:
    * those greater than `id`, or the first ones if that is null. A start reads all ids in slices.

@@ -1,14 +1,23 @@
-import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import {
+  EVENT_ROW_WORDS,
+  EventRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { fitsHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { EvenkeelError } from '../error.ts';
-import { u64At } from '../words.ts';
+import { safeIntegerAt, u64At } from '../words.ts';
 import { type BooksChunk, type BooksState, COPY_ROW_WORDS, CopyTable } from './copy.ts';
+import { sequenceOfNote } from './notes.ts';
 import { addSums, burntSum, eventsSum, historySum, requestedSum, transfersSum } from './sum.ts';
 
 type RowsField = 'transferCount' | 'requestedCount' | 'eventCount' | 'rowSum' | 'lastRowTimestamp';
 
 /**
  * Counts and sums the rows of a copy while it is built. If own rows are not the source's, or rows
- * are lost or damaged, a count or a sum of CRC-32s differs in the end.
+ * are lost or damaged, a count or a sum of CRC-32s differs in the end. The contents of notes may be
+ * erased, so they are in no sum, and are checked by the hashes in their events.
  */
 export class CopyTotals {
   #transferCount: number;
@@ -19,6 +28,8 @@ export class CopyTotals {
   #decisionCount = 0;
   #eventCount: number;
   #lastRowTimestamp: bigint;
+  /** The notes of these events have not come yet. The map leads from a sequence to the body. */
+  readonly #owedNotes = new Map<number, Uint32Array>();
 
   /** The copy starts from the rows of `has`. */
   constructor(has: BooksState) {
@@ -62,12 +73,17 @@ export class CopyTotals {
       case CopyTable.events:
         this.#eventCount += count;
         this.#rowSum = addSums(this.#rowSum, eventsSum(rows));
+        this.#oweNotes(rows);
+        break;
+      case CopyTable.notes:
+        this.#takeNotes(rows);
         break;
     }
   }
 
-  /** The totals of the rows that never change. */
+  /** The totals of the rows that never change. Throws `copy_differs` if a note is missing. */
   get rows(): Pick<BooksState, RowsField> {
+    this.#assertAllNotes();
     return {
       transferCount: this.#transferCount,
       requestedCount: this.#requestedCount,
@@ -78,6 +94,7 @@ export class CopyTotals {
   }
 
   finish(state: BooksState): void {
+    this.#assertAllNotes();
     const found: readonly [string, number | bigint, number | bigint][] = [
       ['transfers', this.#transferCount, state.transferCount],
       ['last row timestamp', this.#lastRowTimestamp, state.lastRowTimestamp],
@@ -91,6 +108,32 @@ export class CopyTotals {
     for (const [what, is, should] of found) {
       if (is !== should) throw differs(`${what}: ${is}, the source has ${should}`);
     }
+  }
+
+  #oweNotes(events: Uint32Array): void {
+    for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
+      if (events[at + EventRowWord.kind] !== RECORD_KIND.note) continue;
+      const body = at + EventRowWord.body;
+      const sequence = safeIntegerAt(events, at + EventRowWord.sequence);
+      this.#owedNotes.set(sequence, events.subarray(body, body + NOTE_BODY_WORDS));
+    }
+  }
+
+  #takeNotes(notes: Uint32Array): void {
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      const sequence = sequenceOfNote(notes, at);
+      const form = notes[at + NoteWord.form];
+      const isSound =
+        noteEnd(notes, at) <= notes.length &&
+        this.#owedNotes.get(sequence)?.every((word, i) => word === notes[at + i]) === true &&
+        (form === NoteForm.erased || (form === NoteForm.whole && fitsHash(notes, at)));
+      if (!isSound) throw differs(`note ${sequence} is not that of its event`);
+      this.#owedNotes.delete(sequence);
+    }
+  }
+
+  #assertAllNotes(): void {
+    for (const sequence of this.#owedNotes.keys()) throw differs(`note ${sequence} is missing`);
   }
 
   #assertAscending(rows: Uint32Array): void {

@@ -11,6 +11,7 @@ import {
   SEAL_ROW_WORDS,
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
+import { noteEnd } from '../../../ledger/note.ts';
 import type { RowSums } from './sum.ts';
 
 /** Describes books at one index, without their rows. */
@@ -47,6 +48,7 @@ export const CopyTable = {
   channels: 9,
   seals: 10,
   events: 11,
+  notes: 12,
 } as const;
 
 /** A row of each table has this many words, in the forms of layout.ts. */
@@ -62,6 +64,8 @@ export const COPY_ROW_WORDS: Readonly<Record<number, number>> = {
   [CopyTable.channels]: CHANNEL_ROW_WORDS,
   [CopyTable.seals]: SEAL_ROW_WORDS,
   [CopyTable.events]: EVENT_ROW_WORDS,
+  /** Notes differ in length (note.ts), and a chunk has whole ones. */
+  [CopyTable.notes]: 1,
 };
 
 /** Whole rows of one table. The receiver owns the buffer. */
@@ -85,6 +89,9 @@ export interface BooksOffer {
  * change, so only those beyond `have.lastRowTimestamp` or `have.eventCount` come. All other tables
  * come whole, and then everything is of one state; a part has none of these tables. Make one call
  * at a time; each `done` comes later, with an error if the books can't be read.
+ *
+ * A note comes after its event, and without its content if it is erased by then. The receiver
+ * applies each erasure among the events to the notes that it has.
  */
 export interface BooksReading {
   /** Call this first. */
@@ -147,9 +154,23 @@ export interface BooksBuild {
 
 /** Cuts rows into chunks that fit into one message each. */
 export function* chunksOf(table: number, rows: Uint32Array): Generator<BooksChunk> {
+  if (table === CopyTable.notes) {
+    yield* chunksOfNotes(rows);
+    return;
+  }
   const rowWords = COPY_ROW_WORDS[table]!;
   const words = rowWords * copyRowsMax(table);
   for (let at = 0; at < rows.length; at += words) yield { table, rows: rows.slice(at, at + words) };
+}
+
+function* chunksOfNotes(notes: Uint32Array): Generator<BooksChunk> {
+  const table = CopyTable.notes;
+  for (let from = 0, to = 0; from < notes.length; from = to) {
+    while (to < notes.length && noteEnd(notes, to) - from <= copyRowsMax(table)) {
+      to = noteEnd(notes, to);
+    }
+    yield { table, rows: notes.slice(from, to) };
+  }
 }
 
 /** A chunk of this table holds at most this many rows. */

@@ -10,6 +10,7 @@ import {
   SealWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
+import { ERASURE_WORDS, NOTE_BODY_WORDS, NoteForm, NoteWord } from '../../../ledger/note.ts';
 import { putU64 } from '../words.ts';
 
 /** The events that a machine notes beside its transfer rows. */
@@ -45,6 +46,14 @@ export class MadeEvents {
       seal.subarray(piece * BODY_WORDS, (piece + 1) * BODY_WORDS),
     );
     this.#add(rowTimestamp, RECORD_KIND.seal, [body, ...pieces]);
+  }
+
+  /** Adds the event of a note or an erasure, and writes its sequence into that. */
+  addNote(rowTimestamp: bigint, note: Uint32Array): void {
+    const isErasure = note[NoteWord.form] === NoteForm.erasure;
+    const body = note.subarray(0, isErasure ? ERASURE_WORDS : NOTE_BODY_WORDS);
+    this.#add(rowTimestamp, isErasure ? RECORD_KIND.erasure : RECORD_KIND.note, [body]);
+    note[NoteWord.sequence] = this.#last;
   }
 
   take(): Uint32Array {

@@ -1,3 +1,4 @@
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.ts';
 import { CLOSED_ROW_WORDS, type Fold } from '../../../ledger/fold.ts';
 import {
@@ -20,6 +21,9 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import { NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { safeIntegerAt } from '../words.ts';
+import { sequenceOfNote } from './notes.ts';
 
 /** Timestamps and deadlines end at 2^63; this is the high word of that. */
 const TIMESTAMP_HI_END = 0x8000_0000;
@@ -54,6 +58,7 @@ export function assertFold(fold: Fold, unit: number): void {
   assertAscending(fold, 'transfers', TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp);
   assertAscending(fold, 'requested amounts', REQUESTED_ROW_WORDS, RequestedRowWord.timestamp);
   assertPendings(fold);
+  assertNotes(fold);
 }
 
 /** Handles count up from 0, so new accounts must take the next ones, and balances have older ones. */
@@ -100,6 +105,21 @@ function assertAscending(
   check(fold, lastHi < TIMESTAMP_HI_END, 'has a timestamp past 2^63');
 }
 
+/** Notes and erasures are whole, and ascend among the events of the fold. */
+function assertNotes(fold: Fold): void {
+  const { notes, events } = fold;
+  const first = safeIntegerAt(events, EventRowWord.sequence);
+  for (let at = 0, last = 0; at < notes.length; at = noteEnd(notes, at)) {
+    check(fold, noteEnd(notes, at) <= notes.length, 'has a broken note');
+    const sequence = sequenceOfNote(notes, at);
+    const isErasure = notes[at + NoteWord.form] === NoteForm.erasure;
+    const kind = events[(sequence - first) * EVENT_ROW_WORDS + EventRowWord.kind];
+    const hasEvent = kind === (isErasure ? RECORD_KIND.erasure : RECORD_KIND.note);
+    check(fold, hasEvent && sequence > last, 'has a note without its event');
+    last = sequence;
+  }
+}
+
 /** Each transfer is either pending, or resolved and names the row that did it. */
 function assertPendings(fold: Fold): void {
   const rows = fold.pendings;
@@ -136,7 +156,7 @@ function check(fold: Fold, holds: boolean, text: string): void {
 /** Lists every array of the fold; several may share one buffer. */
 function arraysOf(fold: Fold): (Uint32Array | Uint16Array)[] {
   const { accounts, balances, transfers, pendings, requested, history, burnt, slots } = fold;
-  const { opened, closed, decisions, channels, seals, events } = fold;
+  const { opened, closed, decisions, channels, seals, events, notes } = fold;
   const arrays = [
     accounts,
     balances,
@@ -147,6 +167,7 @@ function arraysOf(fold: Fold): (Uint32Array | Uint16Array)[] {
     burnt,
     seals,
     events,
+    notes,
   ];
   return [...arrays, opened, closed, decisions, channels, ...(slots === null ? [] : [slots])];
 }

@@ -15,6 +15,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { unsealRow } from '../file/sealed.ts';
 import { historyRow } from '../read/history-reader.ts';
+import { NoteReader } from '../read/note-reader.ts';
 import { requestedRow } from '../read/row-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
@@ -79,13 +80,17 @@ export class CopyRows {
     }
   }
 
+  /** Each chunk of events is followed by its notes, as they are by then. */
   *events(after: bigint, upTo: bigint): Generator<BooksChunk> {
+    const notes = new NoteReader(this.#file);
     const next = this.#file.database.prepare(EVENTS).raw();
     for (let last = after; ; ) {
       const rows = this.#read('event', eventRow, () => next.all(last, upTo));
       if (rows.length === 0) return;
+      const before = Number(last);
       last = u64At(rows, rows.length - EVENT_ROW_WORDS + EventRowWord.sequence);
       yield { table: CopyTable.events, rows };
+      yield* chunksOf(CopyTable.notes, notes.between(before, Number(last), Number(last) - before));
     }
   }
 

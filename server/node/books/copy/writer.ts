@@ -8,10 +8,12 @@ import {
 } from '../../../../ledger/layout.ts';
 import { type BooksChunk, type BooksState, CopyTable } from '../../../core/books/copy.ts';
 import { CopyTotals } from '../../../core/books/copy-totals.ts';
+import { erasuresIn, hasAskedErasure } from '../../../core/books/notes.ts';
 import { u64At } from '../../../core/words.ts';
 import { syncPath } from '../../files/sync-path.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
+import { NOTE_TABLES } from '../file/note-tables.ts';
 import {
   assertIdentity,
   createSchema,
@@ -23,6 +25,7 @@ import {
   writeMeta,
 } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
+import { putErasedIndex, putNotes } from '../notes/writer.ts';
 import { BulkTables } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
 import { BulkIndexes } from '../write/bulk-indexes.ts';
@@ -57,6 +60,7 @@ export class CopyWriter {
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
   #has: BooksState;
+  #hasErased = false;
 
   static async begin({
     file,
@@ -153,6 +157,11 @@ export class CopyWriter {
         break;
       case CopyTable.events:
         this.#bulk.insertEvents(rows);
+        this.#putNotes(erasuresIn(rows));
+        this.#hasErased ||= hasAskedErasure(rows);
+        break;
+      case CopyTable.notes:
+        this.#putNotes(rows);
         break;
     }
   }
@@ -178,6 +187,7 @@ export class CopyWriter {
     const formatVersion = upgradeFormat(this.#database, former, state.ruleVersion);
     if (formatVersion !== former) this.#indexes = new BulkIndexes(this.#database, formatVersion);
     this.#indexes.save(state.transferCount);
+    if (this.#hasErased) putErasedIndex(this.#database, state.index);
     writeMeta(this.#database, {
       ...meta,
       clusterId: this.#clusterId,
@@ -199,6 +209,12 @@ export class CopyWriter {
       this.#database.exec('DELETE FROM account_block; UPDATE account_span SET first = next');
     // Deleting burnt ids reads all ids, so this is done only if there are any.
     if (this.#has.burntCount > 0) this.#database.exec('DELETE FROM transfer_id WHERE burnt <> 0');
+  }
+
+  #putNotes(notes: Uint32Array): void {
+    if (notes.length === 0) return;
+    this.#database.exec(NOTE_TABLES);
+    putNotes(this.#database, notes);
   }
 
   #insertTransfers(): void {

@@ -36,6 +36,13 @@ export function crc32OfWords(words: Uint32Array, offset: number, count: number):
   return ~crc >>> 0;
 }
 
+/** This is for a few bytes, where a call out of JavaScript would cost more than the sum. */
+export function crc32OfBytes(bytes: Uint8Array): number {
+  let crc = -1;
+  for (let at = 0; at < bytes.length; at++) crc = TABLES[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
+  return ~crc >>> 0;
+}
+
 function makeTables(): Uint32Array {
   const tables = new Uint32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {

@@ -4,6 +4,8 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { NOTE_TABLES } from './note-tables.ts';
+import { noteView } from './note-view.ts';
 import { RUN_TABLES } from './run-tables.ts';
 import { viewsOf } from './views.ts';
 
@@ -19,12 +21,15 @@ const CHANGES_FORMAT_VERSION = 12;
 /** Rows of transfers may be in blocks (row-block.ts). */
 const BLOCKS_FORMAT_VERSION = 13;
 /** What changes often or in scattered places is appended, and not updated in a tree. */
-export const FORMAT_VERSION = 14;
+const APPEND_FORMAT_VERSION = 14;
+/** Transfers may have notes (note-tables.ts). */
+export const FORMAT_VERSION = 15;
 const FORMATS = [
   FIRST_FORMAT_VERSION,
   COMPACT_FORMAT_VERSION,
   CHANGES_FORMAT_VERSION,
   BLOCKS_FORMAT_VERSION,
+  APPEND_FORMAT_VERSION,
   FORMAT_VERSION,
 ];
 
@@ -186,10 +191,11 @@ export const UPGRADES = [
   },
   { format: BLOCKS_FORMAT_VERSION, ruleVersion: RuleVersion.rowBlocks, tables: '' },
   {
-    format: FORMAT_VERSION,
+    format: APPEND_FORMAT_VERSION,
     ruleVersion: RuleVersion.appendOnlyBooks,
     tables: ACCOUNT_BLOCKS + RUN_TABLES,
   },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.notes, tables: NOTE_TABLES },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -264,10 +270,15 @@ export function isAppendOnly(format: number): boolean {
   return format > BLOCKS_FORMAT_VERSION;
 }
 
+export function hasNotes(format: number): boolean {
+  return format > APPEND_FORMAT_VERSION;
+}
+
 function putViews(database: Database, format: number): void {
   const rows = hasBlocks(format) ? 'blocks' : isCompact(format) ? 'short' : 'whole';
   const accounts = isAppendOnly(format) ? 'blocks' : hasAccountChanges(format) ? 'changes' : 'rows';
   const views = viewsOf(rows, accounts);
+  if (hasNotes(format)) views.note = noteView();
   for (const [name, sql] of Object.entries(views)) {
     database.exec(`DROP VIEW IF EXISTS ${name}`);
     database.exec(sql);

@@ -45,7 +45,7 @@ export function viewsOf(
 type Cut = (word: number, byte: number, count?: number) => string;
 
 /** SQL counts from 1. */
-function ofWholeRow(word: number, byte: number, count = 1): string {
+export function ofWholeRow(word: number, byte: number, count = 1): string {
   return `substr(row, ${word * WORD_BYTES + byte + 1}, ${count})`;
 }
 
@@ -150,12 +150,12 @@ function view(name: string, columns: string[], table: string, rest = ''): string
     FROM ${table} CROSS JOIN bytes ${rest}`;
 }
 
-function bigEndianHex(cut: Cut, word: number): string {
+export function bigEndianHex(cut: Cut, word: number): string {
   const bytes = Array.from({ length: 16 }, (_, byte) => `hex(${cut(word, 15 - byte)})`);
   return `lower(${bytes.join(' || ')})`;
 }
 
-function integer(cut: Cut, word: number, byteCount: number, firstByte = 0): string {
+export function integer(cut: Cut, word: number, byteCount: number, firstByte = 0): string {
   const terms = Array.from({ length: byteCount }, (_, byte) => {
     const value = `(instr(b, ${cut(word, firstByte + byte)}) - 1)`;
     return byte === 0 ? value : `(${value} << ${8 * byte})`;

@@ -13,8 +13,12 @@ export const CHECKPOINT_BYTES_MIN = CHECKPOINT_BYTES_MAX / 4;
  */
 export const UNSYNCED_BYTES_MAX = 512 << 10;
 
+/** The server's own reads end within this time. The commits of all units wait meanwhile. */
+const READERS_WAIT_MS = 20;
+
 /** `log` counts the pages in the WAL, and `checkpointed` those that are in the file already. */
 interface WalState {
+  readonly busy: number;
   readonly log: number;
   readonly checkpointed: number;
 }
@@ -49,7 +53,18 @@ export class WalUpkeep {
     this.#syncedPages = log;
   }
 
-  #checkpoint(mode: 'NOOP' | 'PASSIVE'): WalState {
+  /** Throws as `run` does, and gives false if a reader still needs the WAL. */
+  empty(): boolean {
+    this.#database.pragma(`busy_timeout = ${READERS_WAIT_MS}`);
+    const { busy } = this.#checkpoint('TRUNCATE');
+    this.#database.pragma('busy_timeout = 0');
+    if (busy !== 0) return false;
+    this.#syncedPages = 0;
+    syncPath(this.#wal);
+    return true;
+  }
+
+  #checkpoint(mode: 'NOOP' | 'PASSIVE' | 'TRUNCATE'): WalState {
     const [state] = this.#database.pragma(`wal_checkpoint(${mode})`) as WalState[];
     if (state === undefined) throw new Error(`${this.#database.name}: no answer about its WAL`);
     return state;

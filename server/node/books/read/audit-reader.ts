@@ -15,6 +15,7 @@ import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
+import { NoteReader } from './note-reader.ts';
 import { requestedRow } from './row-reader.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
 
@@ -68,6 +69,11 @@ export class AuditReader implements AuditSource {
     return this.#inForce().rows.countAfter(row);
   }
 
+  /** The result reads the generation that is in force now, so don't keep it. */
+  get notes(): NoteReader {
+    return this.#inForce().notes;
+  }
+
   format(): number {
     return readMeta(this.#inForce().file.database).formatVersion;
   }
@@ -92,6 +98,7 @@ class OpenFile {
   readonly path: string;
   readonly file: CheckedFile;
   readonly rows: StoredRows;
+  readonly notes: NoteReader;
   readonly #requested: Statement;
   readonly #events: Statement;
   readonly #count: Statement;
@@ -104,6 +111,7 @@ class OpenFile {
     database.pragma(`cache_size = -${CACHE_KIB}`);
     readMeta(database);
     this.rows = new StoredRows(this.file);
+    this.notes = new NoteReader(this.file);
     this.#requested = database.prepare(REQUESTED).raw();
     this.#events = database.prepare(EVENTS).pluck();
     this.#count = database.prepare('SELECT transfer_count FROM meta').pluck();

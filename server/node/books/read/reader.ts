@@ -6,11 +6,13 @@ import { openToRead } from '../file/connection.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
+import { NoteReader } from './note-reader.ts';
 import { RowReader } from './row-reader.ts';
 import { ScanReader } from './scan-reader.ts';
 
 /** Reads one unit's file over a connection of its own, and checks everything that it reads. */
 export class BooksReader {
+  readonly notes: NoteReader;
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
   readonly #scans: ScanReader;
@@ -20,6 +22,7 @@ export class BooksReader {
 
   constructor(file: string, open = openToRead) {
     this.#file = new CheckedFile(file, { open });
+    this.notes = new NoteReader(this.#file);
     this.#rows = new RowReader(this.#file);
     this.#scans = new ScanReader(this.#file, this.#rows);
     this.#history = new HistoryReader(this.#file, this.#rows.runs);

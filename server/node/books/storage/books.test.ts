@@ -5,6 +5,7 @@ import { afterAll } from 'vitest';
 import { type AuditedBooks, describeAudit } from '../../../core/books/audit.conformance.ts';
 import { describeBooks } from '../../../core/books/books.conformance.ts';
 import { describeCopies } from '../../../core/books/copy.conformance.ts';
+import { describeNotes } from '../../../core/books/notes.conformance.ts';
 import { booksFile } from '../file/connection.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
@@ -27,6 +28,7 @@ afterAll(() => Promise.all(threads.map((thread) => thread.close())));
 
 describeBooks('SQLite books', booksOnDisk);
 describeCopies('SQLite books', booksOnDisk, EXHAUSTIVE);
+describeNotes('SQLite books', booksOnDisk);
 describeAudit('SQLite books', booksOnDisk);
 
 function freeThread(): StorageThread {

@@ -13,6 +13,7 @@ export type ToStorage =
   | { readonly kind: 'open'; readonly unit: number; readonly file: string }
   | { readonly kind: 'commit'; readonly id: number; readonly unit: number; readonly fold: Fold }
   | { readonly kind: 'sync'; readonly id: number; readonly unit: number; readonly file: string }
+  | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
   | {
       readonly kind: 'install';
       readonly id: number;
@@ -24,10 +25,12 @@ export type ToStorage =
 
 /**
  * The storage thread sends these to the main thread.
+ * - `postponed`: a reader has kept a `scrub` from being done.
  * - `failed`: the unit's file can't be opened, written or synced, and its commits fail from now on.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.
  */
 export type FromStorage =
   | { readonly kind: 'done'; readonly id: number; readonly error: string | null }
+  | { readonly kind: 'postponed'; readonly id: number }
   | { readonly kind: 'failed'; readonly unit: number; readonly error: string }
   | { readonly kind: 'locked' | 'unlocked' | 'closed'; readonly unit: number };

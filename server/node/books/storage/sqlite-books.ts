@@ -9,6 +9,11 @@ import type {
   ScanQuery,
 } from '../../../core/books/books.ts';
 import type { BooksBuild, BooksReading, BooksState } from '../../../core/books/copy.ts';
+import {
+  hasAskedErasure,
+  type ReferencePage,
+  type ReferenceQuery,
+} from '../../../core/books/notes.ts';
 import { SqliteBuild } from '../copy/build.ts';
 import { SqliteReading } from '../copy/thread.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
@@ -21,6 +26,7 @@ export interface UnitStorage {
   commit(fold: Fold, done: (error: Error | null) => void): void;
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
+  scrub: Books['scrub'];
   /** Puts another generation of the file in force. No commit may be under way. */
   install(generation: string, done: (error: Error | null) => void): void;
   isLocked(): boolean;
@@ -44,6 +50,7 @@ export class SqliteBooks implements Books {
   /** The index is kept in memory, because servers ask hundreds of units for it at once. */
   #index: number;
   #transferCount: number;
+  #erasedIndex: number;
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
   constructor(unit: number, clusterId: string, reader: BooksReader, storage: UnitStorage) {
@@ -53,6 +60,7 @@ export class SqliteBooks implements Books {
     this.#storage = storage;
     this.#index = reader.index();
     this.#transferCount = reader.transferCount();
+    this.#erasedIndex = reader.notes.erasedIndex();
   }
 
   /** The file holds this many rows of transfers. */
@@ -82,12 +90,14 @@ export class SqliteBooks implements Books {
       throw new Error(`the books of unit ${this.#unit} are ${this.#state}`);
     this.#state = 'committing';
     const { throughIndex } = fold;
+    const erases = fold.notes.length > 0 && hasAskedErasure(fold.events);
     const transferCount = this.#transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
     this.#storage.commit(fold, (error) => {
       if (this.#state === 'committing') this.#state = 'idle';
       if (error === null) {
         this.#index = throughIndex;
         this.#transferCount = transferCount;
+        if (erases) this.#erasedIndex = throughIndex;
       }
       done(error);
     });
@@ -96,6 +106,14 @@ export class SqliteBooks implements Books {
   sync(done: (error: Error | null, index: number) => void): void {
     const index = this.index();
     this.#storage.sync((error) => done(error, index));
+  }
+
+  get erasedIndex(): number {
+    return this.#erasedIndex;
+  }
+
+  scrub(done: (error: Error | null, isDone: boolean) => void): void {
+    this.#storage.scrub(done);
   }
 
   index(): number {
@@ -124,6 +142,18 @@ export class SqliteBooks implements Books {
 
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
     return this.#reader.requestedAt(timestamps);
+  }
+
+  notesAt(keys: Uint32Array): (Uint32Array | null)[] {
+    return this.#reader.notes.at(keys);
+  }
+
+  notesWithReference(query: ReferenceQuery): ReferencePage {
+    return this.#reader.notes.withReference(query);
+  }
+
+  notesBetween(after: number, through: number, limit: number): Uint32Array {
+    return this.#reader.notes.between(after, through, limit);
   }
 
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
@@ -171,6 +201,7 @@ export class SqliteBooks implements Books {
         this.#reader = new BooksReader(file);
         this.#index = this.#reader.index();
         this.#transferCount = this.#reader.transferCount();
+        this.#erasedIndex = this.#reader.notes.erasedIndex();
         this.#build = null;
         dropOtherGenerations(file);
       } catch (cause) {

@@ -15,7 +15,7 @@ import { SharedRows } from './shared-rows.ts';
 import { SqliteBooks } from './sqlite-books.ts';
 import type { Throttle } from './throttle.ts';
 
-type Done = (error: Error | null) => void;
+type Done = (error: Error | null, isPostponed?: true) => void;
 
 interface Outstanding {
   readonly unit: number;
@@ -137,6 +137,7 @@ export class StorageThread {
         roomForRows: (words) => this.#rows.take(words),
         commit: (fold, done) => this.#commit(unit, fold, done),
         sync: (done) => this.#sync(unit, file, done),
+        scrub: (done) => this.#scrub(unit, done),
         install: (generation, done) => this.#install(unit, file, generation, done),
         isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
         close: () => this.#post({ kind: 'close', unit }),
@@ -191,6 +192,11 @@ export class StorageThread {
     if (id !== null) this.#post({ kind: 'sync', id, unit, file });
   }
 
+  #scrub(unit: number, done: (error: Error | null, isDone: boolean) => void): void {
+    const id = this.#begin(unit, 0, (error, isPostponed) => done(error, !error && !isPostponed));
+    if (id !== null) this.#post({ kind: 'scrub', id, unit });
+  }
+
   #install(unit: number, file: string, generation: string, done: Done): void {
     const id = this.#begin(unit, 0, done);
     if (id !== null) this.#post({ kind: 'install', id, unit, file, generation });
@@ -217,6 +223,12 @@ export class StorageThread {
       case 'done':
         this.#finish(message.id, message.error);
         break;
+      case 'postponed': {
+        const { done } = this.#outstanding.get(message.id)!;
+        this.#outstanding.delete(message.id);
+        done(null, true);
+        break;
+      }
       case 'failed':
         this.#fail(message.unit, message.error);
         break;

@@ -72,6 +72,9 @@ function handle(message: ToStorage): void {
     case 'sync':
       sync(message.id, message.file);
       break;
+    case 'scrub':
+      scrub(message.unit, message.id);
+      break;
     case 'install':
       install(message);
       break;
@@ -131,6 +134,15 @@ function sync(id: number, file: string): void {
     return;
   }
   post({ kind: 'done', id, error: null });
+}
+
+function scrub(unit: number, id: number): void {
+  try {
+    const isDone = writers.get(unit)?.emptyWal() === true;
+    post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
+  } catch (error) {
+    post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
+  }
 }
 
 /**

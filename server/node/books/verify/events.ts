@@ -12,6 +12,7 @@ import type { Meta } from '../file/schema.ts';
 import { unsealRow } from '../file/sealed.ts';
 import type { VerifiedAccounts } from './accounts.ts';
 import { differ, mustEqual } from './difference.ts';
+import { NoteCheck } from './notes.ts';
 
 const TABLE = 'event';
 const CHUNK_ROWS = 16_384;
@@ -20,8 +21,8 @@ const BURNT_WORDS = BurntRowWord.timestamp + 4;
 
 /**
  * Checks that events are whole, without a gap and in the order of the transfer rows, and that the
- * books have every account, burnt id, seal and key of which they tell. Gives the sum of their
- * checksums.
+ * books have every account, burnt id, seal, key and note of which they tell. Gives the sum of
+ * their checksums.
  */
 export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAccounts): number {
   let sum = 0;
@@ -30,10 +31,12 @@ export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAcc
   let epoch = 0;
   let keyGeneration = 0;
   let count = 0;
+  const notes = new NoteCheck(file, meta.formatVersion);
   for (const row of eventRows(file)) {
     count += 1;
     sum = addSums(sum, eventsSum(row));
     if (row[EventRowWord.part] !== 0) continue;
+    notes.check(row);
     const body = row.subarray(EventRowWord.body);
     switch (row[EventRowWord.kind]) {
       case RECORD_KIND.account: {
@@ -60,6 +63,7 @@ export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAcc
   mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
   mustEqual('meta', 'epoch', epoch, meta.epoch);
   mustEqual('meta', 'key_generation', keyGeneration, meta.keyGeneration);
+  notes.finish();
   return sum;
 }
 

@@ -18,6 +18,7 @@ import {
   assertFold,
   wrongIndex,
 } from '../../../core/books/fold.ts';
+import { hasAskedErasure } from '../../../core/books/notes.ts';
 import { addSums, burntSum, eventsSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
@@ -30,6 +31,7 @@ import {
 } from '../file/schema.ts';
 import { sealRows } from '../file/sealed.ts';
 import { WalUpkeep } from '../file/wal-upkeep.ts';
+import { putErasedIndex, putNotes } from '../notes/writer.ts';
 import { BalanceBlocks } from './balance-blocks.ts';
 import { takeInChanges, updateAccounts } from './balance-rows.ts';
 import { BulkTables } from './bulk.ts';
@@ -116,6 +118,14 @@ export class BooksWriter {
     this.#wal.run();
   }
 
+  /**
+   * Takes all commits into the file and cuts the WAL to nothing, so that no former content of a
+   * page is left. The result is false if a reader or another program has prevented that.
+   */
+  emptyWal(): boolean {
+    return this.#wal.empty();
+  }
+
   close(): void {
     this.#database.close();
   }
@@ -142,6 +152,10 @@ export class BooksWriter {
     if (seals.length > 0) this.#writeSeals(seals);
     assertDenseEvents(fold, meta.eventCount);
     this.#bulk.insertEvents(fold.events);
+    if (fold.notes.length > 0) {
+      putNotes(this.#database, fold.notes);
+      if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
+    }
     writeMeta(this.#database, {
       ...meta,
       formatVersion,

@@ -1,0 +1,47 @@
+/**
+ * Notes are stored so that they can be erased. SQLite leaves stale bytes in a page when it
+ * moves rows to another, even with `secure_delete`. It never moves the rows of a table that only
+ * grows at its end and whose rows keep their size. So all that tells of a note's content lies in
+ * such tables, and an erasure overwrites it in place with as many bytes. No B-tree has a key that
+ * is made of the content. What remains then is the WAL, which `BooksWriter.emptyWal` removes.
+ */
+import { WORD_BYTES } from '../../../../ledger/layout.ts';
+import { NoteWord, noteWords } from '../../../../ledger/note.ts';
+
+/**
+ * - note_row.row: the packed note and its CRC-32. An erased one has zeros for nonce and content.
+ * - note_part and note_reference: the index of references (notes/references.ts).
+ * - note_erasure: at most one row, with `Books.erasedIndex`.
+ *
+ * A copy of books may get notes before it knows its format, so the tables may exist.
+ */
+export const NOTE_TABLES = `
+  CREATE TABLE IF NOT EXISTS note_row (
+    sequence INTEGER PRIMARY KEY,
+    timestamp INTEGER NOT NULL,
+    row BLOB NOT NULL
+  ) STRICT;
+  CREATE INDEX IF NOT EXISTS note_time ON note_row (timestamp);
+  CREATE TABLE IF NOT EXISTS note_part (
+    number INTEGER PRIMARY KEY,
+    first_timestamp INTEGER NOT NULL,
+    last_timestamp INTEGER NOT NULL,
+    fences BLOB NOT NULL
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS note_reference (
+    place INTEGER PRIMARY KEY,
+    entries BLOB NOT NULL
+  ) STRICT;
+  CREATE TABLE IF NOT EXISTS note_erasure (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    log_index INTEGER NOT NULL
+  ) STRICT;
+`;
+
+/** SQL counts bytes from 1. */
+export const CONTENT_BYTE = NoteWord.content * WORD_BYTES + 1;
+
+/** Gives the words that the note at `at` takes in note_row, without the CRC-32. */
+export function storedWords(notes: Uint32Array, at: number): number {
+  return noteWords(notes[at + NoteWord.contentBytes]!);
+}
