@@ -1,6 +1,6 @@
 export { BorrowerCode, OwnCode, TransferCode } from './basics/chart.ts';
 export { type Day, formatDay, parseDay } from './basics/dates.ts';
-export { BankError, type BankErrorCode } from './basics/error.ts';
+export { BankError, type BankErrorCode, BusyError } from './basics/error.ts';
 export {
   type Bill,
   estimate,
@@ -19,12 +19,15 @@ export { type Charter, formatRate, parseCharter, parseRate } from './institution
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';
 export type { Terms } from './interest/terms.ts';
-export { correct } from './loans/correct.ts';
-export { chargeFee, draw } from './loans/draw.ts';
+export { bookCorrection, correct } from './loans/correct.ts';
+export { bookDraw, bookFee, chargeFee, draw } from './loans/draw.ts';
+export { setLimit } from './loans/limit.ts';
 export { Loan } from './loans/loan.ts';
 export { openLoan } from './loans/open.ts';
+export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
-export { repay } from './loans/repay.ts';
+export { bookRepayment, repay } from './loans/repay.ts';
+export { reverseRepayment } from './loans/reverse.ts';
 export { type Standing, standingOf } from './loans/standing.ts';
 export { type Claim, claimName } from './names/claim.ts';
 export {

@@ -233,7 +233,7 @@ it('an order takes its turn under the next id where one was burnt', async () => 
   expect((await client.transfer(overdraft)).status).toBe('exceeds_credits');
   await book({ ...loan.transfer(TransferCode.turn, cash, undrawn, 0n), userData32: 7 });
   await repay(loan, { id: id(), amount: 1_00n });
-  expect(await nextTurn(loan)).toBe(1);
+  expect((await nextTurn(loan)).number).toBe(1);
 });
 
 it.each([

@@ -9,6 +9,9 @@ export const BorrowerCode = {
   undrawn: 9010,
 } as const;
 
+/** A borrower gets an account with this code once the limit is changed, or more than it is drawn. */
+export const OVER_LIMIT = 9011;
+
 export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>> = {
   current: AccountFlag.debitsMustNotExceedCredits,
   principal: AccountFlag.creditsMustNotExceedDebits,
@@ -40,6 +43,7 @@ export const CLEARING = 0;
 /** These numbers stand in the books for ever, so none is ever used for something else. */
 export const TransferCode = {
   limit: 1,
+  /** With a note, `userData128` is the order's id. */
   draw: 2,
   fee: 3,
   /** A repayment begins with this, whose `userData128` is the amount offered. */
@@ -64,8 +68,14 @@ export const TransferCode = {
    * transfer, of 0 on the principal, has the amount there.
    */
   backdatedCharge: 12,
-  /** A repayment or a correction has had the loan's turn with the number in `userData32`. */
+  /** An order has had the loan's turn with the number in `userData32`. */
   turn: 13,
+  /** A change of the limit begins with this transfer of 0, whose `userData128` is the new limit. */
+  newLimit: 14,
+  /** A reversal begins with this transfer of 0, whose `userData128` is the repayment's id. */
+  reversal: 15,
+  /** What a reversed repayment paid in goes back to cash. `userData128` is the reversal's id. */
+  returned: 16,
   // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,

@@ -5,10 +5,13 @@ import {
   type EvenkeelClient,
   isChainDone,
   type NewTransfer,
+  spreadAccountId,
   type TransferResult,
 } from '../../client/index.ts';
+import { blockOn } from './blocked.ts';
 import { DAY_MS, type Day } from './dates.ts';
 import { BankError, refused } from './error.ts';
+import { findRow } from './find-row.ts';
 
 // What may be booked once only gets an id that follows from its name, so the ledger books it once,
 // whoever tries. Ids are shared by all ledgers, and a writer of another one can compute these too.
@@ -93,13 +96,20 @@ export async function sendOnce(
   );
 }
 
-/** Each try on a closed account would burn one more id, until none is left for when it opens again. */
+/** Each try on a closed or blocked account would burn one more id, until none is left for later. */
 async function assertOpen(
   client: EvenkeelClient,
   name: string,
-  { debitAccountId, creditAccountId }: NewTransfer,
+  member: NewTransfer,
 ): Promise<void> {
-  const accounts = await client.lookupAccounts([debitAccountId, creditAccountId]);
+  const { debitAccountId, creditAccountId } = member;
+  // A spread account is neither, and reading it would need all units.
+  const ids = [debitAccountId, creditAccountId].filter(
+    (id) => id !== spreadAccountId(BigInt.asUintN(64, id)),
+  );
+  const accounts = ids.length === 0 ? [] : await client.lookupAccounts(ids);
+  const block = blockOn(name, [member], accounts);
+  if (block !== null) throw block;
   const closed = accounts.find(({ flags }) => (flags & AccountFlag.closed) !== 0);
   if (closed === undefined) return;
   const side = closed.id === debitAccountId ? 'debit' : 'credit';
@@ -108,7 +118,5 @@ async function assertOpen(
 
 /** A look-up would not do: it gives one transfer with the id, which may be another unit's. */
 async function hasRow(client: EvenkeelClient, account: bigint, id: bigint): Promise<boolean> {
-  for await (const row of client.statement(account, { reversed: true }))
-    if (row.id === id) return true;
-  return false;
+  return (await findRow(client, account, { reversed: true }, (row) => row.id === id)) !== undefined;
 }

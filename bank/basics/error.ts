@@ -16,6 +16,9 @@ export type BankErrorCode =
   | 'insufficient_funds'
   | 'account_unknown'
   | 'name_taken'
+  | 'account_blocked'
+  | 'repayment_unknown'
+  | 'already_reversed'
   | 'id_used'
   | 'ids_taken'
   | 'release_too_old'
@@ -33,9 +36,22 @@ export class BankError extends Error {
   }
 }
 
+/** Others kept changing what an order rests on. The same order may be sent again at once. */
+export class BusyError extends BankError {
+  constructor(message: string) {
+    super('refused', message);
+  }
+}
+
 /** The ledger has refused something for a reason that the bank's own rules never bring about. */
 export function refused(what: string, results: readonly { readonly status: string }[]): BankError {
-  return new BankError('refused', `the ledger refuses ${what}: ${reasonOf(results)}`);
+  const reason = reasonOf(results);
+  const side = /^(debit|credit)_account_blocked$/.exec(reason)?.[1];
+  if (side === undefined) return new BankError('refused', `the ledger refuses ${what}: ${reason}`);
+  return new BankError(
+    'account_blocked',
+    `${what} needs an account of the borrower that is blocked for ${side}s; ask again when the block is lifted`,
+  );
 }
 
 /** Accounts that must be there are missing from an answer. */

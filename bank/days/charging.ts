@@ -1,8 +1,7 @@
 import type { Day } from '../basics/dates.ts';
-import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Present } from '../institution/institution.ts';
-import { chargeThrough } from '../loans/charge.ts';
+import { chargeThrough, isRefusal } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Uncharged, unchargedOf } from '../loans/uncharged.ts';
 import type { Turns } from './pace.ts';
@@ -69,7 +68,7 @@ export class Charging {
       const count = await chargeThrough(uncharged, this.#day, this.#present);
       this.charges += count;
     } catch (error) {
-      if (!(error instanceof BankError) || error.code !== 'refused') throw error;
+      if (!isRefusal(error)) throw error;
       this.refusals.count += 1;
       this.refusals.first ||= `borrower ${uncharged.loan.party}: ${error.message}`;
     }

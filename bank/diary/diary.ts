@@ -1,8 +1,15 @@
-import type { EvenkeelClient, Transfer } from '../../client/index.ts';
-import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
+import {
+  type AccountTransfersQuery,
+  type EvenkeelClient,
+  type Topology,
+  type Transfer,
+  unitOfAccount,
+} from '../../client/index.ts';
+import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { type Booked, type Books, bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { isOfOlderServer } from '../basics/own-fault.ts';
 import {
   balancesOf,
   type ClosingBalance,
@@ -26,14 +33,33 @@ export interface ClosedDay {
   readonly enteredTimestamp: bigint;
 }
 
+/** Every diary is in this unit, like all transfers between two spread accounts. */
+export function diaryUnitOf(units: Topology['units']): number {
+  return unitOfAccount(units, ownAccountId(1, OwnCode.diary));
+}
+
+/** Reads from the diary's unit alone. A server of an earlier release can only ask all units. */
+async function readFrom(
+  unit: number,
+  read: (where: { readonly unit?: number }) => AsyncIterable<Transfer>,
+): Promise<Transfer[]> {
+  try {
+    return await Array.fromAsync(read({ unit }));
+  } catch (error) {
+    if (!isOfOlderServer(error)) throw error;
+    return Array.fromAsync(read({}));
+  }
+}
+
 /** Gives a page's entries in the order of booking. */
 export async function readPage(
   client: EvenkeelClient,
+  unit: number,
   ledger: number,
   page: Day,
 ): Promise<Transfer[]> {
   const query = { ledger, userData64: pageKey(ledger, page) };
-  const found = await Array.fromAsync(client.queryTransfers(query));
+  const found = await readFrom(unit, (where) => client.queryTransfers({ ...query, ...where }));
   // Any transfer may have such user data by chance.
   return found.filter(({ debitAccountId }) => hasOwnId(debitAccountId, ledger, OwnCode.diary));
 }
@@ -43,13 +69,17 @@ export class Diary {
   readonly accountId: bigint;
   readonly #books: Books;
   readonly #ledger: number;
+  readonly #unit: number;
   /** A closed day never changes, so each is read once. */
   readonly #closed = new Map<Day, Promise<ClosedDay>>();
+  /** `since` has come across the pages of these closed days, and `closed` has yet to need them. */
+  readonly #pages = new Map<Day, readonly Transfer[]>();
 
-  constructor(books: Books, ledger: number, accountId: bigint) {
+  constructor(books: Books, ledger: number, accountId: bigint, units: Topology['units']) {
     this.accountId = accountId;
     this.#books = books;
     this.#ledger = ledger;
+    this.#unit = diaryUnitOf(units);
   }
 
   /** Enters all of these or none, and only once for a `day` and `name`. */
@@ -61,14 +91,28 @@ export class Diary {
   }
 
   page(page: Day): Promise<Transfer[]> {
-    return readPage(this.#books.client, this.#ledger, page);
+    return readPage(this.#books.client, this.#unit, this.#ledger, page);
   }
 
   /** Gives the day of the newest entry with this code, or null if there is none. */
   async newest(code: typeof TransferCode.closed | typeof TransferCode.worked): Promise<Day | null> {
-    const query = { code, side: 'debits', reversed: true, limit: 1 } as const;
-    const [entry] = await Array.fromAsync(this.#books.client.statement(this.accountId, query));
-    return entry?.userData32 ?? null;
+    return (await this.newestEntry(code))?.userData32 ?? null;
+  }
+
+  async newestEntry(code: number): Promise<Transfer | undefined> {
+    return (await this.#entries({ code, reversed: true, limit: 1 }))[0];
+  }
+
+  /** Gives all entries from this time on. The days that they close need no further read. */
+  async since(from: bigint): Promise<Transfer[]> {
+    const entries = await this.#entries({ from });
+    const pages = Map.groupBy(entries, ({ userData64 }) => userData64);
+    // A close begins its chain, so the cuts and balances of its page come after it.
+    for (const { code, userData32: day } of entries) {
+      const page = code === TransferCode.closed && pages.get(pageKey(this.#ledger, day));
+      if (page && !this.#closed.has(day)) this.#pages.set(day, page);
+    }
+    return entries;
   }
 
   /** Rejects with `day_not_closed` if the day is not. */
@@ -90,15 +134,23 @@ export class Diary {
   async dayOf(unit: number, timestamp: bigint, first: Day, last: Day): Promise<Day> {
     let [low, high] = [first, last];
     while (low < high) {
-      const middle = (low + high) >> 1;
+      // Most questions are about the last day, so that is tried first.
+      const middle = high === last ? high - 1 : (low + high) >> 1;
       if (timestamp <= (await this.cutOf(middle, unit))) high = middle;
       else low = middle + 1;
     }
     return low;
   }
 
+  #entries(query: AccountTransfersQuery & { readonly limit?: number }): Promise<Transfer[]> {
+    return readFrom(this.#unit, (where) =>
+      this.#books.client.statement(this.accountId, { ...query, ...where, side: 'debits' }),
+    );
+  }
+
   async #read(day: Day): Promise<ClosedDay> {
-    const page = await this.page(day);
+    const page = this.#pages.get(day) ?? (await this.page(day));
+    this.#pages.delete(day);
     const entry = page.find(({ code }) => code === TransferCode.closed);
     if (entry === undefined)
       throw new BankError(

@@ -44,21 +44,35 @@ export function overdueDays(calendar: Calendar, open: Day, nowMs: number): numbe
   return isRehearsed(calendar, open) ? 0 : Math.max(0, dateIn(calendar.timeZone, nowMs) - open);
 }
 
-/** Gives the business day of what a unit booked at this time, also if that day is not closed yet. */
+/** Gives the business day of what is booked at this time, while `open` is the open day. */
+export function businessDay(calendar: Calendar, open: Day, nowMs = Date.now()): Day {
+  return open + overdueDays(calendar, open, nowMs);
+}
+
+/**
+ * Gives the business day of what a unit booked at this time, also if that day is not closed yet. A
+ * caller that has just read the open day passes it.
+ */
 export async function dayOfBooking(
   institution: Institution,
   unit: number,
   timestamp: bigint,
+  today?: Day,
 ): Promise<Day> {
-  const open = await institution.today();
+  const open = today ?? (await institution.present()).today;
   const day = await institution.diary.dayOf(unit, timestamp, institution.firstDay, open);
-  return day < open ? day : open + overdueDays(institution, open, Number(timestamp / MS_NS));
+  return day < open ? day : businessDay(institution, open, Number(timestamp / MS_NS));
 }
 
-/** Throws `day_stale` if the open day ended more than `graceMs` ago. */
-export function assertCurrent(calendar: Calendar, open: Day, what: string, graceMs: number): void {
-  if (overdueDays(calendar, open, Date.now() - graceMs) === 0) return;
-  throw new BankError(
+/** Gives `day_stale` if the open day ended more than `graceMs` ago. */
+export function staleDay(
+  calendar: Calendar,
+  open: Day,
+  what: string,
+  graceMs: number,
+): BankError | null {
+  if (overdueDays(calendar, open, Date.now() - graceMs) === 0) return null;
+  return new BankError(
     'day_stale',
     `${formatDay(open)} has ended in ${calendar.timeZone} and is not closed, so ${what} would leave out its interest; run 'evenkeel day close', and ask again`,
   );

@@ -1,5 +1,4 @@
 import {
-  ClientError,
   type EvenkeelClient,
   type Ledger,
   type Topology,
@@ -9,8 +8,9 @@ import {
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { Diary, readPage } from '../diary/diary.ts';
-import { openingEntry, SET_UP_PAGE } from '../diary/entries.ts';
+import { isOfOlderServer } from '../basics/own-fault.ts';
+import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
+import { openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
 import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
 import type { Terms } from '../interest/terms.ts';
 
@@ -31,10 +31,13 @@ export class Institution {
   readonly secret: bigint;
   readonly #units: Topology['units'];
   readonly #openedMs: number;
+  #setUpPage: readonly Transfer[];
   #setUp: SetUp;
   /** The newest closed day that `today` has seen. */
   #lastClosed: Day | null = null;
-  #present: Present | null = null;
+  /** `present` has read the diary up to the time before `next`, when `closed` was the last closed day. */
+  #followed: { readonly next: bigint; readonly closed: Day | null } | null = null;
+  #present: { readonly present: Present; readonly setUp: SetUp } | null = null;
 
   /** Resolves with null if the ledger is no institution. */
   static async find(
@@ -42,7 +45,7 @@ export class Institution {
     ledger: Ledger,
     units: Topology['units'],
   ): Promise<Institution | null> {
-    const page = await readPage(client, ledger.number, SET_UP_PAGE);
+    const page = await readPage(client, diaryUnitOf(units), ledger.number, SET_UP_PAGE);
     if (page.length === 0) return null;
     const has = (code: number) => page.some((entry) => entry.code === code);
     if (has(TransferCode.opening) && has(TransferCode.timeZone))
@@ -71,9 +74,10 @@ export class Institution {
     this.client = client;
     this.ledger = ledger;
     this.secret = setUp.find(({ code }) => code === TransferCode.timeZone)!.id;
-    this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId);
+    this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId, units);
     this.#units = units;
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
+    this.#setUpPage = setUp;
     this.#setUp = setUpOf(setUp);
   }
 
@@ -122,8 +126,7 @@ export class Institution {
   }
 
   async readSetUp(): Promise<SetUp> {
-    const read = setUpOf(await this.diary.page(SET_UP_PAGE));
-    if (read.length > this.#setUp.length) this.#setUp = read;
+    this.#takeSetUp(await this.diary.page(SET_UP_PAGE));
     return this.#setUp;
   }
 
@@ -145,18 +148,50 @@ export class Institution {
     );
   }
 
-  /** The terms of closed days are final, so they are read anew only for another day, or if asked. */
-  async present({ isFresh = false } = {}): Promise<Present> {
-    const today = await this.today();
-    if (this.#present?.today === today && !isFresh) return this.#present;
-    const { entered } = await this.readSetUp();
+  /**
+   * After the first time this takes one call, which reads what the diary has gained. The answer is
+   * always fresh, so `isFresh` has no effect.
+   */
+  async present(_options: { readonly isFresh?: boolean } = {}): Promise<Present> {
+    await this.#follow();
+    const { closed } = this.#followed!;
+    const [today, setUp] = [closed === null ? this.firstDay : closed + 1, this.#setUp];
+    if (this.#present?.setUp === setUp && this.#present.present.today === today)
+      return this.#present.present;
     const terms = await Promise.all(
-      entered
+      setUp.entered
         .toSorted((a, b) => a.terms.from - b.terms.from)
         .map((one) => this.#termsInForce(one, today)),
     );
-    this.#present = { today, terms: terms.sort((a, b) => a.from - b.from) };
-    return this.#present;
+    const present = { today, terms: terms.sort((a, b) => a.from - b.from) };
+    this.#present = { present, setUp };
+    return present;
+  }
+
+  async #follow(): Promise<void> {
+    if (this.#followed === null) {
+      const newest = await this.diary.newestEntry(TransferCode.closed);
+      if (newest !== undefined) await this.readSetUp();
+      this.#followed ??= { next: newest?.timestamp ?? 0n, closed: null };
+    }
+    const setUpKey = pageKey(this.ledger.number, SET_UP_PAGE);
+    const entries = await this.diary.since(this.#followed.next);
+    // Calls that overlap read some entries twice.
+    const { next, closed: before } = this.#followed;
+    const news = entries.filter(({ timestamp }) => timestamp >= next);
+    if (news.length === 0) return;
+    const known = this.#setUpPage.at(-1)!.timestamp;
+    const added = news.filter((one) => one.userData64 === setUpKey && one.timestamp > known);
+    this.#takeSetUp([...this.#setUpPage, ...added]);
+    const closed = news.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
+    if (closed !== null) this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
+    this.#followed = { next: news.at(-1)!.timestamp + 1n, closed };
+  }
+
+  #takeSetUp(page: readonly Transfer[]): void {
+    if (page.length <= this.#setUpPage.length) return;
+    this.#setUpPage = page;
+    this.#setUp = setUpOf(page);
   }
 
   /** A unit booked an entry of this day after this time. */
@@ -188,11 +223,7 @@ export async function assertClusterFits(
   try {
     await Promise.all(units.map((unit) => client.accountPage({ unit, at: 1n, limit: 1 })));
   } catch (error) {
-    if (
-      !(error instanceof ClientError) ||
-      !['invalid_argument', 'failed_precondition'].includes(error.code)
-    )
-      throw error;
+    if (!isOfOlderServer(error)) throw error;
     throw new BankError(
       'release_too_old',
       'a server is too old to keep business days; upgrade all of them first',

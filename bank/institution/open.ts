@@ -111,7 +111,7 @@ async function addTerms(
     if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
     if ((await institution.diary.enter(0, setUp.nextTerms, added.map(termsEntry))) !== 'created')
       continue;
-    const now = await institution.present({ isFresh: true });
+    const now = await institution.present();
     const lateTerms = added.filter(
       (one) => one.from < now.today && !isSame(one, termsOn(now.terms, one.product, one.from)),
     );

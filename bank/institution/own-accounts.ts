@@ -37,8 +37,11 @@ export async function enterOpening(
   const enter = async (diary: bigint, secret: bigint | null) => {
     const opening = [openingEntry(firstDay, false), ...timeZoneEntries(timeZone)];
     return (
-      (await new Diary({ client, secret }, ledger, diary).enter(0, 'the opening', opening)) ===
-      'created'
+      (await new Diary({ client, secret }, ledger, diary, units).enter(
+        0,
+        'the opening',
+        opening,
+      )) === 'created'
     );
   };
   const oldestSpare = async () => {

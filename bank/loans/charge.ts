@@ -1,7 +1,8 @@
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { bookOnce } from '../basics/derived-id.ts';
+import { type Booked, bookOnce, derivedId, type Once } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { chargeableOf, endOfCharge, rounded } from '../interest/accrual.ts';
@@ -23,49 +24,65 @@ export interface Charge {
  * twice or left out, whoever else charges meanwhile.
  */
 export async function chargeThrough(
-  { loan, principal, charged: atFirst }: Uncharged,
+  uncharged: Uncharged,
   last: Day,
   { terms }: Present,
 ): Promise<number> {
+  const { loan, principal } = uncharged;
   const { institution, contract } = loan;
-  let charged = atFirst;
+  let { charged } = uncharged;
   let count = 0;
   // The caller may have read the open day before the first day was corrected.
   if (charged.through < last && !institution.hasClosed(last)) await institution.diary.closed(last);
   while (charged.through < last) {
-    const { first, amount, next } = chargeAfter({ loan, principal, charged }, last, terms);
-    const accrued = institution.own('accrued');
-    const charge = loan.transfer(
-      TransferCode.charge,
-      loan.account('interestDue'),
-      accrued,
-      amount < 0n ? 0n : amount,
-    );
-    const refund = amount < 0n ? refundOf(loan, -amount) : [];
-    const once = {
-      day: first,
-      name: `the charge of account ${loan.account('principal')}`,
-      account: loan.account('interestDue'),
-    };
-    const booked = await bookOnce(
-      institution,
-      once,
-      { ...charge, ...userDataOf(first, next) },
-      refund,
-    ).catch((error: unknown) => {
+    const due = chargeAfter({ ...uncharged, charged }, last, terms);
+    const { first, amount, next } = due;
+    const booked = await bookCharge(uncharged, due).catch((error: unknown) => {
       // A loan that was repaid may have had its accounts closed, and nothing is lost then.
-      const isRefused = error instanceof BankError && error.code === 'refused';
       const later = chargeableOf(terms, contract, principal, next.through + 1, last);
-      if (isRefused && amount === 0n && later === 0n) return null;
+      if (isRefusal(error) && amount === 0n && later === 0n) return null;
       throw error;
     });
     if (booked === null) break;
     if (booked === 'created') count += 1;
     charged = booked === 'differs' ? (await chargedSoFar([loan]))[0]! : next;
     if (charged.through < first)
-      throw new BankError('refused', `something else has the id of ${once.name}`);
+      throw new BankError('refused', `something else has the id of ${onceOf(loan, first).name}`);
   }
   return count;
+}
+
+/** True if the ledger takes no charge for this loan now, which says nothing about other loans. */
+export function isRefusal(error: unknown): error is BankError {
+  return error instanceof BankError && ['refused', 'account_blocked'].includes(error.code);
+}
+
+/** The first transfer has the first of the charge's derived ids. */
+export function transfersOfCharge(loan: Loan, { first, amount, next }: Charge): NewTransfer[] {
+  const charge = loan.transfer(
+    TransferCode.charge,
+    loan.account('interestDue'),
+    loan.institution.own('accrued'),
+    amount < 0n ? 0n : amount,
+  );
+  const id = derivedId(first, onceOf(loan, first).name, 0);
+  return [
+    { ...charge, ...userDataOf(first, next), id },
+    ...(amount < 0n ? refundOf(loan, -amount) : []),
+  ];
+}
+
+async function bookCharge({ loan, interestDue }: Uncharged, due: Charge): Promise<Booked> {
+  const once = onceOf(loan, due.first);
+  const [charge, ...refund] = transfersOfCharge(loan, due);
+  const block = blockOn(once.name, [charge!], [interestDue]);
+  if (block !== null) throw block;
+  return bookOnce(loan.institution, once, charge!, refund);
+}
+
+function onceOf(loan: Loan, first: Day): Once {
+  const name = `the charge of account ${loan.account('principal')}`;
+  return { day: first, name, account: loan.account('interestDue') };
 }
 
 /** Works out what `chargeThrough` would book. */

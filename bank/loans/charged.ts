@@ -1,4 +1,4 @@
-import type { Transfer } from '../../client/index.ts';
+import type { Account, AccountTransfers, Transfer } from '../../client/index.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
@@ -32,13 +32,19 @@ function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
 }
 
 /** Another program may use the same code, but its ids do not follow from a first day. */
-function isCharge({ id, userData128 }: Transfer): boolean {
+function isCharge({ id, code, userData128 }: Transfer): boolean {
   const first = Number(BigInt.asUintN(32, userData128));
-  return first > 0 && isDerivedFrom(id, first);
+  return code === TransferCode.charge && first > 0 && isDerivedFrom(id, first);
 }
 
-/** Says how far each loan is charged, by what was booked up to the time `to`, or up to now. */
-export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Charged[]> {
+/**
+ * Says how far each loan is charged, by what was booked up to the time `to`, or up to now. `account` is
+ * that for interest due.
+ */
+export async function chargedSoFar(
+  loans: readonly Loan[],
+  to = 0n,
+): Promise<(Charged & { account: Account })[]> {
   const query = {
     code: TransferCode.charge,
     side: 'debits',
@@ -50,14 +56,22 @@ export async function chargedSoFar(loans: readonly Loan[], to = 0n): Promise<Cha
   const ids = loans.map((loan) => loan.account('interestDue'));
   const pages = await client.statementPages(ids, query);
   if (pages.length < ids.length) throw unseen(BorrowerCode.interestDue);
-  const charges: Charged[] = [];
-  for (const [i, { contract }] of loans.entries()) {
+  const charges: (Charged & { account: Account })[] = [];
+  for (const [i, loan] of loans.entries()) {
     let page = pages[i]!;
-    while (!page.transfers.some(isCharge) && page.nextPageToken !== null)
-      page = await client.accountTransfers(ids[i]!, { ...query, pageToken: page.nextPageToken });
-    const last = page.transfers.find(isCharge);
-    const never = { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
-    charges.push(last === undefined ? never : chargedOf(last));
+    while (chargedIn(loan, page) === null)
+      page = await client.accountTransfers(ids[i]!, { ...query, pageToken: page.nextPageToken! });
+    charges.push({ ...chargedIn(loan, page)!, account: pages[i]!.account });
   }
   return charges;
+}
+
+/** The page is of the account for interest due, newest first. Gives null if a later page must tell. */
+export function chargedIn(loan: Loan, page: AccountTransfers): Charged | null {
+  const last = page.transfers.find(
+    (row) => row.debitAccountId === page.account.id && isCharge(row),
+  );
+  if (last !== undefined) return chargedOf(last);
+  const never = { through: loan.contract.firstDay - 1, carried: 0n, dropped: 0n };
+  return page.nextPageToken === null ? never : null;
 }

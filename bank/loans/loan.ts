@@ -15,6 +15,7 @@ import {
   borrowerAccountId,
   debitBalance,
   hasBankId,
+  OVER_LIMIT,
   siblingId,
   spareAccountId,
   TransferCode,
@@ -158,8 +159,10 @@ export class Loan {
     return Loan.userDataOf(this.#stored, this.#isOnFormerFirstDay);
   }
 
-  account(name: keyof typeof BorrowerCode): bigint {
-    return siblingId(this.#principalId, BorrowerCode[name]);
+  account(name: keyof typeof BorrowerCode | 'overLimit'): bigint {
+    if (name !== 'overLimit') return siblingId(this.#principalId, BorrowerCode[name]);
+    // This account is created late, so it always has an id that no other ledger's writer can guess.
+    return siblingId(principalIdsOf(this.institution, this.party)[1], OVER_LIMIT);
   }
 
   get unit(): number {
@@ -193,11 +196,7 @@ export class Loan {
 
   /** Gives the balances less what pending transfers have reserved: so much can be paid or taken. */
   unreserved(): Promise<LoanBalances> {
-    return this.#read((account) =>
-      (account.flags & AccountFlag.debitsMustNotExceedCredits) === 0
-        ? debitBalance(account) - account.creditsPending
-        : debitBalance(account) + account.debitsPending,
-    );
+    return this.#read(unreservedOf);
   }
 
   async #read(balanceOf: (account: Account) => bigint): Promise<LoanBalances> {
@@ -214,6 +213,13 @@ export class Loan {
     ];
     return { current: -current, undrawn: -undrawn, fees, interest, principal };
   }
+}
+
+/** Gives the debit balance, less what pending transfers have reserved on the side that is limited. */
+export function unreservedOf(account: Account): bigint {
+  return (account.flags & AccountFlag.debitsMustNotExceedCredits) === 0
+    ? debitBalance(account) - account.creditsPending
+    : debitBalance(account) + account.debitsPending;
 }
 
 /** Gives true if a chain is booked, now or before, and false if it has met a limit. Other refusals throw. */

@@ -1,16 +1,26 @@
 import { formatAmount, type NewTransfer } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { assertCurrent } from '../institution/calendar.ts';
+import { businessDay, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
 import { DEBTS } from '../interest/terms.ts';
-import { afterCharges, chargesDue, chargeThrough } from './charge.ts';
-import { assertOrder, type Order } from './draw.ts';
-import type { Loan, LoanBalances } from './loan.ts';
-import { findOrder } from './order-day.ts';
-import { bookInTurn, nextTurn } from './turn.ts';
-import { unchargedOf } from './uncharged.ts';
+import { afterCharges, chargesDue, chargeThrough, transfersOfCharge } from './charge.ts';
+import { type Credit, createOverLimit } from './credit.ts';
+import { isWithinLimits, type Loan, type LoanBalances } from './loan.ts';
+import {
+  assertOrder,
+  type BookedOrder,
+  bookedBefore,
+  isIdBooked,
+  type Order,
+  type OrderNote,
+  withNote,
+} from './order.ts';
+import { type Recent, readRecent } from './recent.ts';
+import { markOf, nextTurn, sendInTurn, type Turn, untilBooked } from './turn.ts';
 
 export interface Repayment extends Order {
   /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
@@ -20,23 +30,40 @@ export interface Repayment extends Order {
 /** A loan stands so once all closed days are charged. */
 export interface Basis extends Present {
   readonly owed: LoanBalances;
+  readonly credit: Credit;
   /** The next charge has these parts for closed days: the remainder, and what today's corrections left. */
   readonly unchargedParts: bigint;
 }
 
-/** Gives the transfers that follow from an offer, or the reason why it can't be taken. */
-type Sequel = (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[];
+/** An order whose transfers depend on what the borrower owes. */
+export interface Offer {
+  /** Messages call the order so. */
+  readonly what: string;
+  readonly head: NewTransfer;
+  readonly note: OrderNote | undefined;
+  /** The order counts from this day, and without it from the one on which it is booked. */
+  readonly day?: Day;
+  /** Gives the transfers that follow the head, or the reason why the offer can't be taken. */
+  readonly sequel: (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[];
+}
 
-/** A chain is made anew this often if others change the loan between its read and its booking. */
-const TRIES_MAX = 64;
+/** An attempt has read this. */
+interface Reading {
+  readonly turn: Turn;
+  readonly present: Present;
+  readonly recent: Recent;
+}
+
 /**
  * Borrowers repay around the clock, so they may do so for this long after a midnight that is not closed
  * yet. That day's interest then comes with the next charge.
  */
 const GRACE_MS = 3_600_000;
+/** More charges than these are booked before the order, one by one. */
+const CHAINED_CHARGES_MAX = 12;
 
 /** This transfer begins a chain with the caller's id, and says what the borrower has offered. */
-export function offerOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
+export function headOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
   assertOrder(repayment);
   const { id, amount, paysIn = false } = repayment;
   const cash = loan.institution.own('cash');
@@ -44,69 +71,90 @@ export function offerOf(loan: Loan, code: number, repayment: Repayment): NewTran
   return { ...payment, id, userData128: amount };
 }
 
-/** Charges the interest of all closed days, and books the offer with its sequel as one chain. */
-export async function bookOffer(
-  loan: Loan,
-  what: string,
-  offer: NewTransfer,
-  sequel: Sequel,
-): Promise<void> {
-  for (let tries = 0; tries < TRIES_MAX; tries += 1)
-    if (await tryOffer(loan, what, offer, sequel)) return;
-  throw new BankError(
-    'refused',
-    `others kept changing the loan, so ${what} was not booked; ask again`,
-  );
+/**
+ * Charges the interest of all closed days, and books the offer as one chain. That usually takes four
+ * calls: for the turn, the diary, the loan's newest rows and the chain. `today` was the open day.
+ */
+export function bookOffer(loan: Loan, offer: Offer): Promise<BookedOrder & { today: Day }> {
+  return untilBooked(offer.what, async (isFirst) => {
+    const [turn, present] = await Promise.all([nextTurn(loan), loan.institution.present()]);
+    const recent = await readRecent(loan, turn, present.today);
+    const booked = await tryOffer(loan, offer, { turn, present, recent }, isFirst);
+    return booked && { ...booked, today: present.today };
+  });
 }
 
-/** Gives false if others have changed the loan meanwhile. */
+/** Gives null if others have changed the loan meanwhile. */
 async function tryOffer(
   loan: Loan,
-  what: string,
-  offer: NewTransfer,
-  sequel: Sequel,
-): Promise<boolean> {
-  const { institution, contract } = loan;
-  const [turn, present, before] = await Promise.all([
-    nextTurn(loan),
-    institution.present({ isFresh: true }),
-    loan.unreserved(),
-  ]);
+  offer: Offer,
+  reading: Reading,
+  isFirst: boolean,
+): Promise<BookedOrder | null> {
+  const { what, head, note } = offer;
+  const { turn, present, recent } = reading;
   const { today, terms } = present;
-  const [booked, [read]] = await Promise.all([
-    findOrder(loan, offer.id),
-    unchargedOf([loan], today),
-  ]);
-  // The ledger says whether it is the same order, and books nothing either way.
-  if (booked !== undefined) return bookInTurn(loan, what, turn, [offer]);
-  assertCurrent(institution, today, what, offer.code === TransferCode.repayment ? GRACE_MS : 0);
-  const uncharged = read!;
-  if (uncharged.charged.through >= today) return false;
-  const charges = chargesDue(uncharged, today - 1, terms);
-  const { carried } = charges.at(-1)?.next ?? uncharged.charged;
-  const unchargedParts = carried + correctedOn(terms, contract, uncharged.principal, today);
-  const chainFor = async (owed: LoanBalances) => {
-    const transfers = await sequel({ ...present, owed, unchargedParts });
-    if (transfers instanceof BankError) return transfers;
-    return shortageOf(loan, owed, [offer, ...transfers]) ?? [offer, ...transfers];
-  };
+  const known = recent.rows.find(({ id }) => id === head.id);
+  if (known !== undefined) return bookedBefore(loan, head, note, known);
   const refuse = async (error: BankError, read: LoanBalances) => {
-    const [now, turnNow] = await Promise.all([loan.unreserved(), nextTurn(loan)]);
-    if (turnNow !== turn || DEBTS.some((debt) => now[debt] !== read[debt])) return false;
+    if (await isIdBooked(loan, head)) return bookedBefore(loan, head, note);
+    const [now, { number }] = await Promise.all([loan.unreserved(), nextTurn(loan)]);
+    if (number !== turn.number || DEBTS.some((debt) => now[debt] !== read[debt])) return null;
     throw error;
   };
-  if (charges.length > 0) {
-    // An order that is refused must leave no charge, for each may be rounded by itself.
-    const trial = await chainFor(afterCharges(before, charges));
-    if (trial instanceof BankError) return refuse(trial, before);
-    // A charge's id is everybody's, so at the head of the chain somebody else's charge would be
-    // taken for the whole chain.
-    await chargeThrough(uncharged, today - 1, present);
-  }
+  const graceMs = head.code === TransferCode.repayment ? GRACE_MS : 0;
+  const stale = staleDay(loan.institution, today, what, graceMs);
+  if (stale !== null) return refuse(stale, recent.balances);
+  if (recent.charged.through >= today) return null;
+  const charges = chargesDue(recent, today - 1, terms);
+  const { carried } = charges.at(-1)?.next ?? recent.charged;
+  const unchargedParts = carried + correctedOn(terms, loan.contract, recent.principal, today);
+  const chainFor = async (owed: LoanBalances) => {
+    const sequel = await offer.sequel({ ...present, owed, credit: recent.credit, unchargedParts });
+    if (sequel instanceof BankError) return sequel;
+    const all = [head, ...sequel];
+    const block = blockOn(what, [...all, markOf(loan, turn)], recent.accounts);
+    return block ?? shortageOf(loan, owed, all) ?? all;
+  };
+  // An order that is refused must leave no charge, for each may be rounded by itself.
+  const trial = await chainFor(afterCharges(recent.balances, charges));
+  if (trial instanceof BankError) return refuse(trial, recent.balances);
+  const charging = charges.flatMap((charge) => transfersOfCharge(loan, charge));
+  const isSimple =
+    isFirst &&
+    charges.length <= CHAINED_CHARGES_MAX &&
+    blockOn(what, charging, recent.accounts) === null;
+  if (isSimple || charges.length === 0) return send(loan, offer, reading, trial, charging);
+  // Booked alone, a charge gets past a runner's charge, and past ids that are burnt or taken.
+  await chargeThrough(recent, today - 1, present);
   const owed = await loan.unreserved();
   const transfers = await chainFor(owed);
   if (transfers instanceof BankError) return refuse(transfers, owed);
-  return bookInTurn(loan, what, turn, transfers);
+  return send(loan, offer, reading, transfers, []);
+}
+
+async function send(
+  loan: Loan,
+  { what, head, note, day }: Offer,
+  { turn, present, recent }: Reading,
+  plain: readonly NewTransfer[],
+  charging: readonly NewTransfer[],
+): Promise<BookedOrder | null> {
+  const over = loan.account('overLimit');
+  if (!recent.credit.hasOverLimit && plain.some(({ debitAccountId }) => debitAccountId === over))
+    await createOverLimit(loan);
+  const valueDay = day ?? businessDay(loan.institution, present.today);
+  const transfers = withNote(loan, plain, note, valueDay);
+  // At the head of the chain, somebody else's charge would be taken for the whole chain.
+  const results = await sendInTurn(loan, turn, transfers.toSpliced(1, 0, ...charging));
+  if (results === null) return null;
+  const { status, timestamp } = results[0]!;
+  if (status.startsWith('exists')) return bookedBefore(loan, head, note);
+  const isChargeRefused = results
+    .slice(1, 1 + charging.length)
+    .some((one) => !['created', 'linked_event_failed'].includes(one.status));
+  if (isChargeRefused || !isWithinLimits(what, head.id, results)) return null;
+  return { isNew: true, timestamp, transfers };
 }
 
 /** Gives the refusal of transfers that take more than there is on the current account. */
@@ -122,10 +170,14 @@ function shortageOf(
   }, owed.current);
   if (left >= 0n) return null;
   const text = (minor: bigint) => formatAmount(minor, loan.institution.ledger.scale);
+  const lacks = `the current account lacks ${text(-left)} for that; have it paid in first`;
+  const messages: Record<number, string> = {
+    [TransferCode.backdatedDraw]: `amount: later repayments would have paid this draw's interest, and ${lacks}`,
+    [TransferCode.reversal]: `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`,
+  };
   return new BankError(
     'insufficient_funds',
-    transfers[0]!.code === TransferCode.backdatedDraw
-      ? `amount: later repayments would have paid this draw's interest, and the current account lacks ${text(-left)} for that; have it paid in first`
-      : `amount: more than the ${text(owed.current)} that are free on the current account; pay it in, or repay less`,
+    messages[transfers[0]!.code] ??
+      `amount: more than the ${text(owed.current)} that are free on the current account; pay it in, or repay less`,
   );
 }

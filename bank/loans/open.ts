@@ -2,13 +2,14 @@ import { formatId, type NewAccount } from '../../client/index.ts';
 import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
-import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
+import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { guardEntry } from '../diary/entries.ts';
-import { overdueDays } from '../institution/calendar.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import { businessDay } from '../institution/calendar.ts';
+import type { Institution } from '../institution/institution.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
+import { findGrant } from './limit.ts';
 import { assertAmount, type Contract, Loan, needsGuard, principalIdsOf } from './loan.ts';
 
 export interface NewLoan extends Pricing {
@@ -27,20 +28,18 @@ export async function openLoan(
 ): Promise<{ loan: Loan; isNew: boolean }> {
   const { party, limit, product, margin, dueDate } = asked;
   assertValid(asked);
-  let present = await institution.present();
+  const present = await institution.present();
   // The loan counts from the date on the clock, also while earlier ones are not closed.
-  const dateOf = ({ today }: Present) => today + overdueDays(institution, today, Date.now());
-  if (termsOn(present.terms, product, dateOf(present)) === undefined)
-    present = await institution.present({ isFresh: true });
-  if (termsOn(present.terms, product, dateOf(present)) === undefined)
+  const date = businessDay(institution, present.today);
+  if (termsOn(present.terms, product, date) === undefined)
     throw new BankError(
       'product_unknown',
-      `product: ${product} has no terms on ${formatDay(dateOf(present))}; add some with 'evenkeel bank open'`,
+      `product: ${product} has no terms on ${formatDay(date)}; add some with 'evenkeel bank open'`,
     );
   if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
   const contract = { product, margin, dueDate, firstDay: present.today };
   const known = await findSame(institution, party, contract);
-  const granted = known === null ? undefined : await limitOf(known);
+  const granted = known === null ? undefined : (await findGrant(known))?.amount;
   if (granted !== undefined) {
     if (granted !== limit) throw differs(party, 'limit');
     return { loan: known!, isNew: false };
@@ -126,17 +125,9 @@ async function findSame(
   return known;
 }
 
-/** Gives the limit that was granted. Release 0.2.0 may have gone past more burnt ids than `bookOnce` tries. */
-async function limitOf(loan: Loan): Promise<bigint | undefined> {
-  const query = { code: TransferCode.limit, side: 'credits' } as const;
-  for await (const row of loan.institution.client.statement(loan.account('undrawn'), query))
-    if (isDerivedFrom(row.id, loan.openedOn)) return row.amount;
-  return undefined;
-}
-
 function differs(party: bigint, field: string): BankError {
   return new BankError(
     'loan_differs',
-    `${field}: borrower ${formatId(party)} has a loan with a different value; 'evenkeel loan show' shows ${field === 'limit' ? 'what is drawn of it and what is left' : 'it'}`,
+    `${field}: the loan of borrower ${formatId(party)} was opened with a different value; ${field === 'limit' ? "'evenkeel loan limit' changes it" : "'evenkeel loan show' shows it"}`,
   );
 }

@@ -18,7 +18,7 @@ export async function dayOfOpening(loan: Loan): Promise<Day> {
 }
 
 /** Finds the transfer with which an order of this loan begins. It is quick for a new id. */
-export async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
+async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
   const [found] = await loan.institution.client.lookupTransfers([id]);
   if (found === undefined) return undefined;
   const sides = [found.debitAccountId, found.creditAccountId];

@@ -1,10 +1,15 @@
 import type { Day } from '../basics/dates.ts';
 import { chargeableOf, correctedOn, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
+import { creditAfter, readCredit } from './credit.ts';
+import { limitsOf } from './limit.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
 
 export interface Standing extends LoanBalances {
+  readonly limit: bigint;
+  /** This much is drawn beyond the limit, after a lower limit or a reversal. */
+  readonly overLimit: bigint;
   readonly today: Day;
   readonly terms: Terms | undefined;
   readonly chargedThrough: Day;
@@ -18,10 +23,16 @@ export interface Standing extends LoanBalances {
 }
 
 export async function standingOf(loan: Loan): Promise<Standing> {
-  const present = await loan.institution.present({ isFresh: true });
+  const present = await loan.institution.present();
   const { contract } = loan;
   const { today } = present;
-  const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
+  const [balances, credit, [read]] = await Promise.all([
+    loan.balances(),
+    readCredit(loan),
+    unchargedOf([loan], today),
+  ]);
+  const limit = (await limitsOf(loan, credit)).at(-1)?.limit ?? 0n;
+  const left = creditAfter({ ...credit, undrawn: balances.undrawn }, 0n);
   const { through, carried } = read!.charged;
   const first = Math.min(through + 1, today);
   const parts =
@@ -31,5 +42,5 @@ export async function standingOf(loan: Loan): Promise<Standing> {
   const terms = termsOn(present.terms, contract.product, today);
   const uncharged = rounded(parts, terms?.rounding ?? 'carry').amount;
   const owed = balances.principal + balances.fees + balances.interest + uncharged;
-  return { ...balances, today, terms, chargedThrough: through, uncharged, owed };
+  return { ...balances, ...left, limit, today, terms, chargedThrough: through, uncharged, owed };
 }

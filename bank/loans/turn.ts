@@ -1,38 +1,63 @@
-import type { NewTransfer } from '../../client/index.ts';
+import type { Account, NewTransfer, TransferResult } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { isDerivedFrom, sendOnce } from '../basics/derived-id.ts';
-import { isWithinLimits, type Loan } from './loan.ts';
+import { BusyError } from '../basics/error.ts';
+import type { Loan } from './loan.ts';
 
-// Repayments and corrections are worked out from what they have read, and each changes what the
-// other must book. So they take turns: a chain has a transfer of 0 whose id follows from the number
-// of its turn, and of two that have read the same state the ledger books only the first.
+// Repayments, corrections, reversals and changes of the limit are worked out from what they have read,
+// and each changes what the others must book. So they take turns: a chain has a transfer of 0 whose id
+// follows from the number of its turn, and of two that have read the same state the ledger books only
+// the first.
 
-/** Gives the number of the loan's next turn. It must be read before all that the order rests on. */
-export async function nextTurn(loan: Loan): Promise<number> {
+/** A chain is made anew this often if others change the loan between its read and its booking. */
+const TRIES_MAX = 64;
+
+export interface Turn {
+  readonly number: number;
+  /** The turns are booked on this account. */
+  readonly undrawn: Account;
+}
+
+/** Gives the loan's next turn. It must be read before all that the order rests on. */
+export async function nextTurn(loan: Loan): Promise<Turn> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
   for (let page = await client.accountTransfers(account, query); ; ) {
     // Another program may use the same code.
     const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.openedOn));
-    if (last !== undefined) return last.userData32 + 1;
-    if (page.nextPageToken === null) return 0;
+    if (last !== undefined || page.nextPageToken === null)
+      return { number: (last?.userData32 ?? -1) + 1, undrawn: page.account };
     page = await client.accountTransfers(account, { ...query, pageToken: page.nextPageToken });
   }
 }
 
-/** Works as `Loan.book`, and gives false too if another order has had this turn. */
-export async function bookInTurn(
+export function markOf(loan: Loan, { number, undrawn }: Turn): NewTransfer {
+  const mark = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
+  return { ...mark, userData32: number };
+}
+
+/** Sends a chain with the turn's mark after its head. Gives null if another order has had the turn. */
+export async function sendInTurn(
   loan: Loan,
+  turn: Turn,
+  transfers: readonly NewTransfer[],
+): Promise<readonly TransferResult[] | null> {
+  const account = turn.undrawn.id;
+  const once = { day: loan.openedOn, name: `turn ${turn.number} of account ${account}`, account };
+  const marked = transfers.toSpliced(1, 0, markOf(loan, turn));
+  const results = await sendOnce(loan.institution, once, marked, 1);
+  return results[1]!.status.startsWith('exists') ? null : results.toSpliced(1, 1);
+}
+
+/** Repeats an attempt for as long as it gives null, which says that others have changed the loan. */
+export async function untilBooked<Result>(
   what: string,
-  turn: number,
-  [first, ...others]: readonly NewTransfer[],
-): Promise<boolean> {
-  const { institution } = loan;
-  const account = loan.account('undrawn');
-  const mark = loan.transfer(TransferCode.turn, institution.own('granted'), account, 0n);
-  const once = { day: loan.openedOn, name: `turn ${turn} of account ${account}`, account };
-  const transfers = [first!, { ...mark, userData32: turn }, ...others];
-  const results = await sendOnce(institution, once, transfers, 1);
-  return !results[1]!.status.startsWith('exists') && isWithinLimits(what, first!.id, results);
+  attempt: (isFirst: boolean) => Promise<Result | null>,
+): Promise<Result> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const result = await attempt(tries === 0);
+    if (result !== null) return result;
+  }
+  throw new BusyError(`others kept changing the loan, so ${what} was not booked; ask again`);
 }

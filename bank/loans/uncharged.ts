@@ -1,4 +1,4 @@
-import type { AccountTransfers } from '../../client/index.ts';
+import type { Account, AccountTransfer, AccountTransfers } from '../../client/index.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Movement, Principal } from '../interest/accrual.ts';
@@ -11,6 +11,7 @@ export interface Uncharged {
   readonly charged: Charged;
   /** This goes back to the first day that is not charged, at least. */
   readonly principal: Principal;
+  readonly interestDue: Account;
 }
 
 /** One call takes no more accounts. */
@@ -28,7 +29,12 @@ export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<U
   const charges = await chargedSoFar(loans);
   const firsts = charges.map(({ through }) => through + 1);
   const principals = await principalsSince(loans, firsts, today);
-  return loans.map((loan, i) => ({ loan, charged: charges[i]!, principal: principals[i]! }));
+  return charges.map(({ account, ...charged }, i) => ({
+    loan: loans[i]!,
+    charged,
+    principal: principals[i]!,
+    interestDue: account,
+  }));
 }
 
 /**
@@ -50,20 +56,31 @@ export async function principalsSince(
   const principals: Principal[] = [];
   for (const [i, id] of ids.entries()) {
     let page: AccountTransfers = pages[i]!;
-    let opening = debitBalance(page.account);
     const rows = [...page.transfers];
     while (page.nextPageToken !== null) {
       page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
       rows.push(...page.transfers);
     }
-    const movements: Movement[] = [];
-    for (const row of rows.reverse()) {
-      const since = movements.at(-1)?.day ?? first;
-      const day = await institution.diary.dayOf(unit, row.bookedTimestamp, since, today);
-      movements.push(movementOf(loans[i]!, row, day));
-      opening -= movements.at(-1)!.amount;
-    }
-    principals.push({ opening, movements });
+    principals.push(await principalOf(loans[i]!, pages[i]!.account, rows, first, today));
   }
   return principals;
+}
+
+/** `rows` are all that the account has had since the start of `first`, the newest first. */
+export async function principalOf(
+  loan: Loan,
+  account: Account,
+  rows: readonly AccountTransfer[],
+  first: Day,
+  today: Day,
+): Promise<Principal> {
+  const { institution, unit } = loan;
+  const movements: Movement[] = [];
+  for (const row of rows.toReversed()) {
+    const since = movements.at(-1)?.day ?? first;
+    const day = await institution.diary.dayOf(unit, row.bookedTimestamp, since, today);
+    movements.push(movementOf(loan, row, day));
+  }
+  const opening = movements.reduce((sum, { amount }) => sum - amount, debitBalance(account));
+  return { opening, movements };
 }

@@ -1,0 +1,66 @@
+import { type Account, AccountFlag, type NewTransfer } from '../../client/index.ts';
+import { debitBalance, OVER_LIMIT, TransferCode } from '../basics/chart.ts';
+import { createUnlessTaken } from '../basics/create-accounts.ts';
+import { BankError } from '../basics/error.ts';
+import { type Loan, unreservedOf } from './loan.ts';
+
+/**
+ * The credit that is left is `undrawn - overLimit`. The ledger keeps `undrawn` from going below 0, so
+ * what is drawn beyond the limit stands on a second account. Both are above 0 only after a repayment by
+ * a release that does not know that account.
+ */
+export interface Credit {
+  readonly undrawn: bigint;
+  readonly overLimit: bigint;
+  /** The second account is created when it is first needed. */
+  readonly hasOverLimit: boolean;
+}
+
+export async function readCredit(loan: Loan): Promise<Credit> {
+  const ids = [loan.account('undrawn'), loan.account('overLimit')];
+  return creditOf(loan, await loan.institution.client.lookupAccounts(ids));
+}
+
+export function creditOf(loan: Loan, accounts: readonly Account[]): Credit {
+  const [undrawn, over] = [loan.account('undrawn'), loan.account('overLimit')].map((wanted) =>
+    accounts.find(({ id }) => id === wanted),
+  );
+  return {
+    undrawn: undrawn === undefined ? 0n : -unreservedOf(undrawn),
+    overLimit: over === undefined ? 0n : debitBalance(over),
+    hasOverLimit: over !== undefined,
+  };
+}
+
+/** Gives the balances after the credit has grown by `change`. At most one of them is above 0. */
+export function creditAfter(credit: Credit, change: bigint): Omit<Credit, 'hasOverLimit'> {
+  const left = credit.undrawn - credit.overLimit + change;
+  return left < 0n ? { undrawn: 0n, overLimit: -left } : { undrawn: left, overLimit: 0n };
+}
+
+/** These transfers make the credit grow by `change`, which may be below 0. */
+export function creditTransfers(loan: Loan, credit: Credit, change: bigint): NewTransfer[] {
+  const { undrawn, overLimit } = creditAfter(credit, change);
+  const granted = loan.institution.own('granted');
+  const { limit } = TransferCode;
+  return [
+    loan.transfer(limit, granted, loan.account('undrawn'), undrawn - credit.undrawn),
+    loan.transfer(limit, loan.account('overLimit'), granted, overLimit - credit.overLimit),
+  ].filter(({ amount }) => amount > 0n);
+}
+
+export async function createOverLimit(loan: Loan): Promise<void> {
+  const { client, ledger } = loan.institution;
+  const what = 'the account for what is drawn over the limit';
+  const account = {
+    id: loan.account('overLimit'),
+    ledger: ledger.number,
+    code: OVER_LIMIT,
+    flags: AccountFlag.creditsMustNotExceedDebits,
+  };
+  if (await createUnlessTaken(client, what, [account], { isSpare: true })) return;
+  throw new BankError(
+    'ids_taken',
+    `the id of ${what} is taken; find the writer of this ledger that has used it`,
+  );
+}

@@ -1,0 +1,73 @@
+import type { NewTransfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { costOfDays, rounded } from '../interest/accrual.ts';
+import type { Course } from '../interest/as-if.ts';
+import { roundingOn } from '../interest/terms.ts';
+import { creditTransfers } from './credit.ts';
+import type { Loan } from './loan.ts';
+import type { Basis } from './offer.ts';
+
+/**
+ * Gives the transfers that take a loan from one course to another, which differs from `day` on. The
+ * current account settles the rest, so nothing stays on the account for corrections.
+ */
+export function differenceOf(
+  loan: Loan,
+  { terms, today, owed, credit, unchargedParts }: Basis,
+  { id, day: from }: { readonly id: bigint; readonly day: Day },
+  was: Course,
+  is: Course,
+): NewTransfer[] {
+  const { institution, contract } = loan;
+  const corrected = (accountId: bigint, amount: bigint, day = from) => ({
+    ...loan.transfer(TransferCode.correction, accountId, institution.own('corrections'), amount),
+    userData32: day,
+  });
+  const atLeast = (amount: bigint, least: bigint) => (amount < least ? least : amount);
+  // Transfers beside the bank's own may have left less than the two courses reckon with.
+  const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
+  const principal = atLeast(gaps.at(-1)!, -owed.principal);
+  const steps = gaps
+    .with(-1, principal)
+    .map((gap, i) => ({ amount: gap - (gaps[i - 1] ?? 0n), day: contract.firstDay + i }));
+  const fees = atLeast(was.paid.fees - is.paid.fees, -owed.fees);
+  const parts = steps.reduce(
+    (sum, { amount, day }) => sum + amount * costOfDays(terms, contract, day, today - 1),
+    unchargedParts,
+  );
+  const rounding = roundingOn(terms, contract.product, today);
+  const charged = atLeast(rounded(parts, rounding).amount, 0n);
+  const interest = atLeast(was.paid.interest - is.paid.interest, -owed.interest - charged);
+  const transfers = [
+    // The principal must never go below 0 on the way.
+    ...steps
+      .sort((a, b) => Number(b.amount > 0n) - Number(a.amount > 0n))
+      .map(({ amount, day }) => corrected(loan.account('principal'), amount, day)),
+    corrected(loan.account('feesDue'), fees),
+    corrected(loan.account('interestDue'), interest),
+    corrected(loan.account('current'), -(principal + fees + interest)),
+    ...creditTransfers(loan, credit, -principal),
+  ]
+    .filter(({ amount }) => amount > 0n)
+    .map((one) => ({ ...one, userData128: id }));
+  return [...chargeAtOnce(loan, id, charged), ...transfers];
+}
+
+/** The second transfer repeats the amount on the principal, whose rows alone the next charge reads. */
+function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
+  if (amount === 0n) return [];
+  const { institution } = loan;
+  const code = TransferCode.backdatedCharge;
+  const charge = loan.transfer(
+    code,
+    loan.account('interestDue'),
+    institution.own('accrued'),
+    amount,
+  );
+  const note = loan.transfer(code, loan.account('principal'), institution.own('corrections'), 0n);
+  return [
+    { ...charge, userData128: id },
+    { ...note, userData128: amount },
+  ];
+}

@@ -1,0 +1,88 @@
+import { type AccountTransfer, formatId } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
+import { BankError } from '../basics/error.ts';
+import { findRow } from '../basics/find-row.ts';
+import { dayOfBooking } from '../institution/calendar.ts';
+import { type Credit, createOverLimit, creditTransfers, readCredit } from './credit.ts';
+import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
+import { assertId, bookedBefore, isIdBooked, type Receipt } from './order.ts';
+import { markOf, nextTurn, sendInTurn, untilBooked } from './turn.ts';
+
+export interface NewLimit {
+  /** The same id again changes nothing, also after a later change. */
+  readonly id: bigint;
+  /** The borrower may owe this much principal from now on. It may be 0. */
+  readonly limit: bigint;
+}
+
+/** The loan has had this limit since its unit booked it at this time. */
+export interface Limit {
+  readonly limit: bigint;
+  readonly timestamp: bigint;
+}
+
+/**
+ * A limit below what is drawn leaves no credit and takes nothing back. Repayments then free credit only
+ * once the principal is below the new limit.
+ */
+export async function setLimit(loan: Loan, { id, limit }: NewLimit): Promise<Receipt> {
+  assertId('id', id);
+  if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
+  if (limit > 0n) assertAmount('limit', limit);
+  const what = 'the new limit';
+  const [over, undrawn] = [loan.account('overLimit'), loan.account('undrawn')];
+  const record = loan.transfer(TransferCode.newLimit, over, undrawn, 0n);
+  const head = { ...record, id, userData128: limit };
+  const { isNew, timestamp } = await untilBooked(what, async () => {
+    const turn = await nextTurn(loan);
+    const credit = await readCredit(loan);
+    const before = (await limitsOf(loan, credit)).at(-1);
+    if (before === undefined)
+      throw new BankError(
+        'loan_unknown',
+        `borrower: the opening of the loan of ${formatId(loan.party)} broke off; repeat 'evenkeel loan open'`,
+      );
+    if (!credit.hasOverLimit) await createOverLimit(loan);
+    const transfers = [head, ...creditTransfers(loan, credit, limit - before.limit)];
+    const block = blockOn(what, [...transfers, markOf(loan, turn)], [turn.undrawn]);
+    if (block !== null && !(await isIdBooked(loan, head))) throw block;
+    const results = await sendInTurn(loan, turn, transfers);
+    if (results === null) return null;
+    const { status, timestamp } = results[0]!;
+    if (status.startsWith('exists')) return bookedBefore(loan, head, undefined);
+    return isWithinLimits(what, id, results) ? { isNew: true, timestamp } : null;
+  });
+  return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };
+}
+
+/** Gives all limits that the loan has had, the oldest first. There are none if its opening broke off. */
+export async function limitsOf(loan: Loan, { hasOverLimit }: Credit): Promise<Limit[]> {
+  const query = { code: TransferCode.newLimit, side: 'debits' } as const;
+  const [grant, changes] = await Promise.all([
+    findGrant(loan),
+    hasOverLimit
+      ? Array.fromAsync(loan.institution.client.statement(loan.account('overLimit'), query))
+      : [],
+  ]);
+  if (grant === undefined) return [];
+  return [
+    { limit: grant.amount, timestamp: grant.timestamp },
+    ...changes.map(({ userData128, timestamp }) => ({ limit: userData128, timestamp })),
+  ];
+}
+
+/** Finds the limit of the opening. Release 0.2.0 may have gone past more burnt ids than `bookOnce` tries. */
+export function findGrant(loan: Loan): Promise<AccountTransfer | undefined> {
+  // With a condition the server would go through the whole statement to fill the page.
+  return findRow(
+    loan.institution.client,
+    loan.account('undrawn'),
+    {},
+    ({ id, code, creditAccountId }) =>
+      code === TransferCode.limit &&
+      creditAccountId === loan.account('undrawn') &&
+      isDerivedFrom(id, loan.openedOn),
+  );
+}

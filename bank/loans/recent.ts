@@ -1,0 +1,76 @@
+import type { Account, AccountTransfer, AccountTransfers } from '../../client/index.ts';
+import { BorrowerCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { unseen } from '../basics/error.ts';
+import type { Principal } from '../interest/accrual.ts';
+import { type Charged, chargedIn, chargedSoFar } from './charged.ts';
+import { type Credit, creditOf } from './credit.ts';
+import { type Loan, type LoanBalances, unreservedOf } from './loan.ts';
+import type { Turn } from './turn.ts';
+import { principalOf, principalsSince, type Uncharged } from './uncharged.ts';
+
+/** A loan's balances and newest rows tell this. */
+export interface Recent extends Uncharged {
+  readonly accounts: readonly Account[];
+  /** What pending transfers have reserved is left out. */
+  readonly balances: LoanBalances;
+  readonly credit: Credit;
+  /** These are the newest rows of the current account. */
+  readonly rows: readonly AccountTransfer[];
+}
+
+/** So many rows of each account reach back to the last charge, even with a draw on every day. */
+const RECENT_ROWS = 40;
+const NAMES = ['current', 'feesDue', 'interestDue', 'principal'] as const;
+
+/** Takes one call, unless an account has more than `RECENT_ROWS` rows since the last charge. */
+export async function readRecent(loan: Loan, { undrawn }: Turn, today: Day): Promise<Recent> {
+  const ids = [...NAMES, 'overLimit' as const].map((name) => loan.account(name));
+  const query = { reversed: true, limit: RECENT_ROWS };
+  const pages = await loan.institution.client.statementPages(ids, query);
+  const pageOf = (name: (typeof NAMES)[number]) => {
+    const page = pages.find(({ account }) => account.id === loan.account(name));
+    if (page === undefined) throw unseen(BorrowerCode[name]);
+    return page;
+  };
+  const balanceOf = (name: (typeof NAMES)[number]) => unreservedOf(pageOf(name).account);
+  const accounts = [undrawn, ...pages.map(({ account }) => account)];
+  const credit = creditOf(loan, accounts);
+  const charged = await chargedFrom(loan, pageOf('interestDue'));
+  const first = Math.min(charged.through + 1, today);
+  return {
+    loan,
+    charged,
+    principal: await principalFrom(loan, pageOf('principal'), first, today),
+    interestDue: pageOf('interestDue').account,
+    accounts,
+    balances: {
+      current: -balanceOf('current'),
+      undrawn: credit.undrawn,
+      fees: balanceOf('feesDue'),
+      interest: balanceOf('interestDue'),
+      principal: balanceOf('principal'),
+    },
+    credit,
+    rows: pageOf('current').transfers,
+  };
+}
+
+async function chargedFrom(loan: Loan, page: AccountTransfers): Promise<Charged> {
+  // A charge that comes after the page is not in its balance either.
+  const to = page.transfers[0]?.bookedTimestamp ?? 1n;
+  return chargedIn(loan, page) ?? (await chargedSoFar([loan], to))[0]!;
+}
+
+async function principalFrom(
+  loan: Loan,
+  { account, transfers, nextPageToken }: AccountTransfers,
+  first: Day,
+  today: Day,
+): Promise<Principal> {
+  const start = await loan.institution.startOf(first, loan.unit);
+  const rows = transfers.filter(({ bookedTimestamp }) => bookedTimestamp > start);
+  if (nextPageToken === null || rows.length < transfers.length)
+    return principalOf(loan, account, rows, first, today);
+  return (await principalsSince([loan], [first], today))[0]!;
+}
