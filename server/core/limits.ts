@@ -422,6 +422,17 @@ export const DISK_FULL_MS_MAX = 1_000;
 export const LOG_CLEAN_MS = 25;
 export const LOG_CLEAN_BYTES = 256 << 10;
 
+/**
+ * A server removes erased notes from its files in rounds, which are at least ERASURE_ROUND_MS apart.
+ * A round waits ERASURE_WAIT_MS for the other units and replicas to apply the same request, and its
+ * progress is checked every ERASURE_STEP_MS.
+ */
+export const ERASURE_ROUND_MS = 20_000;
+export const ERASURE_WAIT_MS = 3_000;
+export const ERASURE_STEP_MS = 500;
+/** A purge rewrites all entries that the log keeps, so the units together keep only this much then. */
+export const LOG_PURGE_KEEP_BYTES = 16 << 20;
+
 /** A unit looks for log entries that may go at this interval. */
 export const COMPACT_MS = 2_000;
 /**

@@ -38,6 +38,7 @@ function firstKept(...states: Given[]): number {
     unit: 1,
     books,
     keepBytes: ENTRY_BYTES,
+    purgeKeepBytes: 0,
     neededBytesMax: (states[0]!.neededEntries ?? 4) * ENTRY_BYTES,
     pinnedAt: () => given.pinned ?? null,
   };

@@ -18,6 +18,11 @@ export interface ReceiverOptions {
   readonly log: LogLine;
 }
 
+interface Position {
+  readonly last: number;
+  readonly erased: number;
+}
+
 const NO_BODY = new Uint8Array(0);
 /** A last cut may be this many parts large if the parts never catch up. */
 const PARTS_AT_ONCE_MAX = 64;
@@ -33,8 +38,8 @@ export class CopyReceiver {
   #copy: IncomingCopy | null = null;
   /** The rows that these units had were not the leader's, so they are copied from nothing. */
   readonly #fromNothing = new Set<number>();
-  /** The last log index that each unit had when its copy broke off. */
-  readonly #interrupted = new Map<ReceivingUnit, number>();
+  /** Each unit stood here when its copy broke off. */
+  readonly #interrupted = new Map<ReceivingUnit, Position>();
   /** Leaders that refused a copy are not asked for another before this time. */
   readonly #refusedUntilMs = new Map<ServerId, number>();
 
@@ -52,7 +57,7 @@ export class CopyReceiver {
 
   /** Call this for each replica that is opened. */
   opened(unit: ReceivingUnit): void {
-    if (unit.books.hasBuild) this.#interrupted.set(unit, unit.lastLogIndex);
+    if (unit.books.hasBuild) this.#interrupted.set(unit, positionOf(unit));
   }
 
   /** A leader says that what this replica lacks is only in its books. */
@@ -125,11 +130,11 @@ export class CopyReceiver {
 
   /**
    * A copy that broke off is not needed any more once the replica's log grows again, and it takes
-   * as much room as the books.
+   * as much room as the books. It may also have a note that the replica has erased since.
    */
   #dropUnneeded(): void {
-    for (const [unit, last] of this.#interrupted) {
-      if (unit.lastLogIndex > last) this.#drop(unit);
+    for (const [unit, { last, erased }] of this.#interrupted) {
+      if (unit.lastLogIndex > last || unit.books.erasedIndex > erased) this.#drop(unit);
     }
   }
 
@@ -337,7 +342,7 @@ export class CopyReceiver {
   #interrupt(copy: IncomingCopy, reason: string): void {
     this.#end(copy, 'was interrupted', reason);
     copy.build.pause();
-    this.#interrupted.set(copy.unit, copy.unit.lastLogIndex);
+    this.#interrupted.set(copy.unit, positionOf(copy.unit));
   }
 
   #end(copy: IncomingCopy, how: string, reason: string): void {
@@ -380,4 +385,8 @@ export class CopyReceiver {
     this.#options.send(from, message);
     return message;
   }
+}
+
+function positionOf({ lastLogIndex, books }: ReceivingUnit): Position {
+  return { last: lastLogIndex, erased: books.erasedIndex };
 }

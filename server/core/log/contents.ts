@@ -52,6 +52,12 @@ export class Contents {
     return [...this.#units.values()].filter((unit) => unit.hasRecords).sort((a, b) => a.id - b.id);
   }
 
+  get emptiedIn(): number {
+    let segment = 0;
+    for (const { drops } of this.#units.values()) segment = Math.max(segment, drops.emptiedIn);
+    return segment;
+  }
+
   ends(): UnitEnd[] {
     return this.units().map((unit) => ({ unit: unit.id, ...unit.end }));
   }

@@ -19,7 +19,8 @@
  * Each segment begins with the state of all units, and so can be read without those before it.
  * Segments are removed oldest first, once no unit needs their entries. When the log has grown to
  * more than twice its live bytes, the live entries of the oldest segment are copied to the end, so
- * that an idle unit does not hold on to old files (cleaning.ts).
+ * that an idle unit does not hold on to old files (cleaning.ts). A purge does the same at once, to
+ * get rid of entries with notes that were erased.
  *
  * The log uses nothing but `Disk`, which lets the simulator tear and corrupt its files. Read
  * format.ts for the layout, writer.ts for the order of writes, and recovery.ts for the start.
@@ -105,6 +106,8 @@ export class Log {
   #flushedSegment = 0;
   /** The disk has been told to compress the segments before this one. */
   #compressedBefore = 0;
+  /** The segments up to this one must go, however few dead bytes they have. */
+  #purgeThrough = 0;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
     const recovered = recover(disk, identity);
@@ -285,12 +288,39 @@ export class Log {
   cleanSegments(maxBytes: number): boolean {
     this.#checkUsable();
     const { segments } = this.#contents;
-    if (!segments.needsCleaning(SLACK_SEGMENTS * this.#segmentBytes)) return false;
+    if (!this.isPurging && !segments.needsCleaning(SLACK_SEGMENTS * this.#segmentBytes))
+      return false;
     if (segments.oldestIsDead) return true;
     if (this.#cleaning?.goesOnIn(segments.oldest) !== true)
       this.#cleaning = new Cleaning(segments.oldest, this.#contents.units());
     this.#cleaning.step(maxBytes, (unit, index) => this.#copy(unit, index));
     return true;
+  }
+
+  /** Has `cleanSegments` remove all segments up to this one, even if it is the newest. */
+  purge(segment: number): void {
+    if (segment <= this.#purgeThrough) return;
+    this.#checkUsable();
+    this.#purgeThrough = segment;
+    if (segment < this.#contents.segments.newest) return;
+    this.#beginSegment(false);
+    // A segment with nothing but the states of the units looks as if a crash had cut it short.
+    const unit = this.#contents.units()[0]!;
+    this.#addHardState(unit, unit.hardState());
+  }
+
+  get isPurging(): boolean {
+    return this.#purgeThrough > 0 && this.#contents.segments.oldest <= this.#purgeThrough;
+  }
+
+  /** True if the files of all segments up to this one are durably gone. */
+  isPurged(segment: number): boolean {
+    return this.#remover.hasRemoved(segment);
+  }
+
+  /** No later segment has entries of a replica that was deleted. */
+  get emptiedIn(): number {
+    return this.#contents.emptiedIn;
   }
 
   /** True if the log has grown well beyond the size at which its cleaning began. */
@@ -429,7 +459,9 @@ export class Log {
   #rewriteTail({ unitStates, records }: TailRewrite): void {
     this.#buffer.beginSegment(false);
     const { segments } = this.#contents;
+    const tail = segments.newest;
     segments.begin(this.#buffer.end.segment);
+    for (const { drops } of this.#contents.units()) drops.rewritten(tail);
     for (const state of unitStates) this.#buffer.addAtStart(state);
     for (const record of records) this.#relocate(record, this.#buffer.addAtStart(record));
     segments.grow(this.#buffer.end.offset);

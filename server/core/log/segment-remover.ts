@@ -27,6 +27,12 @@ export class SegmentRemover {
     this.#failed = failed;
   }
 
+  /** True if no file is left of this segment or an earlier one. */
+  hasRemoved(segment: number): boolean {
+    if (segment === 0) return true;
+    return this.#segments.oldest > segment && !this.#busy && this.#queue.length === 0;
+  }
+
   /** The caller passes the oldest segments, once everything that made them dead is durable. */
   remove(numbers: readonly number[]): void {
     for (const number of numbers) {

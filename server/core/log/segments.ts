@@ -26,6 +26,10 @@ export class Segments {
     return this.#list[0]?.number ?? 0;
   }
 
+  get newest(): number {
+    return this.#list.at(-1)?.number ?? 0;
+  }
+
   /**
    * True if the log exceeds twice its live bytes by more than `slackBytes`, or lies in many small
    * segments, as after many crashes.

@@ -9,6 +9,7 @@ import {
   type SnapshotMark,
 } from '../../../consensus/types.ts';
 import type { Disk } from '../disk.ts';
+import { Drops } from './drops.ts';
 import type { CachedUnit } from './entry-cache.ts';
 import { check } from './error.ts';
 import { Positions } from './positions.ts';
@@ -28,6 +29,7 @@ const NO_BOOKS: LogPosition = { index: 0, term: 0 };
 /** One unit's part of the log. Appended entries show at once, whether they are durable or not. */
 export class UnitLog implements LogStore, CachedUnit {
   readonly id: number;
+  readonly drops: Drops;
   /**
    * True while entries that this replica may have acknowledged are lost; it must not vote before it
    * has them again.
@@ -64,6 +66,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.id = id;
     this.#disk = disk;
     this.#segments = segments;
+    this.drops = new Drops(segments);
   }
 
   get hasRecords(): boolean {
@@ -207,6 +210,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#terms.startAt(index + 1);
     this.#membershipIndexes = this.#membershipIndexes.filter((held) => held > index);
     this.#start = mark;
+    this.drops.add(index);
     const { term, vote, commit } = this.#hardState;
     this.setHardState({ term, vote, commit: Math.max(commit, index) });
   }
@@ -220,6 +224,7 @@ export class UnitLog implements LogStore, CachedUnit {
 
   /** Drops all but term and vote. Only `Log` may call this. */
   empty(): void {
+    if (this.lastIndex() > 0) this.drops.emptied();
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
     this.#positions = new Positions();
     this.#terms.set([]);
@@ -307,6 +312,7 @@ export class UnitLog implements LogStore, CachedUnit {
   restore(state: UnitState): void {
     const { lastIndex, hardState, start, installing, runs } = state;
     this.#start = start;
+    if (start !== null) this.drops.add(start.index, 0);
     this.#installing = installing;
     this.#positions.startAt(1 + (start?.index ?? 0));
     while (this.lastIndex() < lastIndex) this.#positions.push(NOWHERE, 0);

@@ -13,6 +13,8 @@ export interface CompactionOptions {
    * entries.
    */
   readonly neededBytesMax: number;
+  /** It keeps at most this much while the log is purged, which rewrites all that is kept. */
+  readonly purgeKeepBytes: number;
   /** A copy of the books needs the entries after this index; null if none is being made. */
   pinnedAt(): number | null;
   fatal(error: Error): void;
@@ -29,6 +31,7 @@ export class Compaction {
   readonly #group: Group;
   #dueMs = 0;
   #syncing = false;
+  #through = 0;
   /** When the log ended at `last`, the entries up to these lay beyond each of the two sizes. */
   #beyond = { last: 0, kept: 0, neededAtMost: 0 };
 
@@ -40,6 +43,14 @@ export class Compaction {
 
   get isSyncing(): boolean {
     return this.#syncing;
+  }
+
+  /**
+   * Drops the entries up to `index` however short the log is. That waits for the books, for copies
+   * of them, and for peers in touch; a peer that is away will get the books.
+   */
+  dropThrough(index: number): void {
+    this.#through = index;
   }
 
   /** Call this every tick. */
@@ -80,13 +91,18 @@ export class Compaction {
   #isWorthIt(index: number): boolean {
     const stored = this.#log.unit(this.#options.unit);
     const first = stored.firstIndex();
+    if (this.#through >= first && index >= this.#through) return true;
     return index >= first && (index - first + 1) * 8 > stored.lastIndex() - first;
   }
 
   /** The last index that may be dropped. */
   #wanted(durableIndex: number): number {
-    const { kept, neededAtMost } = this.#beyond;
-    if (kept < this.#log.unit(this.#options.unit).firstIndex()) return kept;
+    const { unit, purgeKeepBytes } = this.#options;
+    const stored = this.#log.unit(unit);
+    const { neededAtMost } = this.#beyond;
+    const purged = this.#log.isPurging ? stored.firstIndexWithin(purgeKeepBytes) - 1 : 0;
+    const kept = Math.max(this.#beyond.kept, this.#through, purged);
+    if (kept < stored.firstIndex()) return kept;
     const needed = Math.min(this.#matchedByAll(), this.#options.pinnedAt() ?? kept);
     return Math.min(kept, Math.max(needed, neededAtMost), durableIndex);
   }

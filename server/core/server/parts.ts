@@ -13,6 +13,7 @@ import {
   ID_FILTER_WINDOW_IDS,
   LOG_KEEP_TIMES_MAX,
   LOG_NEEDED_BYTES_MIN,
+  LOG_PURGE_KEEP_BYTES,
 } from '../limits.ts';
 import type { DiskRoom } from '../log/disk-room.ts';
 import { LOG_FORMAT_VERSION, Log } from '../log/log.ts';
@@ -169,6 +170,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       idFilterWindow: options.idFilterWindow ?? ID_FILTER_WINDOW_IDS,
       compaction: {
         keepBytes,
+        purgeKeepBytes: Math.floor(LOG_PURGE_KEEP_BYTES / topology.units),
         neededBytesMax: Math.max(keepBytes * LOG_KEEP_TIMES_MAX, LOG_NEEDED_BYTES_MIN),
         pinnedAt: () => copies.pinnedAt(unit),
       },

@@ -63,6 +63,7 @@ import type { LedgerUnit } from '../unit/unit.ts';
 import { asWords } from '../words.ts';
 import { Directions } from './directions.ts';
 import type { Environment } from './environment.ts';
+import { Erasures } from './erasures.ts';
 import { Flushes } from './flushes.ts';
 import { Holdings } from './holdings.ts';
 import type { ServerOptions } from './options.ts';
@@ -114,6 +115,7 @@ export class Server implements PeerHandlers {
   readonly #directions: Directions;
   readonly #holdings: Holdings;
   readonly #hold: FoldHold;
+  readonly #erasures: Erasures;
   readonly #recoveries: Recoveries;
   readonly #rounds: Rounds;
   #arbiter: Arbiter | null = null;
@@ -195,6 +197,7 @@ export class Server implements PeerHandlers {
       this.#log.recovering.flatMap(({ id }) => replicas.group(id) ?? []),
       log,
     );
+    this.#erasures = new Erasures(replicas.units, this.#log, env);
     const onWork = (unit: number) => this.#rounds.mark(unit);
     this.#leadership = new Leadership({ self, units: replicas.all, health, log, onWork });
     const ledgers = new RegistryLedgers(
@@ -252,6 +255,7 @@ export class Server implements PeerHandlers {
     this.registry.tick(nowMs);
     this.#rounds.mark(REGISTRY_UNIT);
     for (const unit of this.units) if (unit.tick(nowMs)) this.#rounds.mark(unit.unit);
+    this.#erasures.step(nowMs);
     this.#cleanLog(nowMs);
     this.#recoveries.step(nowMs, this.#replicas.groups);
     this.#copies.tick();
@@ -374,6 +378,11 @@ export class Server implements PeerHandlers {
   /** Groups that lack entries because of rot, and do not have them back yet. */
   get recovering(): readonly Group[] {
     return this.#recoveries.groups;
+  }
+
+  /** The count is 0 once no file of this server has a note whose erasure it has applied. */
+  get erasuresPending(): number {
+    return this.#erasures.pending;
   }
 
   /** Counts the flushes of the log since the start. */

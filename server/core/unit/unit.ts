@@ -58,7 +58,7 @@ export interface LedgerUnitOptions extends Omit<UnitLeaderOptions, 'self'> {
   readonly foldSeed: number;
   readonly residentTransfersMax: number;
   readonly idFilterWindow: number;
-  readonly compaction: Pick<CompactionOptions, 'keepBytes' | 'neededBytesMax' | 'pinnedAt'>;
+  readonly compaction: Omit<CompactionOptions, 'unit' | 'books' | 'fatal'>;
   readonly isInside: IsInside;
   readonly unpacker: EntryUnpacker;
   readonly gate: FoldGate;
@@ -99,6 +99,7 @@ export class LedgerUnit implements ProposalBlockers {
   readonly #reads: ReadQueue<WaitingRead>;
   readonly #consistent = new ConsistentReads();
   #differsIndex = 0;
+  #erasureIndex = 0;
   #transfersLed = 0;
   #transfersApplied = 0;
   #isClosed = false;
@@ -181,6 +182,16 @@ export class LedgerUnit implements ProposalBlockers {
   /** A summary of the unit's open crossings as this replica has applied them. */
   get openCrossings(): ReturnType<typeof openSummary> {
     return openSummary(this.machine, this.#env.clock.wallNs());
+  }
+
+  // --- The removal of erased notes needs these members (server/erasures.ts). ---
+
+  get hasUnfoldedErasure(): boolean {
+    return this.#erasureIndex > this.books.index();
+  }
+
+  compactThrough(index: number): void {
+    this.#compaction.dropThrough(index);
   }
 
   // --- Copies of the books need these members (catch-up/). ---
@@ -432,6 +443,7 @@ export class LedgerUnit implements ProposalBlockers {
     const { differsIndex } = this.machine;
     if (differsIndex !== this.#differsIndex) this.#reportDifference(differsIndex);
     for (const { kind, count } of results.subBatches) {
+      if (kind === SubBatchKind.eraseNotes) this.#erasureIndex = entry.index;
       if (kind !== SubBatchKind.createTransfers) continue;
       this.#transfersApplied += count;
       if (this.group.serving) this.#transfersLed += count;

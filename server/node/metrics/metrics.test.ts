@@ -39,6 +39,7 @@ const FIGURES: Figures = {
   load: { requests: 5, bytes: 640 },
   requestEnds: { answered: 9, refused: 2, diskFull: 0, sentAway: 1, cancelled: 0 },
   logFlushes: 77,
+  erasuresPending: 2,
   audit: [
     {
       log: 2,
@@ -84,6 +85,7 @@ it('and of the server itself', async () => {
     'evenkeel_gateway_requests 5',
     'evenkeel_gateway_bytes 640',
     'evenkeel_log_flushes_total 77',
+    'evenkeel_erasures_pending 2',
     'evenkeel_audit_behind_transfers{log="2"} 3',
     'evenkeel_audit_unsigned_seconds{log="2"} 1.5',
     'evenkeel_audit_differs{log="2"} 1',

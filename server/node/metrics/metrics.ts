@@ -18,6 +18,7 @@ export interface Figures {
   readonly load: { readonly requests: number; readonly bytes: number };
   readonly requestEnds: RequestEnds;
   readonly logFlushes: number;
+  readonly erasuresPending: number;
   /** There are none without an audit log. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
@@ -139,6 +140,11 @@ export const METRICS = {
     type: 'counter',
     help: 'Completed syncs of the write-ahead log.',
     samples: ({ logFlushes }) => [[logFlushes]],
+  },
+  evenkeel_erasures_pending: {
+    type: 'gauge',
+    help: "Units whose erased notes may still be in this server's files. It covers the erasures that the server has applied.",
+    samples: ({ erasuresPending }) => [[erasuresPending]],
   },
   evenkeel_audit_behind_transfers: {
     type: 'gauge',

@@ -436,6 +436,7 @@ export class ServerProcess {
       load,
       requestEnds,
       logFlushes,
+      erasuresPending: this.#core.erasuresPending,
       audit,
       accessLog: this.#access.accessLog,
       issuers: this.#access.issuers?.all ?? [],

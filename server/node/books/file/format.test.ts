@@ -109,6 +109,7 @@ test.each([
   [RuleVersion.accountChanges, '12'],
   [RuleVersion.rowBlocks, '13'],
   [RuleVersion.appendOnlyBooks, '14'],
+  [RuleVersion.notes, '15'],
 ])('a copy of books with rules %i has format %s', async (ruleVersion, format) => {
   const source = new CopyReader(booksOf(ruleVersion).file, null, null);
   const file = newFile();

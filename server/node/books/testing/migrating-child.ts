@@ -17,6 +17,7 @@ export const OLDER_RULES: ReadonlyMap<number, number> = new Map([
   [11, RuleVersion.compactBooks],
   [12, RuleVersion.accountChanges],
   [13, RuleVersion.appendOnlyBooks - 1],
+  [14, RuleVersion.notes - 1],
 ]);
 /** The commit with this index brings the new rules. */
 export const UPGRADE_INDEX = 3;

@@ -1,0 +1,115 @@
+import { ERASURE_ROUND_MS, ERASURE_STEP_MS, ERASURE_WAIT_MS } from '../limits.ts';
+import type { Log } from '../log/log.ts';
+import type { LedgerUnit } from '../unit/unit.ts';
+import type { Environment } from './environment.ts';
+
+export type ErasingUnit = Pick<
+  LedgerUnit,
+  'unit' | 'books' | 'hasUnfoldedErasure' | 'compactThrough'
+>;
+
+/** The texts that were erased up to this index of a unit's log are being removed. */
+interface Task {
+  readonly index: number;
+  books: 'waiting' | 'scrubbing' | 'scrubbed';
+}
+
+/**
+ * Removes erased notes from this server's files. A fold has overwritten them in the books by then.
+ * They remain in what the books keep of former states, in new books that are being copied, and in
+ * the log entries that brought them. So the books are scrubbed, the unit's log is compacted past the
+ * erasure, and the segments with those entries are purged.
+ *
+ * A replica that was deleted here learns of no later erasure, so its entries are purged at once.
+ *
+ * A purge rewrites entries of all units, so erasures are gathered into rounds. Nothing of this is
+ * stored: after a start, the books and the log tell what is left to do.
+ */
+export class Erasures {
+  readonly #units: readonly ErasingUnit[];
+  readonly #log: Log;
+  readonly #env: Pick<Environment, 'log' | 'fatal'>;
+  /** Each replica's erasures are done up to this index. */
+  readonly #done = new WeakMap<ErasingUnit, number>();
+  readonly #tasks = new WeakMap<ErasingUnit, Task>();
+  #stepDueMs = 0;
+  /** This is null while nothing waits for a round. */
+  #roundDueMs: number | null = null;
+  #roundMs = Number.NEGATIVE_INFINITY;
+  #purgeDueMs = 0;
+  /** The current round purges the entries of deleted replicas up to this segment. */
+  #emptiedIn = 0;
+
+  /** The list of units changes in place. */
+  constructor(units: readonly ErasingUnit[], log: Log, env: Pick<Environment, 'log' | 'fatal'>) {
+    this.#units = units;
+    this.#log = log;
+    this.#env = env;
+  }
+
+  /** Counts the units of which a file here may still have an erased note, deleted replicas as one. */
+  get pending(): number {
+    const units = this.#units.filter((unit) => unit.hasUnfoldedErasure || this.#isBehind(unit));
+    return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
+  }
+
+  /** Call this every tick. */
+  step(nowMs: number): void {
+    if (nowMs < this.#stepDueMs) return;
+    this.#stepDueMs = nowMs + ERASURE_STEP_MS;
+    this.#beginRoundIfDue(nowMs);
+    let segment = this.#emptiedIn;
+    let areAllCompacted = true;
+    for (const unit of this.#units) {
+      const task = this.#tasks.get(unit);
+      if (task === undefined) continue;
+      const last = this.#log.unit(unit.unit).drops.lastSegmentWith(task.index);
+      areAllCompacted &&= last !== null;
+      segment = Math.max(segment, last ?? 0);
+      if (task.books === 'waiting') this.#scrub(unit, task);
+      else if (task.books === 'scrubbed' && last !== null && this.#log.isPurged(last)) {
+        if (!unit.books.hasBuild) this.#finish(unit, task);
+      }
+    }
+    // A unit that waits for a peer must not hold up the others.
+    if (!areAllCompacted && nowMs < this.#purgeDueMs) return;
+    this.#log.purge(segment);
+  }
+
+  #isBehind(unit: ErasingUnit): boolean {
+    return unit.books.erasedIndex > (this.#done.get(unit) ?? 0);
+  }
+
+  #beginRoundIfDue(nowMs: number): void {
+    const waiting = this.#units.filter((unit) => this.#isBehind(unit) && !this.#tasks.has(unit));
+    const { emptiedIn } = this.#log;
+    if (waiting.length === 0 && emptiedIn <= this.#emptiedIn) return;
+    this.#roundDueMs ??= Math.max(nowMs + ERASURE_WAIT_MS, this.#roundMs + ERASURE_ROUND_MS);
+    if (nowMs < this.#roundDueMs) return;
+    this.#roundDueMs = null;
+    this.#roundMs = nowMs;
+    this.#purgeDueMs = nowMs + 2 * ERASURE_WAIT_MS;
+    this.#emptiedIn = emptiedIn;
+    for (const unit of waiting) {
+      const index = unit.books.erasedIndex;
+      this.#tasks.set(unit, { index, books: 'waiting' });
+      unit.compactThrough(index);
+    }
+  }
+
+  #scrub(unit: ErasingUnit, task: Task): void {
+    task.books = 'scrubbing';
+    unit.books.scrub((error, isDone) => {
+      if (error !== null) this.#env.fatal(error);
+      else task.books = isDone ? 'scrubbed' : 'waiting';
+    });
+  }
+
+  #finish(unit: ErasingUnit, { index }: Task): void {
+    this.#tasks.delete(unit);
+    this.#done.set(unit, index);
+    this.#env.log('info', `unit ${unit.unit}: no file of this server has an erased note`, {
+      index,
+    });
+  }
+}
