@@ -15,6 +15,7 @@ export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export type { ClosedDay } from './diary/diary.ts';
+export { type Chart, type ChartCode, type CodeClass, chartOf } from './institution/chart.ts';
 export { type Charter, formatRate, parseCharter, parseRate } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';
@@ -38,7 +39,6 @@ export {
   resolveNames,
 } from './names/claims.ts';
 export { isIban, parseName } from './names/name.ts';
-export { type Chart, type ChartCode, type CodeClass, chartOf } from './reports/chart.ts';
 export {
   type BalanceSheet,
   balanceSheet,

@@ -1,5 +1,7 @@
 import { inspect } from 'node:util';
+import { currencyOf as wordOf } from '../proto/currency.ts';
 import { ClientError } from './error.ts';
+import type { Ledger } from './types.ts';
 
 const SCALE_MAX = 18;
 
@@ -40,4 +42,12 @@ export function formatAmount(amount: bigint, scale: number): string {
 function checkScale(scale: number): void {
   if (Number.isInteger(scale) && scale >= 0 && scale <= SCALE_MAX) return;
   throw new ClientError('invalid_argument', `scale: ${scale}, must be 0 .. ${SCALE_MAX}`);
+}
+
+/**
+ * Gives the word that follows a ledger's amounts: its `currencyCode`, the currency that its name implies,
+ * such as CNY for minibank-CNY, or else its name.
+ */
+export function currencyOf(ledger: Ledger): string {
+  return wordOf(ledger);
 }

@@ -1,6 +1,5 @@
-export { currencyOf } from '../proto/currency.ts';
 export * from './access-types.ts';
-export { formatAmount, parseAmount } from './amount.ts';
+export { currencyOf, formatAmount, parseAmount } from './amount.ts';
 export { EvenkeelClient } from './client.ts';
 export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossings.ts';
 export { ClientError, type ClientErrorCode } from './error.ts';

@@ -26,6 +26,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
     bank: () => import('./bank/bank.ts'),
     loan: () => import('./bank/loan.ts'),
     day: () => import('./bank/day.ts'),
+    report: () => import('./bank/report.ts'),
   },
   'Set up a cluster:': {
     init: () => import('./init/init.ts'),

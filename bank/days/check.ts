@@ -1,6 +1,7 @@
 import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
 import { CLEARING, debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { chartOf } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
@@ -56,12 +57,13 @@ export async function checkDay(
   const codes = [...new Set([...sums.keys(), ...balances.map(({ code }) => code)])].filter(
     (code) => code !== CLEARING,
   );
-  const wrong = codes
-    .filter((code) => kept(code) !== (sums.get(code) ?? 0n))
-    .map(
-      (code) =>
-        `code ${code}: the cut kept ${amount(kept(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}`,
-    );
+  const differing = codes.filter((code) => kept(code) !== (sums.get(code) ?? 0n));
+  const chart = differing.length === 0 ? null : await chartOf(institution);
+  const named = (code: number) => (chart?.get(code)?.name ? ` (${chart.get(code)!.name})` : '');
+  const wrong = differing.map(
+    (code) =>
+      `code ${code}: the cut kept ${amount(kept(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
+  );
   const owedParts = [...accrued.values()].reduce(
     (parts, { carried }) => parts - carried,
     seen.owedParts,

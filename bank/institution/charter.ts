@@ -4,7 +4,7 @@ import { type Day, dateIn, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, RATE_MAX, ROUNDINGS, type Terms } from '../interest/terms.ts';
-import { BANK_CHART, type ChartCode, CODE_CLASSES } from '../reports/chart.ts';
+import { BANK_CHART, type ChartCode, CODE_CLASSES } from './chart.ts';
 
 /** The file of `bank open` says this of an institution. */
 export interface Charter {

@@ -5,7 +5,7 @@ import { tooOldFor } from '../basics/too-old.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
 import type { SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { enterChart } from '../reports/chart.ts';
+import { enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';

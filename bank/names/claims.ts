@@ -5,10 +5,13 @@ import {
   type EvenkeelClient,
   type Transfer,
   TransferFlag,
+  type TransferQuery,
 } from '../../client/index.ts';
 import { hasOwnId, NameCode, TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { isTooOld } from '../basics/too-old.ts';
+import { diaryUnitOf } from '../diary/diary.ts';
 import { parseName } from './name.ts';
 
 // A claim is a transfer of 0 from its ledger's account with the code `NameCode.names`. `userData128`
@@ -16,7 +19,7 @@ import { parseName } from './name.ts';
 // text is the name. One unit books all claims, and a ledger's oldest claim of a name holds. So a name
 // rests neither on its note, which may be erased, nor on an id, which a stranger may take.
 
-export type NameReader = Pick<EvenkeelClient, 'queryTransfers' | 'lookupAccounts'>;
+export type NameReader = Pick<EvenkeelClient, 'queryTransfers' | 'lookupAccounts' | 'topology'>;
 
 export interface NamedAccount {
   readonly name: string;
@@ -37,6 +40,8 @@ export type NameKey = Pick<Transfer, 'userData64' | 'userData32'>;
 const NAMES_AT_ONCE = 16;
 /** The accounts of so many claims are checked with one look-up. */
 const CLAIMS_AT_ONCE = 2_000;
+/** The unit that books the claims of a client's cluster never changes. */
+const UNITS = new WeakMap<NameReader, number>();
 
 /** Books that exist rest on this form, so it must never change. */
 export function keyOf(name: string): NameKey {
@@ -72,18 +77,17 @@ export async function resolveNames(
 }
 
 /** Gives the names of an account, oldest first. */
-export async function namesOf(client: NameReader, accountId: bigint): Promise<ClaimedName[]> {
-  const query = { code: TransferCode.name, userData128: accountId };
-  // Servers that are too old for notes have no names, and would refuse the query that asks for them.
-  const some = await Array.fromAsync(client.queryTransfers({ ...query, limit: 1 }));
-  if (some.length === 0) return [];
-  return Array.fromAsync(listed(client, client.queryTransfers({ ...query, notes: true })));
+export function namesOf(
+  client: NameReader,
+  accountId: bigint,
+  options: CallOptions = {},
+): Promise<ClaimedName[]> {
+  return Array.fromAsync(listed(client, { userData128: accountId }, options));
 }
 
 /** Gives all names of a ledger, or of all that the caller may read, oldest first. */
 export function allNames(client: NameReader, ledger?: number): AsyncGenerator<ClaimedName> {
-  const query = { code: TransferCode.name, notes: true, ...(ledger !== undefined && { ledger }) };
-  return listed(client, client.queryTransfers(query));
+  return listed(client, ledger === undefined ? {} : { ledger }, {});
 }
 
 /** Gives the claim that holds in each ledger. */
@@ -93,22 +97,29 @@ export async function claimsInForce(
   ledger: number | undefined,
   options: CallOptions = {},
 ): Promise<Transfer[]> {
-  const query = { ...key, code: TransferCode.name, ...(ledger !== undefined && { ledger }) };
   const oldest = new Map<number, Transfer>();
-  for await (const claim of genuine(client, client.queryTransfers(query, options), options))
+  for await (const claim of genuine(
+    client,
+    { ...key, ...(ledger !== undefined && { ledger }) },
+    options,
+  ))
     if (!oldest.has(claim.ledger)) oldest.set(claim.ledger, claim);
   return [...oldest.values()];
 }
 
 async function* listed(
   client: NameReader,
-  rows: AsyncIterable<Transfer>,
+  query: TransferQuery,
+  options: CallOptions,
 ): AsyncGenerator<ClaimedName> {
-  for await (const claim of genuine(client, rows, {})) {
+  for await (const claim of genuine(client, { ...query, notes: true }, options)) {
     const { id, ledger, userData64, userData32, timestamp, note } = claim;
     const key = { userData64, userData32 };
     // Only a claim with another id than the derived one can have come second.
-    if (id !== claimId(ledger, key) && (await claimsInForce(client, key, ledger))[0]?.id !== id)
+    if (
+      id !== claimId(ledger, key) &&
+      (await claimsInForce(client, key, ledger, options))[0]?.id !== id
+    )
       continue;
     const text = note?.text ?? '';
     const name = /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
@@ -119,7 +130,7 @@ async function* listed(
 /** Any transfer may have a claim's code and user data, and any account an id like that of the names. */
 async function* genuine(
   client: NameReader,
-  rows: AsyncIterable<Transfer>,
+  query: TransferQuery,
   options: CallOptions,
 ): AsyncGenerator<Transfer> {
   const checked = async (claims: readonly Transfer[]) => {
@@ -133,10 +144,25 @@ async function* genuine(
     );
   };
   const claims: Transfer[] = [];
-  for await (const row of rows) {
+  for await (const row of rowsOf(client, query, options)) {
     const isPlain = row.amount === 0n && (row.flags & ~TransferFlag.noted) === 0;
     if (isPlain && hasOwnId(row.debitAccountId, row.ledger, NameCode.names)) claims.push(row);
     if (claims.length === CLAIMS_AT_ONCE) yield* await checked(claims.splice(0));
   }
   yield* await checked(claims);
+}
+
+async function* rowsOf(
+  client: NameReader,
+  query: TransferQuery,
+  options: CallOptions,
+): AsyncGenerator<Transfer> {
+  const unit = UNITS.get(client) ?? diaryUnitOf((await client.topology(options)).units);
+  UNITS.set(client, unit);
+  try {
+    yield* client.queryTransfers({ ...query, unit, code: TransferCode.name }, options);
+  } catch (error) {
+    // There are no claims while a server is too old for notes.
+    if (!isTooOld(error)) throw error;
+  }
 }

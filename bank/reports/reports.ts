@@ -1,9 +1,9 @@
 import { CLEARING } from '../basics/chart.ts';
 import { DAY_MS, type Day, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { type Chart, type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import { type Balances, balancesAfter, isInterestBooked } from './balances.ts';
-import { type Chart, type CodeClass, chartOf } from './chart.ts';
 
 export interface ReportLine {
   /**

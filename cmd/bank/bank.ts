@@ -35,9 +35,12 @@ function readCharter(file: string): Charter {
     throw new MisuseError(`${file} can't be read as JSON: ${why}`, { cause });
   }
   const charter = parseCharter(json);
-  const { number, currency, scale } = charter.ledger;
-  const problem = ledgerProblem({ ledger: number, currency, scale });
-  if (problem !== null) throw new MisuseError(problem.replace(/^currency:/, 'name:'));
+  const { number, ...definition } = charter.ledger;
+  const problem = ledgerProblem({ ledger: number, ...definition });
+  if (problem !== null)
+    throw new MisuseError(
+      problem.replace(/^currency:/, 'name:').replace(/^currency_code:/, 'currency:'),
+    );
   return charter;
 }
 
@@ -46,10 +49,8 @@ async function open(
   charter: Charter,
   flags: ConnectionFlags,
 ): Promise<void> {
-  const { institution, isNew, corrected, addedTerms, ...opened } = await openInstitution(
-    client,
-    charter,
-  );
+  const { institution, isNew, corrected, addedTerms, chartedCodes, ...opened } =
+    await openInstitution(client, charter);
   const status = isNew ? 'created' : 'exists';
   const open = await institution.today();
   const today = formatDay(open);
@@ -62,7 +63,7 @@ async function open(
   const unlistedTerms = opened.unlistedTerms.map(shown);
   const lateTerms = opened.lateTerms.map(shown);
   if (flags.json) {
-    const changes = { corrected, addedTerms, lateTerms, unlistedTerms };
+    const changes = { corrected, addedTerms, lateTerms, unlistedTerms, chartedCodes };
     console.log(
       toJson({ ...namesOf(institution), status, ...changes, today, isRehearsal, ok: true }),
     );
@@ -71,6 +72,7 @@ async function open(
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  if (chartedCodes > 0) console.log(`  chart: ${counted(chartedCodes, 'code')} added or corrected`);
   if (isRehearsal)
     console.log(
       `  a rehearsal: the first day is over ${BACKDATED_DAYS_MAX} days before the opening, so orders count for the open day until it is closed. For real loans, make firstDay today`,

@@ -1,5 +1,8 @@
 import {
+  type Chart,
+  type ChartCode,
   type Closed,
+  chartOf,
   closeDay,
   closeEndedDays,
   type Day,
@@ -27,7 +30,8 @@ export async function closeDays(
   };
   if (day !== undefined) {
     const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
-    for (const closed of await closeDay(all, closing, tell)) console.log(lineOf(closed, json));
+    for (const closed of await closeDay(all, closing, tell))
+      console.log(await lineOf(closed, json));
     return;
   }
   const { closed, refusals } = await closeEndedDays(all, Date.now(), tell);
@@ -35,14 +39,14 @@ export async function closeDays(
   for (const institution of all) {
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];
     const name = institution.ledger.currency;
-    if (done !== undefined) console.log(lineOf(done, json));
+    if (done !== undefined) console.log(await lineOf(done, json));
     else if (refusal !== undefined) exitWith(faultOf(institution, all, refusal), json);
     else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
     else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
   }
 }
 
-function lineOf({ institution, closed, isNew }: Closed, json: boolean): string {
+async function lineOf({ institution, closed, isNew }: Closed, json: boolean): Promise<string> {
   const { epoch, cuts, balances, enteredTimestamp } = closed;
   const day = formatDay(closed.day);
   if (json)
@@ -53,8 +57,13 @@ function lineOf({ institution, closed, isNew }: Closed, json: boolean): string {
       epoch,
       cuts: cuts.map(({ unit, timestamp }) => ({ unitId: unit, timestamp })),
       balances,
+      chart: namedCodes(await chartOf(institution), balances),
       ok: true,
     });
   const end = cuts.reduce((last, { timestamp }) => (timestamp > last ? timestamp : last), 0n);
   return `${institution.ledger.currency} ${day}: ${isNew ? 'closed' : 'was closed already'} at ${timeText(enteredTimestamp)}, with all that was booked up to ${timeText(end)}`;
+}
+
+function namedCodes(chart: Chart, balances: Closed['closed']['balances']): ChartCode[] {
+  return balances.flatMap(({ code }) => chart.get(code) ?? []);
 }

@@ -9,9 +9,10 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'ledger add': [
     'add a ledger',
-    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale. A ledger cannot be removed.',
+    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale or --currency. Ledgers may share a --currency, and one that exists can be given it once. A ledger cannot be removed.',
     'ledger add 756 CHF',
     'ledger add 9001 POINTS --scale 0',
+    'ledger add 7001 minibank --currency CNY',
   ],
   'ledger list': [
     'list all ledgers',
@@ -32,8 +33,19 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'account show': [
     'show accounts and their balances',
-    'Show the current balances, flags and user data of one or more accounts.',
+    'Show the current balances, names, flags and user data of one or more accounts, each given by its id or a name.',
     'account show 1 2',
+  ],
+  'account claim': [
+    'give an account an IBAN or account number',
+    'Give an account a name for good, which commands then take in place of its id. A name of digits alone is written there as name:12345678. Repeating the command changes nothing.',
+    'account claim 2 DE89370400440532013000',
+  ],
+  'account names': [
+    'list the names of accounts',
+    'List the names of an account, or of all accounts, oldest first, each with the transfer that claimed it.',
+    'account names 2',
+    'account names --ledger EUR',
   ],
   transfer: [
     'book a transfer, or post or void a pending one',
@@ -87,7 +99,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'bank open': [
     'create or update an institution',
-    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms or to correct the institution. docs/develop/bank.md describes the file.',
+    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. docs/develop/bank.md describes the file.',
     'bank open institution.json',
   ],
   'bank demo': [
@@ -97,7 +109,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   loan: [
     'open, draw, repay and inspect loans',
-    'Manage the loans of an institution. A loan is a set of accounts, and is named by the party number of its borrower.',
+    'Manage the loans of an institution. A loan is a set of accounts, and is named by the party number of its borrower, or by a name of the current account.',
     'loan open 7 --product 1 --limit 5000',
     'loan draw 7 1000',
   ],
@@ -158,5 +170,21 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'check the balances of a closed day',
     'Compare the balances recorded for a closed day with the individual accounts. Without a date, check the last closed day.',
     'day check 2026-01-31',
+  ],
+  report: [
+    'show a balance sheet or a profit and loss account',
+    "Report on an institution's closed business days, by the classes of its chart of accounts.",
+    'report balance-sheet',
+  ],
+  'report balance-sheet': [
+    'show the balance sheet of a closed day',
+    "Show assets, liabilities and equity at the end of a closed day, with that day's interest. Without a date, show the last closed day.",
+    'report balance-sheet 2026-01-31',
+  ],
+  'report profit-and-loss': [
+    'show income and expenses of closed days',
+    'Show income, expenses and the result up to a closed day, by default the last one, from the start of its year or from --from. For one day alone, give it as --from too.',
+    'report profit-and-loss',
+    'report profit-and-loss --from 2026-01-01 --to 2026-01-31',
   ],
 };

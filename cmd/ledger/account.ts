@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   type Account,
   AccountFlag,
@@ -12,9 +13,13 @@ import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
+import { ERASED_NAME, namesByAccount, register as registerNames } from './account-names.ts';
 import { lookUpTogether } from './accounts-together.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
+
+const ARGS_AT_ONCE = 32;
 
 export function register(program: Command): void {
   const account = program.command('account');
@@ -43,10 +48,11 @@ export function register(program: Command): void {
       return withClient(flags, (client) => create(client, account, id, flags));
     },
   );
-  withConnection(asList(account.command('show <id...>'))).action(
-    (ids: string[], flags: ConnectionFlags) =>
+  withConnection(asList(withNameLedger(account.command('show <account...>')))).action(
+    (ids: string[], flags: ConnectionFlags & NameFlags) =>
       withClient(flags, (client) => show(client, ids, flags)),
   );
+  registerNames(account);
 }
 
 interface CreateFlags extends ConnectionFlags, UserDataFlags {
@@ -112,22 +118,35 @@ async function create(
 async function show(
   client: EvenkeelClient,
   ids: readonly string[],
-  flags: ConnectionFlags,
+  flags: ConnectionFlags & NameFlags,
 ): Promise<void> {
-  const wanted = ids.map((id) => parseId('id', id));
+  const wanted: bigint[] = [];
+  const args = [...ids.map((id) => parseAccount('id', id)).entries()];
+  await inParallel(args, ARGS_AT_ONCE, async ([i, arg]) => {
+    wanted[i] = await accountIdOf(client, arg, flags.ledger);
+  });
   const ledgers = await client.ledgers();
   const accounts = await lookUpTogether(client, wanted);
+  const named = await namesByAccount(client, accounts);
   for (const account of accounts) {
-    console.log(flags.json ? toJson(account) : accountText(ledgers, account));
+    const names = named.get(account.id);
+    console.log(flags.json ? toJson({ ...account, names }) : accountText(ledgers, account, names));
   }
   const missing = wanted.filter((id) => !accounts.some((account) => account.id === id));
   if (missing.length > 0) throw noAccount(missing);
 }
 
-function accountText(ledgers: readonly Ledger[], account: Account): string {
+function accountText(
+  ledgers: readonly Ledger[],
+  account: Account,
+  names?: readonly (string | null)[],
+): string {
   const amount = (minor: bigint) => amountText({ ledgers }, account.ledger, minor);
   return [
     `account ${formatId(account.id)}`,
+    ...(names === undefined
+      ? []
+      : [`  names    ${names.map((name) => name ?? ERASED_NAME).join(', ')}`]),
     `  ledger   ${account.ledger}, code ${account.code}, flags ${flagsText(account.flags)}`,
     ...balanceLines(account, amount),
     ...userDataLines(account),

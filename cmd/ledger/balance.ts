@@ -1,22 +1,22 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
-import { formatId, parseId } from '../../tools/terminal/parse.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
 import { balancesOn } from './by-day.ts';
 import { noAccount } from './refusal.ts';
 
-interface Flags extends ConnectionFlags {
+interface Flags extends ConnectionFlags, NameFlags {
   readonly at?: string;
   readonly day?: string;
 }
 
 export function register(program: Command): void {
   withConnection(
-    program
-      .command('balance <account>')
+    withNameLedger(program.command('balance <account>'))
       .option(
         '--at <time>',
         'at the end of that day, second or nanosecond, such as 2026-01-31 or 2026-01-31T12:00:00+08:00',
@@ -41,7 +41,7 @@ async function showDay(
   date: string,
   flags: Flags,
 ): Promise<void> {
-  const id = parseId('account', account);
+  const id = await accountIdOf(client, parseAccount('account', account), flags.ledger);
   const day = parseDay('--day', date);
   const [owner] = await client.lookupAccounts([id]);
   if (owner === undefined) throw noAccount([id]);
@@ -57,7 +57,7 @@ async function showDay(
 }
 
 async function show(client: EvenkeelClient, account: string, flags: Flags): Promise<void> {
-  const id = parseId('account', account);
+  const id = await accountIdOf(client, parseAccount('account', account), flags.ledger);
   const at = flags.at === undefined ? 0n : parseTimestamp('--at', flags.at, 'end');
   const balance = await client.accountBalance(id, at).catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== 'not_found') throw error;

@@ -5,7 +5,8 @@ import {
   type PendingTransfer,
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseId, parseLedger } from '../../tools/terminal/parse.ts';
+import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
+import { accountIdOf, parseAccount } from './account-arg.ts';
 import type { KindFlags } from './transfer-kind.ts';
 
 export interface FoundPending {
@@ -22,11 +23,14 @@ export function pendingFinder(
   { accounts, ledger }: KindFlags,
 ): (client: EvenkeelClient) => Promise<FoundPending> {
   if (accounts === undefined) return (client) => lookUp(client, id);
-  const ids = accounts.split(',').map((text) => parseId('--accounts', text.trim()));
-  if (ids.length !== 2) throw new MisuseError(`--accounts takes DEBIT,CREDIT, got '${accounts}'`);
+  const args = accounts.split(',').map((text) => parseAccount('--accounts', text.trim()));
+  if (args.length !== 2) throw new MisuseError(`--accounts takes DEBIT,CREDIT, got '${accounts}'`);
   if (ledger === undefined) throw new MisuseError('--accounts needs --ledger');
-  const pending = { id, debitAccountId: ids[0]!, creditAccountId: ids[1]! };
-  return async (client) => ({ pending, ledger: parseLedger(await client.ledgers(), ledger) });
+  return async (client) => {
+    const found = parseLedger(await client.ledgers(), ledger);
+    const ids = await Promise.all(args.map((arg) => accountIdOf(client, arg, found.number)));
+    return { pending: { id, debitAccountId: ids[0]!, creditAccountId: ids[1]! }, ledger: found };
+  };
 }
 
 async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending> {

@@ -1,16 +1,18 @@
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
 
 /**
- * Tells which accounts of a ledger the caller may read. Finding out by trying would put a refusal
+ * Tells which accounts of a ledger, or of any, the caller may read. Finding out by trying would put a refusal
  * into the access log for each transfer of a mere writer.
  */
 export async function readableIn(
   client: EvenkeelClient,
-  ledger: number,
+  ledger: number | undefined,
 ): Promise<'all' | 'some' | 'none'> {
   try {
     const { inForce, grants } = await client.whoami();
-    const own = grants.filter((one) => one.role === 'reader' && [0, ledger].includes(one.ledger));
+    const own = grants.filter(
+      (one) => one.role === 'reader' && [0, ledger ?? one.ledger].includes(one.ledger),
+    );
     if (!inForce || own.some(({ codes }) => codes.length === 0)) return 'all';
     return own.length === 0 ? 'none' : 'some';
   } catch (error) {

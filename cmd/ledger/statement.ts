@@ -9,16 +9,17 @@ import {
 } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
-import { formatId, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
 import { statementOn } from './by-day.ts';
 import { parseLimit, type TimeFlags, timesOf, withTimes } from './filter.ts';
 import { noAccount } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
-interface Flags extends ConnectionFlags, TimeFlags {
+interface Flags extends ConnectionFlags, NameFlags, TimeFlags {
   readonly limit: string;
   readonly day?: string;
   readonly all?: true;
@@ -29,7 +30,7 @@ interface Flags extends ConnectionFlags, TimeFlags {
 
 export function register(program: Command): void {
   withConnection(
-    withTimes(asList(program.command('statement <account>')))
+    withTimes(asList(withNameLedger(program.command('statement <account>'))))
       .option('--limit <n>', 'how many', '20')
       .option('--all', 'list all transfers, not only the latest')
       .addOption(
@@ -51,10 +52,11 @@ async function print(
   flags: Flags,
   signal: AbortSignal,
 ): Promise<void> {
-  const accountId = parseId('account', account);
+  const arg = parseAccount('account', account);
   const query = queryOf(flags);
   const limit = parseLimit(flags.limit);
   const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
+  const accountId = await accountIdOf(client, arg, flags.ledger);
   const [owner] = await client.lookupAccounts([accountId]);
   if (owner === undefined) throw noAccount([accountId]);
   let transfers: AsyncIterable<AccountTransfer>;

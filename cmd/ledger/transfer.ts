@@ -22,6 +22,7 @@ import {
 } from '../../tools/terminal/parse.ts';
 import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { type AccountArg, accountIdOf, parseAccount } from './account-arg.ts';
 import { type FoundPending, pendingFinder } from './pending.ts';
 import { readableIn } from './readable.ts';
 import { refusalOf } from './refusal.ts';
@@ -108,8 +109,7 @@ async function run(args: Args, flags: Flags): Promise<void> {
   const accounts = {
     id: transferId,
     ...userData,
-    debitAccountId: parseId('debit', debit),
-    creditAccountId: parseId('credit', credit),
+    sides: [parseAccount('debit', debit), parseAccount('credit', credit)],
     code: parseWhole('--code', flags.code ?? '1', 65_535, 1),
   };
   await withClient(flags, (client) => book(client, accounts, kind, amount, ledger, flags));
@@ -117,18 +117,21 @@ async function run(args: Args, flags: Flags): Promise<void> {
 
 async function book(
   client: EvenkeelClient,
-  accounts: Pick<
-    NewTransfer,
-    'id' | 'debitAccountId' | 'creditAccountId' | 'code' | keyof UserData
-  >,
+  {
+    sides,
+    ...accounts
+  }: Pick<NewTransfer, 'id' | 'code' | keyof UserData> & { readonly sides: readonly AccountArg[] },
   { flags, timeout, timestamp }: TransferKind & { kind: 'new' },
   amount: string,
   ledgerText: string,
   options: Flags,
 ): Promise<void> {
   const ledger = parseLedger(await client.ledgers(), ledgerText);
+  const ids = await Promise.all(sides.map((arg) => accountIdOf(client, arg, ledger.number)));
   const transfer = {
     ...accounts,
+    debitAccountId: ids[0]!,
+    creditAccountId: ids[1]!,
     ledger: ledger.number,
     amount: parseAmount(amount, ledger),
     flags,

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import type { Chart } from '../../bank/index.ts';
 import {
   type ClearingPair,
   ClientError,
@@ -12,6 +13,7 @@ import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { chartsOf } from './charts.ts';
 
 const EPOCH_MAX = 2 ** 32 - 1;
 
@@ -37,7 +39,16 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   const whole = await take(client, epoch, only).catch(tellEpoch);
   const wanted = whole.ledgers.filter(({ ledger }) => only === null || ledger === only.number);
   const balance = { ...whole, ledgers: wanted, ok: whole.wrong.length === 0 };
-  console.log(flags.json ? toJson(balance) : balanceText(balance, ledgers, only));
+  const charts = await chartsOf(client, ledgers, wanted);
+  const charted = wanted.map((one) => {
+    const chart = charts.get(one.ledger);
+    return { ...one, chart: chart && one.codes.flatMap(({ code }) => chart.get(code) ?? []) };
+  });
+  console.log(
+    flags.json
+      ? toJson({ ...balance, ledgers: charted })
+      : balanceText(balance, ledgers, only, charts),
+  );
   if (!balance.ok) {
     const text = ['the books do not balance:', ...whole.wrong].join('\n  ');
     throw new FailedError(text, { code: 'books_unbalanced' });
@@ -75,6 +86,7 @@ export function balanceText(
   balance: Pick<TrialBalance, 'epoch' | 'ledgers'>,
   ledgers: readonly Ledger[],
   only: Ledger | null = null,
+  charts: ReadonlyMap<number, Chart> = new Map(),
 ): string {
   const [first, later]: [string[], string[]] = [[], []];
   for (const { ledger, settled, codes, pairs } of balance.ledgers) {
@@ -84,10 +96,12 @@ export function balanceText(
     first.push(
       settled === undefined
         ? `${name}: the server that answered is too old to give settled sums`
-        : `${name}, settled\n${codesText(settled, amount)}\n${verdictOf(settled)}`,
+        : `${name}, settled\n${codesText(settled, amount, charts.get(ledger))}\n${verdictOf(settled)}`,
     );
     if (!isDeepStrictEqual(settled, codes)) {
-      later.push(`${name}, as the units have booked it\n${codesText(codes, amount)}`);
+      later.push(
+        `${name}, as the units have booked it\n${codesText(codes, amount, charts.get(ledger))}`,
+      );
     }
     if (pairs.length > 0) later.push(pairsText(pairs, amount));
   }
@@ -114,7 +128,11 @@ function verdictOf(codes: readonly CodeBalance[]): string {
   return isEven ? 'debits equal credits' : 'DEBITS DO NOT EQUAL CREDITS';
 }
 
-function codesText(codes: readonly CodeBalance[], amount: Amount): string {
+function codesText(
+  codes: readonly CodeBalance[],
+  amount: Amount,
+  chart: Chart | undefined,
+): string {
   const header = [
     'code',
     'accounts',
@@ -122,11 +140,13 @@ function codesText(codes: readonly CodeBalance[], amount: Amount): string {
     'credits posted',
     'debits pending',
     'credits pending',
+    ...(chart === undefined ? [] : ['name']),
   ];
   const lines = codes.map((sums) => [
     sums.code === 0 ? 'clearing' : `${sums.code}`,
     `${sums.accounts}`,
     ...COLUMNS.map((column) => amount(sums[column])),
+    chart?.get(sums.code)?.name ?? '',
   ]);
   const total = [
     'total',

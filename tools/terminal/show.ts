@@ -39,18 +39,25 @@ export function pendingTexts(
   ];
 }
 
+const WIDE = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\u3000-\u303f\uff01-\uff60]/gu;
+
+/** Counts the columns that a text takes in a terminal, where East Asian characters take two. */
+export function widthOf(text: string): number {
+  return text.replace(WIDE, '  ').length;
+}
+
 /** Writes a table with columns that are aligned to the left. */
 export function table(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, i) => {
-      widths[i] = Math.max(widths[i] ?? 0, cell.length);
+      widths[i] = Math.max(widths[i] ?? 0, widthOf(cell));
     });
   }
   return rows
     .map((row) =>
       row
-        .map((cell, i) => cell.padEnd(widths[i]!))
+        .map((cell, i) => cell + ' '.repeat(widths[i]! - widthOf(cell)))
         .join('  ')
         .trimEnd(),
     )

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
-import { parseId, parseLedger } from '../../../tools/terminal/parse.ts';
+import { parseLedger } from '../../../tools/terminal/parse.ts';
+import { parseAccount } from '../../ledger/account-arg.ts';
 import { makeBundle, type PeriodFlags, periodOf, withPeriod } from './export-flags.ts';
 import type { ExportSource } from './exported-from.ts';
 
@@ -16,8 +17,8 @@ export function register(audit: Command): void {
     audit
       .command('export <folder>')
       .option('--all', 'everything (the default)')
-      .option('--account <id>', 'one account with all its postings')
-      .option('--ledger <ledger>', 'one ledger, a number or a currency'),
+      .option('--account <account>', 'one account with all its postings, by id or name')
+      .option('--ledger <ledger>', 'one ledger, a number or a currency; with a name, its ledger'),
   ).action((folder: string, flags: Flags) =>
     makeBundle(folder, flags, periodOf(flags), (source) => scopeOf(flags, source)),
   );
@@ -27,10 +28,14 @@ async function scopeOf(
   { all, account, ledger }: Flags,
   source: ExportSource,
 ): Promise<BundleScope> {
-  if ([all, account, ledger].filter((flag) => flag !== undefined).length > 1) {
+  const arg = account === undefined ? undefined : parseAccount('--account', account);
+  if (
+    [all, arg, arg?.id === null ? undefined : ledger].filter((flag) => flag !== undefined).length >
+    1
+  ) {
     throw new MisuseError('--all, --account and --ledger exclude each other');
   }
-  if (account !== undefined) return { kind: 'account', account: parseId('--account', account) };
+  if (arg !== undefined) return { kind: 'account', account: await source.accountId(arg, ledger) };
   if (ledger === undefined) return { kind: 'all' };
   return { kind: 'ledger', ledger: parseLedger(await source.ledgers(), ledger).number };
 }

@@ -6,14 +6,18 @@ import { unsealedText } from '../../../live/audit/unsealed.ts';
 import { exportBundle } from '../../../server/node/audit/export/bundle.ts';
 import type { OpenLogs } from '../../../server/node/audit/export/open-logs.ts';
 import { inPieces } from '../../../server/node/audit/export/pieces.ts';
+import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { auditPieces } from '../../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
 import { credentialsOf } from '../../cluster/credentials.ts';
 import { addressesOf } from '../../cluster/servers.ts';
+import { type AccountArg, accountIdOf } from '../../ledger/account-arg.ts';
 
 /** A bundle comes from a running cluster, or from the folder of one that has stopped. */
 export interface ExportSource {
   ledgers(): Promise<readonly Ledger[]>;
+  /** `ledger` is the text of the flag that says where to look for a name. */
+  accountId(arg: AccountArg, ledger: string | undefined): Promise<bigint>;
   pieces(request: BundleRequest, signal: AbortSignal): AsyncIterable<BundlePart>;
   /** Describes bookings that no bundle can have yet, or gives null if there are none. */
   unsealed(): string | null;
@@ -31,6 +35,14 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
         found = await client.ledgers();
       });
       return found;
+    },
+    async accountId(arg, ledger) {
+      let found = arg.id;
+      if (arg.name !== null)
+        await withClient(flags, async (client) => {
+          found = await accountIdOf(client, arg, ledger);
+        });
+      return found!;
     },
     pieces: (request, interrupt) =>
       pieces(interrupt, (calls, address, signal) => calls.export(address, request, signal)),
@@ -55,6 +67,14 @@ export function stoppedCluster(folder: string): ExportSource {
           ledgers.map(({ ledger, currency, scale }) => ({ number: ledger, currency, scale })),
         ),
       ),
+    accountId: ({ field, id }) =>
+      id === null
+        ? Promise.reject(
+            new MisuseError(
+              `${field}: only a running cluster finds names; with --data give the id`,
+            ),
+          )
+        : Promise.resolve(id),
     async *pieces(request, signal) {
       const logs = openStoppedCluster(folder);
       try {

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { parseId } from '../../../tools/terminal/parse.ts';
+import { type NameFlags, parseAccount, withNameLedger } from '../../ledger/account-arg.ts';
 import {
   type ExportFlags,
   makeBundle,
@@ -11,6 +12,7 @@ import {
   withExport,
   withPeriod,
 } from './export-flags.ts';
+import type { ExportSource } from './exported-from.ts';
 
 interface AtFlags extends ExportFlags {
   readonly at?: string;
@@ -23,15 +25,13 @@ export function register(audit: Command): void {
     (id: string, folder: string, flags: ExportFlags) =>
       write(folder, flags, { kind: 'transfer', transfer: parseId('id', id) }),
   );
-  withAt(prove.command('balance <account> <folder>')).action(
-    (account: string, folder: string, flags: AtFlags) =>
-      write(folder, flags, { kind: 'balance', account: parseId('account', account) }),
+  withAt(withNameLedger(prove.command('balance <account> <folder>'))).action(
+    (account: string, folder: string, flags: AtFlags & NameFlags) =>
+      makeBundle(folder, flags, periodAt(flags), accountScope('balance', account, flags)),
   );
-  withPeriod(prove.command('statement <account> <folder>')).action(
-    (account: string, folder: string, flags: PeriodFlags) => {
-      const scope = { kind: 'account', account: parseId('account', account) } as const;
-      return makeBundle(folder, flags, periodOf(flags), () => scope);
-    },
+  withPeriod(withNameLedger(prove.command('statement <account> <folder>'))).action(
+    (account: string, folder: string, flags: PeriodFlags & NameFlags) =>
+      makeBundle(folder, flags, periodOf(flags), accountScope('account', account, flags)),
   );
   withAt(prove.command('trial-balance <folder>')).action((folder: string, flags: AtFlags) =>
     write(folder, flags, { kind: 'trial-balance' }),
@@ -48,6 +48,18 @@ function withAt(command: Command): Command {
 }
 
 function write(folder: string, flags: AtFlags, scope: BundleScope): Promise<void> {
-  const to = flags.at === undefined ? null : parsePoint('--at', flags.at, 'end');
-  return makeBundle(folder, flags, { from: null, to }, () => scope);
+  return makeBundle(folder, flags, periodAt(flags), () => scope);
+}
+
+function periodAt({ at }: AtFlags): ReturnType<typeof periodOf> {
+  return { from: null, to: at === undefined ? null : parsePoint('--at', at, 'end') };
+}
+
+function accountScope(
+  kind: 'account' | 'balance',
+  text: string,
+  { ledger }: NameFlags,
+): (source: ExportSource) => Promise<BundleScope> {
+  const arg = parseAccount('account', text);
+  return async (source) => ({ kind, account: await source.accountId(arg, ledger) });
 }

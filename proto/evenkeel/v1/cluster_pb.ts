@@ -2264,8 +2264,9 @@ export const Cluster: GenService<{
     output: typeof GetTopologyResponseSchema;
   },
   /**
-   * Adds a ledger, which can never be changed or removed. Once the call has returned, every server accepts
-   * accounts and transfers in it. The call is safe to retry: the same definition again answers `existed`.
+   * Adds a ledger, which can never be removed, and changes only by getting a `currency_code`.
+   * Once the call has returned, every server accepts accounts and transfers in it. The call is safe to retry:
+   * the same definition again answers `existed`.
    * Fails with ALREADY_EXISTS if another ledger has the number (`ledger_differs`) or the name
    * (`ledger_name_taken`), and with FAILED_PRECONDITION (`too_many_ledgers`).
    *

@@ -1,9 +1,9 @@
 import type { Transfer } from '../../client/index.ts';
-import { BorrowerCode, NameCode, OwnCode, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, NameCode, OVER_LIMIT, OwnCode, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
+import { isTooOld, tooOldFor } from '../basics/too-old.ts';
 import { type Entry, pageKey } from '../diary/entries.ts';
-import type { Institution } from '../institution/institution.ts';
+import type { Institution } from './institution.ts';
 
 /** The books have a class by its place in this list, so new ones go to the end. */
 export const CODE_CLASSES = ['asset', 'liability', 'equity', 'income', 'expense', 'memo'] as const;
@@ -19,7 +19,7 @@ export interface ChartCode {
 /** An institution's chart of accounts, by code. */
 export type Chart = ReadonlyMap<number, ChartCode>;
 
-const BANK_CODES = { ...OwnCode, ...BorrowerCode, ...NameCode };
+const BANK_CODES = { ...OwnCode, ...BorrowerCode, ...NameCode, overLimit: OVER_LIMIT };
 const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, CodeClass]>> = {
   cash: ['Cash', 'asset'],
   principal: ['Loans to customers', 'asset'],
@@ -32,6 +32,7 @@ const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, Cod
   feeIncome: ['Fee income', 'income'],
   losses: ['Loan losses', 'expense'],
   undrawn: ['Undrawn credit lines', 'memo'],
+  overLimit: ['Drawn above the limit', 'memo'],
   granted: ['Credit lines, contra', 'memo'],
   diary: ['Control records', 'memo'],
   diaryContra: ['Control records, contra', 'memo'],
@@ -88,17 +89,21 @@ function chartEntry({ code, name, class: codeClass }: ChartCode): Entry {
   };
 }
 
-async function entriesOf({
-  client,
-  diary,
-  ledger: { number: ledger },
-}: Institution): Promise<Transfer[]> {
-  const query = { ledger, code: TransferCode.chart, userData64: pageKey(ledger, CHART_PAGE) };
-  // Servers that are too old for notes have no entries, and would refuse the query that asks for them.
-  const some = await Array.fromAsync(client.queryTransfers({ ...query, limit: 1 }));
-  if (some.length === 0) return [];
-  const found = await Array.fromAsync(client.queryTransfers({ ...query, notes: true }));
-  return found.filter(({ debitAccountId }) => debitAccountId === diary.accountId);
+async function entriesOf(institution: Institution): Promise<Transfer[]> {
+  const { client, diary, ledger } = institution;
+  const rows = client.queryTransfers({
+    unit: institution.unitOf(diary.accountId),
+    code: TransferCode.chart,
+    userData64: pageKey(ledger.number, CHART_PAGE),
+    notes: true,
+  });
+  try {
+    return (await Array.fromAsync(rows)).filter((row) => row.debitAccountId === diary.accountId);
+  } catch (error) {
+    // There are no entries while a server is too old for notes.
+    if (isTooOld(error)) return [];
+    throw error;
+  }
 }
 
 /** The newest entry of a code holds. */

@@ -1,0 +1,144 @@
+import type { Command } from 'commander';
+import {
+  type BalanceSheet,
+  balanceSheet,
+  type Day,
+  formatDay,
+  type Institution,
+  type ProfitAndLoss,
+  parseDay,
+  profitAndLoss,
+  type ReportSection,
+} from '../../bank/index.ts';
+import { currencyOf } from '../../client/index.ts';
+import { toJson, widthOf } from '../../tools/terminal/show.ts';
+import { withClient } from '../cluster/connect.ts';
+import {
+  type InstitutionFlags,
+  institutionOf,
+  moneyText,
+  namesOf,
+  withInstitution,
+} from './institutions.ts';
+
+interface PeriodFlags extends InstitutionFlags {
+  readonly from?: string;
+  readonly to?: string;
+}
+
+/** A text stands alone on its line, and a label has an amount in the column to its right. */
+type Row = string | readonly [label: string, amount: bigint];
+
+export function register(program: Command): void {
+  const report = program.command('report');
+  withInstitution(report.command('balance-sheet [date]')).action(
+    (date: string | undefined, flags: InstitutionFlags) => {
+      const day = dayOf('date', date);
+      return withClient(flags, async (client) => {
+        const institution = await institutionOf(client, flags);
+        const sheet = await balanceSheet(institution, day);
+        console.log(
+          flags.json
+            ? jsonOf(institution, { ...sheet, day: formatDay(sheet.day) })
+            : textOf(institution, sheetRows(sheet), sheet),
+        );
+      });
+    },
+  );
+  withInstitution(
+    report
+      .command('profit-and-loss [date]')
+      .option('--from <date>', "the first day (default: the start of the last day's year)")
+      .option('--to <date>', 'the last day, in place of the date'),
+  ).action((date: string | undefined, flags: PeriodFlags, command: Command) => {
+    if (date !== undefined && flags.to !== undefined)
+      command.error('the date and --to exclude each other');
+    const period = {
+      from: dayOf('--from', flags.from),
+      to: dayOf('date', date) ?? dayOf('--to', flags.to),
+    };
+    return withClient(flags, async (client) => {
+      const institution = await institutionOf(client, flags);
+      const account = await profitAndLoss(institution, period);
+      console.log(
+        flags.json
+          ? jsonOf(institution, {
+              ...account,
+              from: formatDay(account.from),
+              to: formatDay(account.to),
+            })
+          : textOf(institution, profitRows(account), account),
+      );
+    });
+  });
+}
+
+function dayOf(field: string, text: string | undefined): Day | undefined {
+  return text === undefined ? undefined : parseDay(field, text);
+}
+
+function jsonOf(institution: Institution, report: object): string {
+  const { ledger } = institution;
+  return toJson({
+    ...namesOf(institution),
+    currency: currencyOf(ledger),
+    scale: ledger.scale,
+    ...report,
+  });
+}
+
+function sheetRows({ day, assets, liabilities, equity, memo }: BalanceSheet): Row[] {
+  return [
+    `balance sheet at the end of ${formatDay(day)}`,
+    ...sectionRows('Assets', assets, 'Total assets'),
+    ...sectionRows('Liabilities', liabilities, 'Total liabilities'),
+    ...sectionRows('Equity', equity, 'Total equity'),
+    '',
+    ['Total liabilities and equity', liabilities.total + equity.total],
+    ...sectionRows('Off the balance sheet (debits are positive)', memo),
+  ];
+}
+
+function profitRows({ from, to, income, expenses, result, unclassified }: ProfitAndLoss): Row[] {
+  return [
+    `profit and loss account from ${formatDay(from)} to ${formatDay(to)}`,
+    ...sectionRows('Income', income, 'Total income'),
+    ...sectionRows('Expenses', expenses, 'Total expenses'),
+    '',
+    [result < 0n ? 'Result (loss)' : 'Result (profit)', result],
+    ...sectionRows('Not in the result (credits are positive)', unclassified),
+  ];
+}
+
+/** A section without a total is left out if it is empty. */
+function sectionRows(title: string, { lines, total }: ReportSection, totalLabel?: string): Row[] {
+  const rows = lines.map(
+    ({ code, name, amount }): Row => [`  ${`${code ?? ''}`.padEnd(5)}  ${name}`, amount],
+  );
+  if (totalLabel !== undefined) rows.push([totalLabel, total]);
+  return rows.length === 0 ? [] : ['', title, ...rows];
+}
+
+function textOf(
+  institution: Institution,
+  rows: readonly Row[],
+  { isInterestBooked }: { readonly isInterestBooked: boolean },
+): string {
+  const cells = rows.map((row) =>
+    typeof row === 'string' ? [row] : [row[0], moneyText(institution, row[1])],
+  );
+  const width = cells.reduce(
+    (most, row) => (row.length > 1 ? Math.max(most, widthOf(row.join(''))) : most),
+    0,
+  );
+  const lines = cells.map((row) =>
+    row.join(' '.repeat(Math.max(0, width + 4 - widthOf(row.join(''))))),
+  );
+  if (!isInterestBooked)
+    lines.splice(
+      1,
+      0,
+      "PROVISIONAL: the interest up to this day is not all booked yet; 'evenkeel day run' books it",
+    );
+  return `${institution.ledger.currency}: ${lines.join('\n')}`;
+}

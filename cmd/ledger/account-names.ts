@@ -1,0 +1,123 @@
+import type { Command } from 'commander';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
+import { claimName } from '../../bank/names/claim.ts';
+import { allNames, type ClaimedName, namesOf } from '../../bank/names/claims.ts';
+import { parseName } from '../../bank/names/name.ts';
+import type { Account, EvenkeelClient } from '../../client/index.ts';
+import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
+import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
+import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { asList } from '../options/list.ts';
+import {
+  type AccountArg,
+  accountIdOf,
+  ifReadable,
+  type NameFlags,
+  parseAccount,
+  withNameLedger,
+} from './account-arg.ts';
+import { noAccount } from './refusal.ts';
+
+type Flags = ConnectionFlags & NameFlags;
+
+export const ERASED_NAME = '(erased)';
+const ACCOUNTS_AT_ONCE = 32;
+
+export function register(account: Command): void {
+  withConnection(withNameLedger(account.command('claim <account> <name...>'))).action(
+    (text: string, words: string[], flags: Flags) => {
+      const arg = parseAccount('account', text);
+      // An IBAN that is pasted without quotes comes in groups.
+      const name = parseName('name', words.join(' ').replace(/^name:/i, ''));
+      return withClient(flags, (client) => claim(client, arg, name, flags));
+    },
+  );
+  withConnection(
+    asList(account.command('names [account]')).option(
+      '--ledger <ledger>',
+      'only in this ledger, by number or name',
+    ),
+  ).action((text: string | undefined, flags: Flags) => {
+    const arg = text === undefined ? null : parseAccount('account', text);
+    return withClient(flags, (client) => printing((signal) => list(client, arg, flags, signal)));
+  });
+}
+
+async function ledgerOf(client: EvenkeelClient, { ledger }: Flags): Promise<number | undefined> {
+  return ledger === undefined ? undefined : parseLedger(await client.ledgers(), ledger).number;
+}
+
+async function claim(
+  client: EvenkeelClient,
+  arg: AccountArg,
+  name: string,
+  flags: Flags,
+): Promise<void> {
+  const ledger = await ledgerOf(client, flags);
+  const accountId = await accountIdOf(client, arg, ledger);
+  const { isNew, ...named } = await claimName(client, { name, accountId, ledger });
+  const status = isNew ? 'created' : 'exists';
+  const use = /^\d+$/.test(name) ? `; in commands write it as name:${name}` : '';
+  console.log(
+    flags.json
+      ? toJson({ ...named, status, ok: true })
+      : `name ${name} of account ${formatId(accountId)}: ${status}${use}`,
+  );
+}
+
+async function list(
+  client: EvenkeelClient,
+  arg: AccountArg | null,
+  flags: Flags,
+  signal: AbortSignal,
+): Promise<void> {
+  const ledger = await ledgerOf(client, flags);
+  let names: AsyncIterable<ClaimedName> | ClaimedName[];
+  if (arg === null) names = allNames(client, ledger);
+  else {
+    const id = await accountIdOf(client, arg, ledger);
+    if ((await client.lookupAccounts([id])).length === 0) throw noAccount([id]);
+    names = await namesOf(client, id);
+  }
+  if (flags.json) for await (const one of names) await printLine(toJson(one), signal);
+  else
+    await printTable(
+      ['name', 'ledger', 'account', 'claimed', 'by transfer'],
+      rowsOf(names),
+      signal,
+    );
+}
+
+async function* rowsOf(
+  names: AsyncIterable<ClaimedName> | ClaimedName[],
+): AsyncGenerator<string[]> {
+  for await (const { name, ledger, accountId, timestamp, transferId } of names)
+    yield [
+      name ?? ERASED_NAME,
+      `${ledger}`,
+      formatId(accountId),
+      timeText(timestamp),
+      formatId(transferId),
+    ];
+}
+
+/** Gives the names of the accounts that have any, as far as they can be read. Null is an erased one. */
+export async function namesByAccount(
+  client: EvenkeelClient,
+  accounts: readonly Account[],
+): Promise<ReadonlyMap<bigint, readonly (string | null)[]>> {
+  const found = new Map<bigint, (string | null)[]>();
+  if (accounts.length === 0) return found;
+  await ifReadable(client, undefined, 'which names these accounts have', (timeoutMs) =>
+    inParallel(accounts, ACCOUNTS_AT_ONCE, async ({ id }) => {
+      const names = await namesOf(client, id, { timeoutMs });
+      if (names.length > 0)
+        found.set(
+          id,
+          names.map(({ name }) => name),
+        );
+    }),
+  );
+  return found;
+}
