@@ -5,7 +5,13 @@ import type { Servers } from './servers.ts';
 import { Turns } from './turns.ts';
 import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
 
+/** Gives the response to a request for a method such as `Ledger/LookupAccounts`. */
+export type Relay = (method: string, request: Buffer) => Promise<Buffer>;
+/** `RelayedClient` gives its relay as an option with this key, which is no part of the public API. */
+export const RELAY = Symbol('relay');
+
 interface CallsOptions {
+  readonly relay?: Relay | undefined;
   readonly servers: Servers;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
@@ -61,6 +67,8 @@ export class Calls {
       let forgetSignal = () => {};
       try {
         checkCallOptions(options);
+        const { relay } = this.#options;
+        if (relay !== undefined) return call.decode(await relay(method, encode()));
         const { signal, timeoutMs, onSent } = options;
         if (signal !== undefined) forgetSignal = onAbort(signal, () => ending.abort(signal.reason));
         const path = `/evenkeel.v1.${method}`;

@@ -28,7 +28,7 @@ import {
   type RightsChange,
 } from './access.ts';
 import type { Approved, Grants, Identity, NewGrant } from './access-types.ts';
-import { Calls } from './calls.ts';
+import { Calls, RELAY, type Relay } from './calls.ts';
 import {
   encodeAddServer,
   encodeLedger,
@@ -152,7 +152,13 @@ export class EvenkeelClient {
   constructor(options: ClientOptions) {
     const checked = checkedOptions(options);
     this.#servers = new Servers(checked);
-    this.#calls = new Calls({ ...checked, servers: this.#servers, closing: this.#closing.signal });
+    const relay = (options as { [RELAY]?: Relay })[RELAY];
+    this.#calls = new Calls({
+      ...checked,
+      relay,
+      servers: this.#servers,
+      closing: this.#closing.signal,
+    });
     this.#submitter = new Submitter({ ...checked, servers: this.#servers });
   }
 

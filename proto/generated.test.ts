@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { file_evenkeel_v1_access_log } from './evenkeel/v1/access_log_pb.ts';
 import { file_evenkeel_v1_access } from './evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from './evenkeel/v1/audit_pb.ts';
+import { file_evenkeel_v1_bank } from './evenkeel/v1/bank_pb.ts';
 import { file_evenkeel_v1_cluster } from './evenkeel/v1/cluster_pb.ts';
 import { file_evenkeel_v1_feed } from './evenkeel/v1/feed_pb.ts';
 import { file_evenkeel_v1_ledger } from './evenkeel/v1/ledger_pb.ts';
@@ -16,14 +17,19 @@ describe.each([
   file_evenkeel_v1_access,
   file_evenkeel_v1_access_log,
   file_evenkeel_v1_audit,
+  file_evenkeel_v1_bank,
   file_evenkeel_v1_cluster,
   file_evenkeel_v1_feed,
   file_evenkeel_v1_ledger,
 ])('what `npm run proto` made of $name', (file) => {
   it('describes the messages and calls that the file has now', () => {
-    const bytes = toBinary(FileDescriptorProtoSchema, file.proto);
-    const made = fromDescriptor({ file: [descriptor.FileDescriptorProto.decode(bytes)] });
-    const source = new protobuf.Root().loadSync(pathOf(file, '.proto'), { keepCase: true });
+    const described = [file, ...file.dependencies].map(({ proto }) =>
+      descriptor.FileDescriptorProto.decode(toBinary(FileDescriptorProtoSchema, proto)),
+    );
+    const made = fromDescriptor({ file: described });
+    const source = new protobuf.Root();
+    source.resolvePath = (_, name) => fileURLToPath(new URL(name, import.meta.url));
+    source.loadSync(`${file.name}.proto`, { keepCase: true });
     expect(plain(made)).toEqual(plain(source));
   });
 
@@ -49,7 +55,9 @@ function fromDescriptor(files: object): protobuf.Root {
 
 /** A parsed .proto file names types by their last word alone, and has no messages for its maps. */
 function plain(schema: protobuf.Root): unknown {
-  const text = JSON.stringify(schema).replaceAll('.evenkeel.v1.', '');
+  const text = JSON.stringify(schema)
+    .replaceAll('.evenkeel.v1.', '')
+    .replaceAll(',"options":{"proto3_optional":true}', '');
   return JSON.parse(text, (_, value) => (value?.fields && value.nested ? withMaps(value) : value));
 }
 

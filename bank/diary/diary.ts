@@ -82,6 +82,11 @@ export class Diary {
     this.#unit = diaryUnitOf(units);
   }
 
+  /** So many closed days are in memory. */
+  get keptDays(): number {
+    return this.#closed.size + this.#pages.size;
+  }
+
   /** Enters all of these or none, and only once for a `day` and `name`. */
   enter(day: Day, name: string, entries: readonly Entry[]): Promise<Booked> {
     const { accountId: account } = this;

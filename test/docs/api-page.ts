@@ -1,12 +1,12 @@
 // Makes the API reference from the comments of the .proto files and the server's table of roles.
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import protobuf from 'protobufjs';
 import { ruleOf, type Who } from '../../server/node/access/rules.ts';
 
 const FOLDER = join(import.meta.dirname, '../../proto/evenkeel/v1');
 /** In the order of the page. peer.proto is left out, because only servers speak it. */
-const FILES = ['ledger', 'cluster', 'access', 'audit', 'access_log', 'feed'];
+const FILES = ['ledger', 'bank', 'cluster', 'access', 'audit', 'access_log', 'feed'];
 export const STATUS_ENUMS = ['TransferStatus', 'AccountStatus'];
 
 /** The comment of a status ends with one of these sentences if a retry can get another answer. */
@@ -30,7 +30,7 @@ to generate stubs and fail over between servers. The roles named with each call 
 [rights are enabled](../operate/security.md), and any one of them is enough. Servers also offer
 gRPC's standard health and reflection services.
 
-**In JSON, ids and amounts are base64.** They are \`bytes\`, which protobuf's JSON form, used by
+**In JSON, ids and amounts are base64, except in the service Bank.** They are \`bytes\`, which protobuf's JSON form, used by
 \`grpcurl\` and HTTP gateways, writes in base64. \`"amount": "1250"\` is valid base64, so it is
 accepted, and it means 14,118,516. The amount 1250 is the bytes \`04 e2\`, written \`"BOI="\`.
 
@@ -49,7 +49,9 @@ export function loadApi(): protobuf.ReflectionObject[] {
   const unknown = readdirSync(FOLDER).filter((f) => f.endsWith('.proto') && !known.includes(f));
   if (unknown.length > 0) throw new Error(`add ${unknown.join(', ')} to FILES`);
   const paths = FILES.map((name) => join(FOLDER, `${name}.proto`));
-  const root = new protobuf.Root().loadSync(paths, { keepCase: true, alternateCommentMode: true });
+  const root = new protobuf.Root();
+  root.resolvePath = (_, path) => resolve(FOLDER, '../..', path);
+  root.loadSync(paths, { keepCase: true, alternateCommentMode: true });
   return (root.lookup('evenkeel.v1') as protobuf.Namespace).nestedArray;
 }
 

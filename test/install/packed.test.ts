@@ -1,5 +1,8 @@
+import { credentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
+import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
+import { TestUser } from '../../server/node/access/testing/user.ts';
 import { tempFolder } from '../live/support/defer.ts';
 import { booksAndAudits, booksInModule } from './programs.ts';
 import { release } from './release.ts';
@@ -17,6 +20,10 @@ test('the packed command and client install, run a cluster, and book', async () 
   await user.hasCluster(`${evenkeel} up`, async () => {
     await booksAndAudits(user, evenkeel);
     await booksInModule(user, '@evenkeel/client');
+    // Its worker thread loads files of the package that nothing else in a server does.
+    const caller = new TestUser('127.0.0.1:7401', credentials.createInsecure());
+    onTestFinished(() => caller.close());
+    expect((await caller.call(Bank.method.listInstitutions, {})).status).toBe(BankStatus.OK);
     // The console's modules lie in two folders of the package.
     for (const path of ['console/main.js', 'proto/evenkeel/v1/ledger_pb.js'])
       expect((await fetch(`http://127.0.0.1:7426/${path}`)).status).toBe(200);

@@ -1,4 +1,4 @@
-import { type Grant, ROLES, type Role, unlimitedGrant } from './grant.ts';
+import { ALL_LEDGERS, type Grant, ROLES, type Role, unlimitedGrant } from './grant.ts';
 import { Scope } from './scope.ts';
 
 /** What all grants of one name add up to. */
@@ -32,6 +32,16 @@ export function rightsOf(grants: readonly Grant[]): Rights {
 /** Every caller has these until rights are in force. */
 export const ALL_RIGHTS = rightsOf(ROLES.map((role) => unlimitedGrant('', role)));
 export const NO_RIGHTS = rightsOf([]);
+
+/** True if the role is granted for all codes of the ledger. */
+export function holdsWhole({ grants }: Rights, role: Role, ledger: number): boolean {
+  return grants.some(
+    (grant) =>
+      grant.role === role &&
+      grant.codes.length === 0 &&
+      [ledger, ALL_LEDGERS].includes(grant.ledger),
+  );
+}
 
 function lowest(limits: readonly number[]): number {
   const given = limits.filter((limit) => limit > 0);

@@ -93,6 +93,10 @@ function wireTypeOf({ scalar, message }: DescField): number {
 }
 
 function checkValue(reader: Reader, field: DescField, textBytesMax?: number): void {
+  if (field.fieldKind === 'map') {
+    checkPair(reader, textBytesMax);
+    return;
+  }
   switch (field.scalar) {
     case ScalarType.STRING:
       reader.string(textBytesMax);
@@ -112,4 +116,15 @@ function checkValue(reader: Reader, field: DescField, textBytesMax?: number): vo
       if (value > last) reader.fail(`${value} is not known, at most ${last}`);
     }
   }
+}
+
+/** All maps of the contract have texts as keys and values, which are fields 1 and 2 of an entry. */
+function checkPair(reader: Reader, textBytesMax?: number): void {
+  const end = reader.length();
+  while (reader.pos < end) {
+    const tag = reader.varint();
+    if (tag !== 0x0a && tag !== 0x12) reader.fail('an entry has more than a key and a value');
+    reader.string(textBytesMax);
+  }
+  if (reader.pos > end) reader.fail('a text passes the end of its entry');
 }

@@ -1,8 +1,10 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import type { Machine } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import { slotOf } from '../../../ledger/slot.ts';
-import type { IsInside } from '../access/scope.ts';
+import { isSpreadId } from '../../../ledger/spread.ts';
+import type { IsInside, Scope } from '../access/scope.ts';
 import { Copies } from '../catch-up/copies.ts';
 import { UnitGateway } from '../gateway/gateway.ts';
 import type { RegistryLedgers } from '../gateway/ledgers.ts';
@@ -122,10 +124,16 @@ export function lookIntoUnits({ topology }: ServerOptions, replicas: Replicas): 
   const owners = slotOwners(topology.units);
   return (scope, ids, at) => {
     const machine = replicas.unit(owners[slotOf(ids, at)]!)?.machine;
-    if (machine === undefined) return undefined;
-    const handle = machine.findAccount(ids, at);
-    return handle < 0 ? null : scope.has(machine.ledgerOf(handle), machine.codeOf(handle));
+    if (machine !== undefined) return isInsideOf(machine, scope, ids, at);
+    // Every unit has a part of a spread account, and a look-up would need all of them to answer.
+    const other = isSpreadId(ids, at) ? replicas.units[0]?.machine : undefined;
+    return (other && isInsideOf(other, scope, ids, at)) ?? undefined;
   };
+}
+
+function isInsideOf(machine: Machine, scope: Scope, ids: Uint32Array, at: number): boolean | null {
+  const handle = machine.findAccount(ids, at);
+  return handle < 0 ? null : scope.has(machine.ledgerOf(handle), machine.codeOf(handle));
 }
 
 export function openRegistry(shared: SharedParts, state: RegistryState): RegistryUnit {

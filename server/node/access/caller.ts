@@ -73,7 +73,7 @@ export class Caller {
     const rights = this.rights();
     const { gateway, isInside } = this.#deps;
     const isFree = rights.reads.isAll && rights.writes.isAll;
-    this.#gateway ??= isFree ? gateway : new ScopedGateway(gateway, isInside, this.#name, rights);
+    this.#gateway ??= isFree ? gateway : new ScopedGateway(gateway, isInside, this.name, rights);
     return this.#gateway;
   }
 

@@ -25,6 +25,22 @@ const TABLE = `
   Ledger/QueryTransfers        .      .     x      .      .        .       .             .      .      .
   Ledger/WatchEvents           .      .     x      .      .        .       .             .      .      .
   Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
+  Bank/OpenLoan                .      .     .      x      .        .       .             .      x      .
+  Bank/SetLimit                .      .     .      x      .        .       .             .      x      .
+  Bank/Draw                    .      .     .      x      .        .       .             .      x      .
+  Bank/Repay                   .      .     .      x      .        .       .             .      x      .
+  Bank/ReverseRepayment        .      .     .      x      .        .       .             .      x      .
+  Bank/ChargeFee               .      .     .      x      .        .       .             .      x      .
+  Bank/Correct                 .      .     .      x      .        .       .             .      x      .
+  Bank/CloseDay                .      .     .      x      .        .       .             .      x      .
+  Bank/ClaimName               .      .     .      x      .        .       .             .      x      .
+  Bank/GetLoan                 .      .     x      .      .        .       .             .      x      .
+  Bank/ListInstitutions        .      .     x      .      .        .       .             .      x      .
+  Bank/GetInstitution          .      .     x      .      .        .       .             .      x      .
+  Bank/GetDay                  .      .     x      .      .        .       .             .      x      .
+  Bank/ListDays                .      .     x      .      .        .       .             .      x      .
+  Bank/GetReport               .      .     x      .      .        .       .             .      x      .
+  Bank/ResolveNames            .      .     x      .      .        .       .             .      x      .
   Cluster/GetTopology          .      x     x      x      x        x       x             x      x      x
   Cluster/ListLedgers          .      x     x      x      x        x       x             x      x      x
   Cluster/CreateLedger         .      .     .      .      x        .       .             .      .      .

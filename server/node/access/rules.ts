@@ -2,6 +2,7 @@ import type { DescMessage, DescService } from '@bufbuild/protobuf';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import type { Role } from '../../core/access/grant.ts';
@@ -36,6 +37,25 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     queryTransfers: ['reader'],
     watchEvents: ['reader'],
     eraseNotes: ['compliance'],
+  }),
+  // A reader or writer must have all codes of the ledger, and a writer must be its reader too.
+  ...rows(Bank, {
+    openLoan: ['lender', 'writer'],
+    setLimit: ['lender', 'writer'],
+    draw: ['lender', 'writer'],
+    repay: ['lender', 'writer'],
+    reverseRepayment: ['lender', 'writer'],
+    chargeFee: ['lender', 'writer'],
+    correct: ['lender', 'writer'],
+    closeDay: ['lender', 'writer'],
+    claimName: ['lender', 'writer'],
+    getLoan: ['lender', 'reader'],
+    listInstitutions: ['lender', 'reader'],
+    getInstitution: ['lender', 'reader'],
+    getDay: ['lender', 'reader'],
+    listDays: ['lender', 'reader'],
+    getReport: ['lender', 'reader'],
+    resolveNames: ['lender', 'reader'],
   }),
   ...rows(Cluster, {
     getTopology: ['named'],
@@ -117,7 +137,9 @@ function rows<Service extends DescService>(
 ): [string, Rule][] {
   return Object.entries(table).map(([method, who]) => {
     const { name, input } = service.method[method]!;
-    const isLogged = ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
+    const isLogged =
+      service.method[method] === Bank.method.closeDay ||
+      ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
     const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };
     return [`/${service.typeName}/${name}`, rule];
   });

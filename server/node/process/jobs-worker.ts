@@ -4,4 +4,6 @@ import { serveJobs } from '../jobs/serve.ts';
 import { workInBackground } from '../priority.ts';
 
 workInBackground();
-serveJobs({});
+serveJobs({
+  bank: async () => (await import('../bank/job.ts')).answerBank,
+});

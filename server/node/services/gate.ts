@@ -35,6 +35,13 @@ export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller 
   return caller;
 }
 
+/** Gives the headers of calls that this server makes to its own handlers, for a caller it has let in. */
+export function headersFor(caller: Caller): Metadata {
+  const metadata = new Metadata();
+  callers.set(metadata, caller);
+  return metadata;
+}
+
 /** A unary call that has come whole, by another port than gRPC's. */
 export interface WholeCall {
   readonly line: Line;

@@ -1,6 +1,12 @@
 import { ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
 
-const NAMES = ['', 'evenkeel.v1.Ledger', 'evenkeel.v1.Cluster', 'evenkeel.v1.Audit'] as const;
+const NAMES = [
+  '',
+  'evenkeel.v1.Ledger',
+  'evenkeel.v1.Bank',
+  'evenkeel.v1.Cluster',
+  'evenkeel.v1.Audit',
+] as const;
 /** Health checks tell of these services. */
 export type HealthName = (typeof NAMES)[number];
 

@@ -75,3 +75,8 @@ export const WATCH_CAUGHT_UP_MS = 1_000;
  * stranger until its first call, and needs the time to make it.
  */
 export const STRANGERS_SHARE = 1 / 8;
+
+/** A server has at most so many calls of the service Bank under way, shared among its callers. */
+export const BANK_CALLS_MAX = 1_024;
+/** A hundred names and a hundred ids fit in a request of the service Bank many times over. */
+export const BANK_REQUEST_BYTES_MAX = 64 << 10;

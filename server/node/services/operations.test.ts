@@ -34,6 +34,7 @@ it('health follows what the server says of itself', async () => {
   server.services.setServing(true);
   expect(await health('')).toBe('SERVING');
   expect(await health('evenkeel.v1.Ledger')).toBe('SERVING');
+  expect(await health('evenkeel.v1.Bank')).toBe('SERVING');
   server.services.setServing(false);
   expect(await health('evenkeel.v1.Ledger')).toBe('NOT_SERVING');
   await expect(health('evenkeel.v1.Nothing')).rejects.toMatchObject({ details: /unknown/ });
@@ -87,9 +88,12 @@ it('reflection lists the services and describes their messages', async () => {
   expect(services).toContain('evenkeel.v1.Ledger');
   expect(services).toContain('evenkeel.v1.Cluster');
   expect(services).toContain('evenkeel.v1.Audit');
+  expect(services).toContain('evenkeel.v1.Bank');
   expect(services).toContain('evenkeel.v1.AccessLog');
   expect(services).toContain('grpc.health.v1.Health');
   expect(await reflect(4, 'grpc.health.v1.Health')).toContain('HealthCheckRequest');
+  // The answer has the file that bank.proto imports too.
+  expect(await reflect(4, 'evenkeel.v1.Bank')).toMatch(/ReverseRepayment.*party_account/s);
   const file = await reflect(4, 'evenkeel.v1.Ledger');
   expect(file).toContain('SubmitTransfers');
   expect(file).toContain('user_data_128');

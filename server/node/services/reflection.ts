@@ -4,6 +4,7 @@ import { service as health } from 'grpc-health-check';
 import { file_evenkeel_v1_access_log } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { file_evenkeel_v1_access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { file_evenkeel_v1_audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { file_evenkeel_v1_bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { file_evenkeel_v1_cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { file_evenkeel_v1_ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 
@@ -11,6 +12,7 @@ import { file_evenkeel_v1_ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts
 export function fileDescriptors(): Uint8Array[] {
   const ours = [
     file_evenkeel_v1_ledger,
+    file_evenkeel_v1_bank,
     file_evenkeel_v1_cluster,
     file_evenkeel_v1_audit,
     file_evenkeel_v1_access,

@@ -12,6 +12,7 @@ import { JOBS_WORKER } from '../../../package/files.ts';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import type { Gateway } from '../../core/gateway/api.ts';
@@ -28,6 +29,7 @@ import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { auditHandlers } from './audit.ts';
+import { bankHandlers } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
@@ -93,7 +95,7 @@ export interface ServiceDeps {
 export interface ServicesHandle {
   /** Must be closed when the server stops. */
   readonly jobs: JobThread;
-  /** Sets what health checks say of "" and "evenkeel.v1.Ledger". They begin as not serving. */
+  /** Sets what health checks say of "", Ledger and Bank. They begin as not serving. */
   setServing(serving: boolean): void;
   /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
   handlerOf(method: DescMethod): handleUnaryCall<Buffer, Buffer>;
@@ -112,6 +114,8 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     handlers.set(service, byName);
     server.addService(definitionOf(service), byName);
   };
+  const handlerOf = ({ parent, name }: DescMethod) =>
+    handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
 
   serve(Ledger, {
     ...unaryHandlers(doors, allowances, slab, onDefect),
@@ -126,6 +130,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     },
     WatchEvents: watches.open,
   });
+  serve(Bank, bankHandlers({ access: deps.access, allowances, jobs, handlerOf, onDefect }));
   serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps) });
   serve(AuditService, auditHandlers(deps));
   serve(Access, accessHandlers(deps));
@@ -138,6 +143,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const health = new HealthImplementation({
     '': 'NOT_SERVING',
     'evenkeel.v1.Ledger': 'NOT_SERVING',
+    'evenkeel.v1.Bank': 'NOT_SERVING',
     'evenkeel.v1.Cluster': 'SERVING',
     'evenkeel.v1.Audit': deps.audit === null ? 'NOT_SERVING' : 'SERVING',
   } satisfies Record<HealthName, ServingStatus>);
@@ -145,7 +151,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   let isServing = false;
   return {
     jobs,
-    handlerOf: ({ parent, name }) => handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>,
+    handlerOf,
     setServing(serving) {
       // The health service tells its watchers of each setStatus, changed or not.
       if (serving === isServing) return;
@@ -153,6 +159,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
       const status = serving ? 'SERVING' : 'NOT_SERVING';
       health.setStatus('', status);
       health.setStatus('evenkeel.v1.Ledger', status);
+      health.setStatus('evenkeel.v1.Bank', status);
     },
   };
 }

@@ -6,8 +6,7 @@ import {
   type CodeBalanceSchema,
   type GetTrialBalanceResponseSchema,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { ALL_LEDGERS } from '../../core/access/grant.ts';
-import type { Rights } from '../../core/access/rights.ts';
+import { holdsWhole, type Rights } from '../../core/access/rights.ts';
 import { bytesOf } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { TrialBalanceDone } from '../../core/gateway/api.ts';
@@ -58,11 +57,8 @@ export function trialBalanceHandler({
 }
 
 /** True for a reader and writer of all codes of the ledger. */
-function keeps({ grants }: Rights, ledger: number): boolean {
-  const whole = grants.filter(
-    (grant) => grant.codes.length === 0 && [ledger, ALL_LEDGERS].includes(grant.ledger),
-  );
-  return ['reader', 'writer'].every((role) => whole.some((grant) => grant.role === role));
+function keeps(rights: Rights, ledger: number): boolean {
+  return holdsWhole(rights, 'reader', ledger) && holdsWhole(rights, 'writer', ledger);
 }
 
 function keptBy(rights: Rights, balance: TrialBalance): TrialBalance {

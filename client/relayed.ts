@@ -1,0 +1,41 @@
+import { RELAY, type Relay } from './calls.ts';
+import { EvenkeelClient } from './client.ts';
+import { decodeEvents } from './decode-events.ts';
+import type { ClientOptions } from './options.ts';
+import type { EventBatch, WatchOptions } from './read-types.ts';
+import type { NewTransfer, TransferResult } from './types.ts';
+import { encodeWatch } from './watch.ts';
+
+/** A client needs an address, but this one never connects. */
+const NO_SERVER = ['relay.invalid:1'];
+
+/**
+ * The client of code that runs inside a server. It hands each request to a function, once: retries,
+ * timeouts and flow control are left to whoever called the server.
+ */
+export class RelayedClient extends EvenkeelClient {
+  readonly #relay: Relay;
+
+  /** For `Ledger/WatchEvents` the relay gives the first message of the stream. */
+  constructor(relay: Relay) {
+    super({ addresses: NO_SERVER, [RELAY]: relay } as ClientOptions);
+    this.#relay = relay;
+  }
+
+  override async transfer(transfer: NewTransfer, options = {}): Promise<TransferResult> {
+    return (await this.createTransfers([transfer], options))[0]!;
+  }
+
+  override async *watch(options: WatchOptions) {
+    for await (const { events } of this.watchBatches(options)) yield* events;
+  }
+
+  override async *watchBatches(options: WatchOptions): AsyncGenerator<EventBatch, void, undefined> {
+    for (let from = options; ; ) {
+      const batch = decodeEvents(await this.#relay('Ledger/WatchEvents', encodeWatch(from, true)));
+      const last = batch.events.at(-1);
+      if (last !== undefined) from = { ...from, cursor: last.cursor };
+      yield { ...batch, isResumed: false } as EventBatch;
+    }
+  }
+}

@@ -1,0 +1,194 @@
+import { daysFrom } from '../../../bank/basics/dates.ts';
+import { inParallel } from '../../../bank/basics/in-parallel.ts';
+import { GUARD_PRODUCT } from '../../../bank/diary/entries.ts';
+import {
+  BankError,
+  balanceSheet,
+  type ClosedDay,
+  closeDay,
+  type Day,
+  firstUnworkedDay,
+  formatDay,
+  formatRate,
+  type Institution,
+  parseDay,
+  profitAndLoss,
+  type ReportSection,
+  type Terms,
+} from '../../../bank/index.ts';
+import { overdueDays } from '../../../bank/institution/calendar.ts';
+import type { Ledger } from '../../../client/index.ts';
+import { currencyCodeOf } from '../../../proto/currency.ts';
+import { ReportKind } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { ALL_LEDGERS } from '../../core/access/grant.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { type Answerers, pageRowsIn, statusOfWrite } from './fields.ts';
+
+const DAYS_AT_ONCE = 8;
+
+/** The calls about institutions, their business days and their reports. */
+export const DAY_CALLS = {
+  async listInstitutions({ limit, pageToken }, { institutions, ledgers: allowed }) {
+    const count = pageRowsIn(limit);
+    const first = tokenIn(pageToken) ?? 0;
+    const ledgers = (await institutions.client.ledgers())
+      .filter(({ number }) => number >= first)
+      .filter(({ number }) => allowed.includes(number) || allowed.includes(ALL_LEDGERS))
+      .sort((a, b) => a.number - b.number);
+    const rows = await institutions.describe(ledgers, count + 1, institutionMessage);
+    return { institutions: rows.slice(0, count), nextPageToken: `${rows[count]?.ledger ?? ''}` };
+  },
+
+  async getInstitution(_, context) {
+    const institution = await context.institution();
+    // A ledger can get its currency code after the institution was first read.
+    const [ledgers, { terms }] = await Promise.all([
+      institution.client.ledgers(),
+      institution.present({ isFresh: true }),
+    ]);
+    const ledger = ledgers.find(({ number }) => number === institution.ledger.number)!;
+    return {
+      institution: await institutionMessage(institution, ledger),
+      terms: terms.filter(({ product }) => product !== GUARD_PRODUCT).map(termsMessage),
+    };
+  },
+
+  async getDay(request, context) {
+    const asked = dayIn('day', request.day);
+    const institution = await context.institution();
+    const { open, unworked } = await progressOf(institution);
+    const day = asked ?? open;
+    if (day === open) return { day: { day: formatDay(day) } };
+    if (day >= institution.firstDay && day < open)
+      return { day: withBalances(await institution.diary.closed(day), unworked) };
+    throw new BankError(
+      day > open ? 'day_in_future' : 'day_not_closed',
+      `day: ${formatDay(day)} is neither closed nor open; take one from ${formatDay(institution.firstDay)} to ${formatDay(open)}`,
+    );
+  },
+
+  async listDays({ limit, pageToken }, context) {
+    const [count, from] = [pageRowsIn(limit), tokenIn(pageToken)];
+    const institution = await context.institution();
+    const { open, unworked } = await progressOf(institution);
+    const newest = Math.min(from ?? open, open);
+    const oldest = Math.max(newest - count + 1, institution.firstDay);
+    const days = daysFrom(oldest, newest).reverse();
+    const rows = days.map((day) => ({ day: formatDay(day) }));
+    await inParallel([...days.entries()], DAYS_AT_ONCE, async ([i, day]) => {
+      if (day < open) rows[i] = closedMessage(await institution.diary.closed(day), unworked);
+    });
+    return { days: rows, nextPageToken: oldest > institution.firstDay ? `${oldest - 1}` : '' };
+  },
+
+  async closeDay({ withMissed, ...request }, context) {
+    const day = parseDay('day', request.day);
+    const institution = await context.institution();
+    // A retry may come after later days were closed too.
+    const wasClosed = day < (await institution.today()) && day >= institution.firstDay;
+    const closing = { day, withMissed, nowMs: Date.now() };
+    const isNew = !wasClosed && (await closeDay([institution], closing).catch(reworded))[0]!.isNew;
+    const closed = await institution.diary.closed(day);
+    return {
+      status: statusOfWrite({ isNew }),
+      day: withBalances(closed, await firstUnworkedDay(institution)),
+    };
+  },
+
+  async getReport({ kind, ...request }, context) {
+    const [from, to] = [dayIn('from_day', request.fromDay), dayIn('day', request.day)];
+    if (kind === ReportKind.UNSPECIFIED)
+      throw invalid('kind: missing; ask for the balance sheet or for profit and loss');
+    if (kind === ReportKind.BALANCE_SHEET) {
+      if (from !== undefined) throw invalid('from_day: a balance sheet has none; leave it out');
+      const sheet = await balanceSheet(await context.institution(), to);
+      return {
+        day: formatDay(sheet.day),
+        interestBooked: sheet.isInterestBooked,
+        balanceSheet: {
+          assets: sectionMessage(sheet.assets),
+          liabilities: sectionMessage(sheet.liabilities),
+          equity: sectionMessage(sheet.equity),
+          memo: sectionMessage(sheet.memo),
+        },
+      };
+    }
+    const report = await profitAndLoss(await context.institution(), { from, to }).catch(reworded);
+    return {
+      day: formatDay(report.to),
+      interestBooked: report.isInterestBooked,
+      profitAndLoss: {
+        fromDay: formatDay(report.from),
+        income: sectionMessage(report.income),
+        expenses: sectionMessage(report.expenses),
+        result: `${report.result}`,
+        unclassified: sectionMessage(report.unclassified),
+      },
+    };
+  },
+} satisfies Partial<Answerers>;
+
+export function termsMessage({ product, from, rate, dayCount, rounding, repayment }: Terms) {
+  const choices = { dayCount, rounding, repayment: [...repayment] };
+  return { product, fromDay: formatDay(from), rate: formatRate(rate), ...choices };
+}
+
+/** The bank's messages name the options of its commands, and these calls have fields for them. */
+function reworded(error: unknown): never {
+  if (!(error instanceof BankError)) throw error;
+  const message = error.message
+    .replace('--with-missed', 'with_missed')
+    .replace(/^to:/, 'day:')
+    .replace(/^from:/, 'from_day:');
+  throw new BankError(error.code, message);
+}
+
+function dayIn(field: string, text: string): Day | undefined {
+  return text === '' ? undefined : parseDay(field, text);
+}
+
+/** A token is the number of the ledger or day with which the page begins. */
+function tokenIn(token: string): number | undefined {
+  if (token === '') return undefined;
+  if (/^\d{1,10}$/.test(token)) return Number(token);
+  throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');
+}
+
+async function progressOf(institution: Institution): Promise<{ unworked: Day; open: Day }> {
+  // The work never passes the open day, which is therefore read last.
+  return { unworked: await firstUnworkedDay(institution), open: await institution.today() };
+}
+
+async function institutionMessage(institution: Institution, ledger: Ledger) {
+  const { open, unworked } = await progressOf(institution);
+  return {
+    ledger: ledger.number,
+    name: ledger.currency,
+    currencyCode: currencyCodeOf(ledger) ?? '',
+    scale: ledger.scale,
+    timeZone: institution.timeZone,
+    firstDay: formatDay(institution.firstDay),
+    openDay: formatDay(open),
+    overdueDays: overdueDays(institution, open, Date.now()),
+    unworkedDays: Math.max(0, open - unworked),
+  };
+}
+
+function closedMessage({ day, epoch, enteredTimestamp }: ClosedDay, unworked: Day) {
+  const closing = { closed: true, closedTimestamp: enteredTimestamp, epoch };
+  return { day: formatDay(day), interestBooked: day < unworked, ...closing };
+}
+
+function withBalances(closed: ClosedDay, unworked: Day) {
+  const balances = closed.balances
+    .toSorted((a, b) => a.code - b.code)
+    .map(({ code, balance }) => ({ code, balance: `${balance}` }));
+  return { ...closedMessage(closed, unworked), balances };
+}
+
+function sectionMessage({ lines, total }: ReportSection) {
+  return {
+    lines: lines.map((line) => ({ ...line, code: line.code ?? 0, amount: `${line.amount}` })),
+    total: `${total}`,
+  };
+}

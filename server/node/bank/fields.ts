@@ -1,0 +1,76 @@
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import type { Institution } from '../../../bank/index.ts';
+import { decodeNote, type Note, noteProblem } from '../../../client/note.ts';
+import { type Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import type { Institutions } from './institutions.ts';
+
+/** What the answer to a call needs beside its request. */
+export interface Context {
+  readonly institutions: Institutions;
+  /** As in `BankJob`. */
+  readonly ledgers: readonly number[];
+  /** Gives the institution that the request names. */
+  institution(): Promise<Institution>;
+  /** Gives the request's note, if it has one. Throws if that is not valid. */
+  note(): Note | undefined;
+}
+
+export type Answerer<Request, Response = object> = (
+  request: Request,
+  context: Context,
+) => Promise<Response>;
+
+type Methods = typeof Bank.method;
+
+/** A response without a status has `OK`. */
+export type Answerers = {
+  readonly [Name in keyof Methods]: Answerer<
+    MessageShape<Methods[Name]['input']>,
+    MessageInitShape<Methods[Name]['output']>
+  >;
+};
+
+const PAGE_ROWS_MAX = 100;
+const U128_MAX = 2n ** 128n - 1n;
+
+/** Reads an id or an amount. The bank checks its range further. */
+export function numberIn(field: string, text: string): bigint {
+  if (text === '') throw invalid(`${field}: missing; give it as a string of digits`);
+  if (!/^\d+$/.test(text)) {
+    throw invalid(
+      `${field}: must have only the digits 0 to 9; write amounts in minor units, such as 1250 for 12.50`,
+    );
+  }
+  const number = BigInt(text);
+  if (number > U128_MAX) throw invalid(`${field}: must be less than 2^128`);
+  return number;
+}
+
+export function pageRowsIn(limit: number): number {
+  if (limit > PAGE_ROWS_MAX) throw invalid(`limit: ${limit}, at most ${PAGE_ROWS_MAX}`);
+  return limit || PAGE_ROWS_MAX;
+}
+
+export function statusOfWrite({ isNew }: { readonly isNew: boolean }): BankStatus {
+  return isNew ? BankStatus.CREATED : BankStatus.EXISTS;
+}
+
+/** Reads the note from the bytes, because the generated code would lose the key `__proto__`. */
+export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefined {
+  const parts: Uint8Array[] = [];
+  for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
+    const [field, wireType] = reader.tag();
+    if (field === schema.field.note!.number) parts.push(reader.bytes());
+    else reader.skip(wireType, field);
+  }
+  if (parts.length === 0) return undefined;
+  const bytes = Buffer.concat(parts);
+  const note = decodeNote(new BinaryReader(bytes), bytes.length);
+  if (note.valueDay) throw invalid('note.value_day: the bank sets it; leave it out');
+  const problem = noteProblem(note);
+  if (problem === null) return note;
+  const field = problem.field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  throw invalid(`note${field && `.${field}`}: ${problem.text}`);
+}

@@ -1,0 +1,86 @@
+// This folder runs in the worker thread, and answers the calls of the service Bank with bank/.
+// services/bank.ts is the other end: it judges callers, and makes their calls to the ledger.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { DescMessage } from '@bufbuild/protobuf';
+import { BankError, BusyError } from '../../../bank/index.ts';
+import { ClientError, finalError } from '../../../client/error.ts';
+import { RelayedClient } from '../../../client/relayed.ts';
+import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { Ask } from '../jobs/serve.ts';
+import { DAY_CALLS } from './days.ts';
+import { type Answerer, type Answerers, noteIn } from './fields.ts';
+import { Institutions } from './institutions.ts';
+import { LOAN_CALLS } from './loans.ts';
+import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from './messages.ts';
+import { NAME_CALLS } from './names.ts';
+
+interface RunningJob {
+  readonly ask: Ask<LedgerCall, LedgerAnswer>;
+  /** The errors of this job's own calls, with their numbers. */
+  readonly failures: Map<unknown, number>;
+}
+
+const CALLS: Answerers = { ...LOAN_CALLS, ...DAY_CALLS, ...NAME_CALLS };
+
+/** All jobs share the institutions, and so their client. Each of its calls is made for one job. */
+const running = new AsyncLocalStorage<RunningJob>();
+const institutions = new Institutions(new RelayedClient(relay));
+
+export async function answerBank(job: BankJob, ask: RunningJob['ask']): Promise<BankResult> {
+  const { localName, input, output } = Bank.methods.find(({ name }) => name === job.method)!;
+  const answer = CALLS[localName as keyof Answerers] as Answerer<never>;
+  const failures: RunningJob['failures'] = new Map();
+  const context = {
+    institutions,
+    ledgers: job.ledgers,
+    institution: () => institutions.get(job.ledgers[0]!),
+    note: () => noteIn(input, job.request),
+  };
+  try {
+    const request = requestOf(input, job.request) as never;
+    const response = await running.run({ ask, failures }, () => answer(request, context));
+    return encodeMessage(output, { status: BankStatus.OK, ...response });
+  } catch (error) {
+    return failures.get(error) ?? encodeMessage(output, refusalOf(error));
+  }
+}
+
+function requestOf(schema: DescMessage, bytes: Uint8Array): object {
+  try {
+    return decodeRequest(schema, bytes);
+  } catch (error) {
+    // The reader numbers every message inside a request, as if it were one of a list.
+    throw invalid((error as Error).message.replace(/^note\[0\]/, 'note'));
+  }
+}
+
+async function relay(method: string, request: Uint8Array): Promise<Buffer> {
+  const { ask, failures } = running.getStore()!;
+  // A view would be cloned with all of the buffer that it lies in.
+  const answer = await ask({ method, request: new Uint8Array(request) });
+  if (answer instanceof Uint8Array) return Buffer.from(answer.buffer);
+  const error = finalError(answer, 'this server') ?? new ClientError('unavailable', answer.details);
+  failures.set(error, answer.number);
+  throw error;
+}
+
+/** Gives the answer to a call that the bank has refused. Throws whatever is an error of the call. */
+function refusalOf(error: unknown): { status: BankStatus; message: string } {
+  if (error instanceof BusyError) throw new EvenkeelError('unavailable', error.message);
+  if (error instanceof ClientError) {
+    if (error.code === 'invalid_argument') throw invalid(error.message);
+    // Jobs may share the read of a closed day, and this one failed for another caller.
+    throw new EvenkeelError('unavailable', 'a read that this call waited for failed; ask again');
+  }
+  if (!(error instanceof BankError)) throw error;
+  if (error.code === 'bad_input') throw invalid(error.message);
+  const statuses: Readonly<Record<string, BankStatus | undefined>> = BankStatus;
+  return {
+    status: statuses[error.code.toUpperCase()] ?? BankStatus.REFUSED,
+    message: error.message,
+  };
+}

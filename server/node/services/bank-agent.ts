@@ -1,0 +1,59 @@
+import { ALL_LEDGERS, type Role, unlimitedGrant } from '../../core/access/grant.ts';
+import { ALL_RIGHTS, holdsWhole, type Rights, rightsOf } from '../../core/access/rights.ts';
+import { Caller, type CallerDeps } from '../access/caller.ts';
+import { refusal } from '../access/refusals.ts';
+
+/**
+ * The bank as it works for one caller during one call. It has the caller's name, and so its share
+ * and its rate limit, but reads and books only in the ledgers of the call. It is refused as soon as
+ * the caller would be.
+ */
+export class BankAgent extends Caller {
+  readonly ledgers: readonly number[];
+  readonly #principal: Caller;
+  readonly #writes: boolean;
+  readonly #rights: Rights;
+  #checked: Rights | null = null;
+
+  /** Without a ledger it reads all that the caller may. Throws unless the caller may make the call. */
+  constructor(deps: CallerDeps, principal: Caller, ledger: number | null, writes: boolean) {
+    super(deps, principal.line, principal.rule);
+    const own = principal.rights();
+    const granted = new Set(own.grants.map((grant) => grant.ledger));
+    this.ledgers =
+      ledger === null ? [...granted].filter((one) => mayUse(own, one, writes)) : [ledger];
+    this.#principal = principal;
+    this.#writes = writes;
+    const roles: Role[] = writes ? ['reader', 'writer'] : ['reader'];
+    const grants = this.ledgers.flatMap((one) =>
+      roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
+    );
+    const { transfersPerSecond } = own;
+    this.#rights = own === ALL_RIGHTS ? own : { ...rightsOf(grants), transfersPerSecond };
+    this.rights();
+  }
+
+  override get name(): string {
+    return this.#principal.name;
+  }
+
+  override rights(): Rights {
+    const own = this.#principal.rights();
+    if (own === this.#checked) return this.#rights;
+    const closed = this.ledgers.find((one) => !mayUse(own, one, this.#writes));
+    if (closed !== undefined) {
+      const where = closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`;
+      const others = this.#writes ? 'reader and writer' : 'reader';
+      const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role lender there, or for ${others} in all codes`;
+      throw refusal('permission_denied', text);
+    }
+    this.#checked = own;
+    return this.#rights;
+  }
+}
+
+/** Any answer of the bank may rest on accounts of every code, so a grant for some gives nothing. */
+function mayUse(rights: Rights, ledger: number, writes: boolean): boolean {
+  if (holdsWhole(rights, 'lender', ledger)) return true;
+  return holdsWhole(rights, 'reader', ledger) && (!writes || holdsWhole(rights, 'writer', ledger));
+}

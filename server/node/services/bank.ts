@@ -1,0 +1,163 @@
+import { EventEmitter, setMaxListeners } from 'node:events';
+import { type DescMethod, fromBinary } from '@bufbuild/protobuf';
+import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
+import { Bank, GetInstitutionRequestSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { Trailer } from '../../../proto/trailers.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { overloaded } from '../../core/gateway/admission.ts';
+import type { Allowances } from '../access/allowance.ts';
+import type { CallerDeps } from '../access/caller.ts';
+import { Places } from '../access/places.ts';
+import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
+import type { JobThread } from '../jobs/thread.ts';
+import { BankAgent } from './bank-agent.ts';
+import { askerOf } from './doors.ts';
+import { callerOf, headersFor } from './gate.ts';
+import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX } from './limits.ts';
+import type { CallStatus } from './status.ts';
+import { type Report, toReportedStatus } from './unary.ts';
+
+type Handler = handleUnaryCall<Buffer, Buffer>;
+type Call = ServerUnaryCall<Buffer, Buffer>;
+
+export interface BankDeps {
+  readonly access: CallerDeps;
+  readonly allowances: Allowances;
+  readonly jobs: JobThread;
+  readonly handlerOf: (method: DescMethod) => Handler;
+  readonly onDefect: Report;
+}
+
+const WRITES: readonly DescMethod[] = [Ledger.method.createAccounts, Ledger.method.createTransfers];
+/** The bank can make these calls, and no others. */
+const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
+  [
+    ...WRITES,
+    Ledger.method.lookupAccounts,
+    Ledger.method.lookupTransfers,
+    Ledger.method.getAccountTransfers,
+    Ledger.method.getStatements,
+    Ledger.method.getAccountBalance,
+    Ledger.method.queryAccounts,
+    Ledger.method.queryTransfers,
+    Ledger.method.watchEvents,
+    Cluster.method.getTopology,
+    Cluster.method.listLedgers,
+    Cluster.method.getTrialBalance,
+  ].map((method) => [`${method.parent.name}/${method.name}`, method]),
+);
+
+/** Serves the service Bank. This thread only judges the caller; the work is done in ../bank/. */
+export function bankHandlers(deps: BankDeps): Record<string, Handler> {
+  const places = new Places<Call>(BANK_CALLS_MAX);
+  const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
+    const caller = callerOf(call);
+    const writes = caller.rule.who.includes('writer');
+    const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request), writes);
+    if (writes) deps.allowances.of(caller)?.check();
+    const name = askerOf(caller).caller;
+    if (!places.hasOneFor(name))
+      throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
+    places.take(name, call);
+    try {
+      return await runJob(deps, method, call, agent, left);
+    } finally {
+      places.giveBack(name, call);
+    }
+  };
+  const handlers = Bank.methods.map((method): [string, Handler] => [
+    method.name,
+    (call, reply) => {
+      const leaving = new AbortController();
+      setMaxListeners(0, leaving.signal);
+      // grpc-js emits this when the client hangs up, when its deadline passes, and after the answer.
+      call.on('cancelled', () => leaving.abort());
+      answer(method, call, leaving.signal).then(
+        (outcome) => (Buffer.isBuffer(outcome) ? reply(null, outcome) : reply(outcome)),
+        (error: unknown) => leaving.signal.aborted || reply(toReportedStatus(error, deps.onDefect)),
+      );
+    },
+  ]);
+  return Object.fromEntries(handlers);
+}
+
+/** Every request but that of ListInstitutions has its ledger in field 1. The worker reads the rest. */
+function ledgerOf(method: DescMethod, request: Buffer): number | null {
+  if (request.length > BANK_REQUEST_BYTES_MAX)
+    throw invalid(`the request has ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}`);
+  if (method === Bank.method.listInstitutions) return null;
+  let ledger: number;
+  try {
+    ({ ledger } = fromBinary(GetInstitutionRequestSchema, request, { readUnknownFields: false }));
+  } catch {
+    throw invalid(`the request is no valid ${method.input.name}`);
+  }
+  if (ledger === 0) throw invalid("ledger: missing; give the number of the institution's ledger");
+  return ledger;
+}
+
+async function runJob(
+  { jobs, handlerOf, onDefect }: BankDeps,
+  { name: method }: DescMethod,
+  call: Call,
+  agent: BankAgent,
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  const metadata = headersFor(agent);
+  // The bank reads with Evenkeel's own client, which takes longer answers than others do.
+  metadata.set('user-agent', 'evenkeel-client');
+  const failures: CallStatus[] = [];
+  let hasWritten = false;
+  const answer = async (asked: LedgerCall): Promise<LedgerAnswer> => {
+    let outcome: Buffer | CallStatus;
+    try {
+      agent.rights();
+      const wanted = LEDGER_CALLS.get(asked.method);
+      if (wanted === undefined) throw new Error(`the bank may not call ${asked.method}`);
+      hasWritten ||= WRITES.includes(wanted);
+      const request = Buffer.from(asked.request.buffer);
+      const parts = { request, metadata, getDeadline: () => call.getDeadline() };
+      outcome = await firstAnswer(handlerOf(wanted), parts, left);
+    } catch (error) {
+      outcome = toReportedStatus(error, onDefect);
+    }
+    // A view would be cloned with all of the buffer that it lies in.
+    if (Buffer.isBuffer(outcome)) return new Uint8Array(outcome);
+    return { number: failures.push(outcome) - 1, code: outcome.code, details: outcome.details };
+  };
+  const job: BankJob = { method, request: new Uint8Array(call.request), ledgers: agent.ledgers };
+  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { left, answer });
+  if (typeof result !== 'number')
+    return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
+  return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
+}
+
+/** Calls a handler of this server. A stream is ended after its first message. */
+function firstAnswer(
+  handler: Handler,
+  parts: { request: Buffer; metadata: Metadata; getDeadline: Call['getDeadline'] },
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
+  const cancel = () => call.emit('cancelled');
+  const end = (outcome: Buffer | CallStatus) => {
+    left.removeEventListener('abort', cancel);
+    resolve(outcome);
+    cancel();
+  };
+  const call: EventEmitter = Object.assign(new EventEmitter(), parts, { write: end });
+  call.on('error', end);
+  left.addEventListener('abort', cancel);
+  handler(call as Call, (error, response) => end((error as CallStatus | null) ?? response!));
+  return promise;
+}
+
+/** That nothing of one step was done says nothing of the steps before it. */
+function withoutNothingDone(failure: CallStatus): CallStatus {
+  if (failure.metadata === undefined) return failure;
+  const metadata = failure.metadata.clone();
+  metadata.remove(Trailer.nothingDone);
+  return { ...failure, metadata };
+}
