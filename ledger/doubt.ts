@@ -36,8 +36,8 @@ export const Rank = {
   /** The rules up to here look at no account. */
   fields: rank(S.code_must_not_be_zero),
   accounts: rank(S.credit_account_not_found),
-  /** The rules up to here do not depend on the amount. */
-  closed: rank(S.credit_account_already_closed),
+  /** The rules up to here do not depend on what a balancing transfer books. */
+  closed: rank(S.credit_account_blocked),
 } as const;
 RANKS.set(S.crossing_chain_unsupported, Rank.head);
 RANKS.set(S.spread_account_must_not_balance_or_close, Rank.fields);

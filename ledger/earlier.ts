@@ -8,6 +8,7 @@
  * sum is given as a power of two that it does not exceed, by its exponent; 0: there is none. An
  * event's word has the hint of its debit account in the low half.
  */
+import { BLOCKING } from './block.ts';
 import { TransferFlag, TransferWord } from './layout.ts';
 
 /** Besides plain debits and credits the earlier events have these. Each includes those above it. */
@@ -17,7 +18,7 @@ export const Earlier = {
   posts: 1,
   /** A void may also open a closed account again. */
   voids: 2,
-  /** One balances or closes the account, or may overflow it: all later ones must wait. */
+  /** One balances, closes, blocks or unblocks the account, or may overflow it: later ones must wait. */
   exclusive: 3,
 } as const;
 
@@ -46,7 +47,8 @@ export function addToTally(
 ): void {
   const flags = record[r + TransferWord.codeAndFlags]! >>> 16;
   let kind: number = Earlier.plain;
-  if ((flags & F.voidPendingTransfer) !== 0) kind = Earlier.voids;
+  if (isDebit && (flags & BLOCKING) !== 0) kind = Earlier.exclusive;
+  else if ((flags & F.voidPendingTransfer) !== 0) kind = Earlier.voids;
   else if ((flags & F.postPendingTransfer) !== 0) kind = Earlier.posts;
   else {
     const bits = bitsOf(record, r + TransferWord.amount);

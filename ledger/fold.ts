@@ -98,6 +98,8 @@ export interface BooksImage {
   readonly seals: Uint32Array;
   /** Transfers that are pending and have a deadline come ascending by timestamp, in pieces. */
   readonly timeouts: Iterable<Uint32Array>;
+  /** Each block that stands (block.ts) comes as its TRANSFER row. */
+  readonly blocks: readonly Uint32Array[];
   /** The newest row has this timestamp; 0n: there is none. */
   readonly lastRowTimestamp: bigint;
   /**
@@ -129,6 +131,7 @@ export function emptyImage(unit: number): BooksImage {
     channels: new Uint32Array(0),
     seals: new Uint32Array(0),
     timeouts: [],
+    blocks: [],
     lastRowTimestamp: 0n,
     maxTransferId: new Uint32Array(4),
     transferCount: 0,

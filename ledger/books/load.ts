@@ -28,6 +28,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   state.lastRowLo = Number(image.lastRowTimestamp & 0xffff_ffffn) | 0;
   state.lastRowHi = Number(image.lastRowTimestamp >> 32n);
   for (const rows of image.timeouts) loadTimeouts(state, rows);
+  for (const row of image.blocks) state.blocks.change(row, 0, 1, false);
   state.seals.load(image.seals);
   state.events.last = image.eventCount;
   state.keyGeneration = image.keyGeneration;

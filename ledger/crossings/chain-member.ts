@@ -1,3 +1,4 @@
+import { BLOCKING } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { Known } from '../ids/known.ts';
@@ -8,6 +9,7 @@ import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
+import { setBlock } from '../transfers/block-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { accountOfSide } from '../transfers/earmark.ts';
 import {
@@ -205,4 +207,5 @@ function book(
     noteRequested(state, requested, requestedAt);
   }
   if (isPending) notePendingSide(state, record, at, isHome);
+  if ((flags & BLOCKING) !== 0) setBlock(state);
 }

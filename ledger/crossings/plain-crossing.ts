@@ -3,6 +3,7 @@
  * overflow nothing, between two ordinary accounts. Nearly all crossings are of this kind. Each
  * function either does exactly what the general path would, or does nothing and returns false.
  */
+import { BLOCKED } from '../block.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import {
@@ -31,7 +32,7 @@ import { copy, isZero } from '../u128.ts';
 
 const W = TransferWord;
 const E = EarmarkWord;
-const CLOSED = AccountFlag.closed << 16;
+const CLOSED_OR_BLOCKED = (AccountFlag.closed | BLOCKED) << 16;
 /** These are all flags of a transfer that change what it does. */
 const SPECIAL = ~(NOTED | 0xffff);
 const FOLLOWS = OpenFlag.follows << 16;
@@ -161,7 +162,7 @@ function plainClearing(
   const row = accounts.offsetOf(own);
   const isOrdinary =
     page[row + HotWord.ledger] === ledger &&
-    (page[row + HotWord.codeAndFlags]! & CLOSED) === 0 &&
+    (page[row + HotWord.codeAndFlags]! & CLOSED_OR_BLOCKED) === 0 &&
     words[at + W.debitAccountId + 3] !== SPECIAL_ID &&
     words[at + W.creditAccountId + 3] !== SPECIAL_ID;
   if (!isOrdinary) return NO_ACCOUNT;

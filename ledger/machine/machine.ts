@@ -46,7 +46,7 @@ import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import type { OpenPool } from '../ids/open-pool.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
-import { type PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
+import { PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type ChannelsView, type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
@@ -215,6 +215,12 @@ export class Machine {
 
   codeOf(handle: number): number {
     return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags) & 0xffff;
+  }
+
+  /** Copies the rows of the blocks that stand on the account, in any order. */
+  blocksOf(handle: number): Uint32Array[] {
+    const rows = this.#state.blocks.of(handle as AccountHandle);
+    return rows.map((row) => row.with(TransferRowWord.pendingState, PendingState.pending));
   }
 
   /** Writes the account's record, with its balances. */

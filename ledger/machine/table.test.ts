@@ -25,8 +25,6 @@ it('the tables expect every public status', () => {
   expected.add('crossing_chain_unsupported');
   // The tables have no notes: state/notes.test.ts expects this one.
   expected.add('exists_with_different_note');
-  const all = [...Object.keys(AccountStatus), ...Object.keys(TransferStatus)].filter(
-    (status) => !status.includes('block'),
-  );
+  const all = [...Object.keys(AccountStatus), ...Object.keys(TransferStatus)];
   expect(all.filter((status) => !expected.has(status))).toEqual([]);
 });

@@ -80,8 +80,11 @@ export const Flag = {
   closingDebit: 1 << 6,
   closingCredit: 1 << 7,
   imported: 1 << 8,
+  blockingDebit: 1 << 10,
+  blockingCredit: 1 << 11,
 } as const;
-export const TRANSFER_FLAGS = (1 << 9) - 1;
+export const BLOCKS = Flag.blockingDebit | Flag.blockingCredit;
+export const TRANSFER_FLAGS = ((1 << 9) - 1) | BLOCKS;
 
 export const AccountBit = {
   linked: 1 << 0,
@@ -91,7 +94,10 @@ export const AccountBit = {
   imported: 1 << 4,
   closed: 1 << 5,
   spread: 1 << 6,
+  debitsBlocked: 1 << 7,
+  creditsBlocked: 1 << 8,
 } as const;
+/** An account may be created with these. */
 export const ACCOUNT_FLAGS = (1 << 7) - 1;
 
 /** The event has any of these flags. */

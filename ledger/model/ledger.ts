@@ -34,6 +34,8 @@ export const TRANSIENT: readonly number[] = [
   S.pending_transfer_not_found,
   S.debit_account_already_closed,
   S.credit_account_already_closed,
+  S.debit_account_blocked,
+  S.credit_account_blocked,
   S.exceeds_credits,
   S.exceeds_debits,
 ];

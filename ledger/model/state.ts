@@ -1,4 +1,4 @@
-import { AccountBit, type AccountFields, type TransferFields } from './fields.ts';
+import { AccountBit, type AccountFields, Flag, has, type TransferFields } from './fields.ts';
 
 export type PendingName = 'pending' | 'posted' | 'voided' | 'expired';
 
@@ -31,6 +31,8 @@ export class ModelState {
   readonly firstFlags = new Map<bigint, number>();
   readonly transfers = new Map<bigint, TransferFields>();
   readonly pendings = new Map<bigint, Pending>();
+  /** The blocks that stand, by the id of their account. */
+  readonly blocks = new Map<bigint, readonly TransferFields[]>();
   /** Ids that failed for good, with the time of the failure. */
   readonly burnt = new Map<bigint, bigint>();
   readonly bookings: Booking[] = [];
@@ -60,6 +62,18 @@ export class ModelState {
     const account = this.accounts.get(id)!;
     const flags = isClosed ? account.flags | AccountBit.closed : account.flags & ~AccountBit.closed;
     this.set(this.accounts, id, { ...account, flags });
+  }
+
+  /** An account is blocked on a side while any of its blocks names that side. */
+  setBlock(block: TransferFields, stands: boolean): void {
+    const others = (this.blocks.get(block.debit) ?? []).filter(({ id }) => id !== block.id);
+    const blocks = stands ? [...others, block] : others;
+    this.set(this.blocks, block.debit, blocks);
+    const account = this.accounts.get(block.debit)!;
+    let flags = account.flags & ~(AccountBit.debitsBlocked | AccountBit.creditsBlocked);
+    if (blocks.some((one) => has(one, Flag.blockingDebit))) flags |= AccountBit.debitsBlocked;
+    if (blocks.some((one) => has(one, Flag.blockingCredit))) flags |= AccountBit.creditsBlocked;
+    this.set(this.accounts, block.debit, { ...account, flags });
   }
 
   /** Adds `pending` and `posted` to both accounts of the record, and notes the booking. */

@@ -2,6 +2,7 @@ import { TransferStatus as S } from '../status.ts';
 import {
   AccountBit,
   type AccountFields,
+  BLOCKS,
   Flag,
   has,
   isSpread,
@@ -53,6 +54,7 @@ export function bookNew(state: ModelState, record: TransferFields, requested: bi
   const { id, amount, timestamp, timeout } = record;
   if (has(record, Flag.closingDebit)) state.setClosed(record.debit, true);
   if (has(record, Flag.closingCredit)) state.setClosed(record.credit, true);
+  if (has(record, BLOCKS)) state.setBlock(record, true);
   state.set(state.transfers, id, record);
   const booking = { kind: 'transfer', timestamp, record, requested } as const;
   if (has(record, Flag.pending)) {
@@ -110,6 +112,10 @@ function compare(
 
 function statusOfFields(event: TransferFields): number | null {
   const { debit, credit } = event;
+  const sweeps =
+    Flag.balancingDebit | Flag.balancingCredit | Flag.closingDebit | Flag.closingCredit;
+  if (has(event, BLOCKS) && has(event, sweeps | Flag.imported))
+    return S.flags_are_mutually_exclusive;
   if (debit === 0n) return S.debit_account_id_must_not_be_zero;
   if (debit >= RESERVED_IDS_FROM) return S.debit_account_id_must_not_be_int_max;
   if (credit === 0n) return S.credit_account_id_must_not_be_zero;
@@ -120,6 +126,10 @@ function statusOfFields(event: TransferFields): number | null {
   if (event.timeout !== 0 && !isPending) return S.timeout_reserved_for_pending_transfer;
   if (has(event, Flag.closingDebit | Flag.closingCredit) && !isPending) {
     return S.closing_transfer_must_be_pending;
+  }
+  if (has(event, BLOCKS)) {
+    if (!isPending || event.amount !== 0n) return S.block_must_be_pending_and_zero;
+    if (isSpread(debit) || !isSpread(credit)) return S.block_has_wrong_accounts;
   }
   if (event.ledger === 0) return S.ledger_must_not_be_zero;
   if (event.code === 0) return S.code_must_not_be_zero;
@@ -147,12 +157,31 @@ function statusOfAccounts(
     }
     if (event.timeout !== 0) return S.imported_event_timeout_must_be_zero;
   }
-  if (has(debit, AccountBit.closed)) return S.debit_account_already_closed;
+  // An account that may be opened again can be blocked.
+  const asTested = has(event, BLOCKS) ? { flags: state.firstFlags.get(debit.id)! } : debit;
+  if (has(asTested, AccountBit.closed)) return S.debit_account_already_closed;
   if (has(credit, AccountBit.closed)) return S.credit_account_already_closed;
+  if (isStopped(event, debit, AccountBit.debitsBlocked, Flag.closingDebit))
+    return S.debit_account_blocked;
+  if (isStopped(event, credit, AccountBit.creditsBlocked, Flag.closingCredit))
+    return S.credit_account_blocked;
   const overflow = overflowStatus(debit, credit, amount, has(event, Flag.pending));
   if (overflow !== null) return overflow;
   if (timestamp + BigInt(event.timeout) * SECOND_NS > TIMESTAMP_MAX) return S.overflows_timeout;
   return limitStatus(debit, credit, amount);
+}
+
+/** A block stops what may move money on its side, and any block stops the account's closing. */
+function isStopped(
+  event: TransferFields,
+  account: AccountFields,
+  blocked: number,
+  closing: number,
+): boolean {
+  if (has(event, closing))
+    return has(account, AccountBit.debitsBlocked | AccountBit.creditsBlocked);
+  const mayMove = event.amount > 0n || has(event, Flag.balancingDebit | Flag.balancingCredit);
+  return mayMove && has(account, blocked);
 }
 
 /** Tests each column, and pending and posted together. */

@@ -1,5 +1,5 @@
 import { TransferStatus as S } from '../status.ts';
-import { AccountBit, Flag, has, type TransferFields, U128_MAX } from './fields.ts';
+import { AccountBit, BLOCKS, Flag, has, type TransferFields, U128_MAX } from './fields.ts';
 import type { Booking, ModelState, Pending, PendingName } from './state.ts';
 
 /** Applies a post or a void with a new id at `at`. The event has the timestamp to be stored. */
@@ -46,6 +46,7 @@ function release(
   const isPost = name === 'posted';
   if (!isPost && has(record, Flag.closingDebit)) state.setClosed(record.debit, false);
   if (!isPost && has(record, Flag.closingCredit)) state.setClosed(record.credit, false);
+  if (has(record, BLOCKS)) state.setBlock(record, false);
   state.set(state.pendings, record.id, { ...pending, state: name });
   const posted = isPost ? booking.record.amount : 0n;
   state.book({ ...booking, pending: { id: record.id, state: name } }, -record.amount, posted);
@@ -72,6 +73,8 @@ function statusOfFields(event: TransferFields): number | null {
   const closing = Flag.closingDebit | Flag.closingCredit;
   if (has(event, others | closing)) return S.flags_are_mutually_exclusive;
   if (has(event, Flag.post) && has(event, Flag.void)) return S.flags_are_mutually_exclusive;
+  if (has(event, BLOCKS) && has(event, Flag.post | Flag.imported))
+    return S.flags_are_mutually_exclusive;
   if (event.pendingId === 0n) return S.pending_id_must_not_be_zero;
   if (event.pendingId === U128_MAX) return S.pending_id_must_not_be_int_max;
   if (event.pendingId === event.id) return S.pending_id_must_be_different;
@@ -85,6 +88,8 @@ function statusAgainst(asked: TransferFields, pending: Pending): number | null {
   if (asked.credit !== record.credit) return S.pending_transfer_has_different_credit_account_id;
   if (asked.ledger !== record.ledger) return S.pending_transfer_has_different_ledger;
   if (asked.code !== record.code) return S.pending_transfer_has_different_code;
+  if ((asked.flags & BLOCKS) !== (record.flags & BLOCKS))
+    return S.pending_transfer_has_different_blocking_flags;
   if (asked.amount > record.amount) return S.exceeds_pending_transfer_amount;
   if (has(asked, Flag.void) && asked.amount !== record.amount) {
     return S.pending_transfer_has_different_amount;

@@ -1,4 +1,5 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, copyBalances, withClosedBit } from '../balance-row.ts';
+import { BLOCKED } from '../block.ts';
 import type { Fold } from '../fold.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
@@ -243,6 +244,8 @@ export class AccountStore {
     const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
     for (let i = 0; i < added; i += 1) {
       this.copyOut((this.#firstNew + i) as AccountHandle, accounts, i * ACCOUNT_ROW_WORDS, true);
+      // These flags follow from the blocks when the books are loaded.
+      accounts[i * ACCOUNT_ROW_WORDS + AccountWord.codeAndFlags]! &= ~(BLOCKED << 16);
     }
     const { length } = this.#changed;
     const balances = roomFor((length - added) * BALANCE_ROW_WORDS);

@@ -54,6 +54,7 @@ export class Chain {
     this.#digestA = state.digest.a;
     this.#digestB = state.digest.b;
     this.#saved.truncate(0);
+    state.blocks.keep();
   }
 
   /** Must be called before every change of an account. */
@@ -79,6 +80,7 @@ export class Chain {
 
   /** Undoes all that was done since the chain began, but for results. */
   undo(state: LedgerState): void {
+    state.blocks.undo();
     this.#undoAccounts(state);
     this.#undoTimeouts(state);
     state.ids.undoRows(this.#rows);

@@ -17,7 +17,7 @@ export const EarmarkWord = {
   raisesCreditRoom: 15,
   /** This many sides of open crossings are on the account. */
   sides: 20,
-  /** This many of them close the account, or open it again. */
+  /** This many of them close the account or open it again, or set or lift a block. */
   closers: 21,
   /** This many take all the room that there is, so it must not change. */
   sweeps: 22,

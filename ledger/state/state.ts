@@ -20,6 +20,7 @@
  * fold, or is derived on loading, as the totals and earmarks are (books/load.ts). Hash seeds and
  * the places of rows may differ between replicas, and must never decide a result.
  */
+
 import { Comparison } from '../comparison.ts';
 import { Digest } from '../digest.ts';
 import { KnownIds } from '../ids/known.ts';
@@ -32,6 +33,7 @@ import { slotOf } from '../slot.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import { WordBuffer } from '../words.ts';
 import { AccountStore } from './account-store.ts';
+import { Blocks } from './blocks.ts';
 import { Chain } from './chain.ts';
 import { Channels } from './channels.ts';
 import { Deadline } from './deadline.ts';
@@ -66,6 +68,7 @@ export class LedgerState {
   /** Each slot has an owner; null: the unit is not initialised. */
   slots: Uint16Array | null = null;
   readonly accounts: AccountStore;
+  readonly blocks: Blocks;
   readonly channels = new Channels();
   readonly earmarks: Earmarks;
   readonly ids: KnownIds;
@@ -144,6 +147,7 @@ export class LedgerState {
   constructor({ unit, hashSeed, residentTransfersMax, idFilter }: MachineOptions) {
     this.unit = unit;
     this.accounts = new AccountStore(hashSeed);
+    this.blocks = new Blocks(this.accounts);
     this.earmarks = new Earmarks(this);
     this.resolving = new OpenById(hashSeed, this.channels.pool);
     this.comingAccounts = new OpenById(hashSeed, this.channels.pool);

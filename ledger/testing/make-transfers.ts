@@ -1,4 +1,4 @@
-import { Flag, U128_MAX } from '../model/fields.ts';
+import { BLOCKS, Flag, has, isSpread, U128_MAX } from '../model/fields.ts';
 import type { Pool } from './pool.ts';
 import type { Random } from './random.ts';
 import { type TransferFields, transferOf } from './records.ts';
@@ -13,12 +13,15 @@ export function makeTransfer(pool: Pool): TransferFields {
     [8, 'void'],
     [10, 'balancing'],
     [3, 'closing'],
+    [6, 'block'],
   ] as const);
   switch (kind) {
     case 'plain':
       return makePlain(pool);
     case 'pending':
       return { ...makePlain(pool), flags: Flag.pending, timeout: timeout(random) };
+    case 'block':
+      return makeBlocking(pool);
     case 'post':
       return resolving(pool, Flag.post);
     case 'void':
@@ -41,6 +44,20 @@ export function makeTransfer(pool: Pool): TransferFields {
       return { ...makePlain(pool), flags: Flag.pending | closing, timeout: timeout(random) };
     }
   }
+}
+
+/** Sets a block, or lifts one so often that most accounts have none. */
+export function makeBlocking(pool: Pool): TransferFields {
+  const { random, ledger, accounts } = pool;
+  const standing = [...ledger.pendings.values()].filter(
+    ({ record, state }) => state === 'pending' && has(record, BLOCKS),
+  );
+  if (random.below(3) < standing.length)
+    return resolving(pool, Flag.void, random.pick(standing).record);
+  const plain = makePlain(pool);
+  const credit = accounts.find(isSpread) ?? plain.credit;
+  const flags = Flag.pending | random.pick([Flag.blockingDebit, Flag.blockingCredit, BLOCKS]);
+  return { ...plain, credit, amount: 0n, flags, timeout: timeout(random) };
 }
 
 export function makePlain(pool: Pool): TransferFields {
@@ -124,6 +141,6 @@ function resolving(pool: Pool, flag: number, of?: TransferFields): TransferField
     userData32: random.oneIn(4) ? 5 : 0,
     ledger: random.oneIn(2) ? 0 : (record?.ledger ?? 0),
     code: random.oneIn(2) ? 0 : (record?.code ?? 0),
-    flags: flag,
+    flags: flag === Flag.void && !random.oneIn(8) ? flag | ((record?.flags ?? 0) & BLOCKS) : flag,
   });
 }

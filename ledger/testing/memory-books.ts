@@ -1,6 +1,7 @@
 import { mergeRecords } from '../audit/merge.ts';
 import type { AuditBatch, AuditCursor } from '../audit/source.ts';
 import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../balance-row.ts';
+import { isBlocking } from '../block.ts';
 import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type Fold } from '../fold.ts';
 import type { LookUpResult } from '../ids/look-up.ts';
 import {
@@ -109,6 +110,10 @@ export class MemoryBooks {
       decisions: join(this.#decisions),
       channels: join(this.#channels),
       timeouts: [this.#timeouts()],
+      blocks: [...this.#pendings]
+        .filter(([, row]) => row[PendingRowWord.state] === PendingState.pending)
+        .map(([at]) => this.#rows.get(at)!)
+        .filter((row) => isBlocking(row)),
       lastRowTimestamp: this.#lastRowTimestamp,
       maxTransferId: idWords(maxOf([...this.#ids.keys(), ...this.#burnt])),
       transferCount: this.#rows.size,

@@ -1,7 +1,7 @@
 import { AccountBit, Flag, has } from '../model/fields.ts';
 import type { Command } from './commands.ts';
 import { makeAccount, spoilAccount } from './make-accounts.ts';
-import { makePlain, makeResolution, makeTransfer } from './make-transfers.ts';
+import { makeBlocking, makePlain, makeResolution, makeTransfer } from './make-transfers.ts';
 import type { Pool } from './pool.ts';
 import type { Random } from './random.ts';
 import type { AccountFields, TransferFields } from './records.ts';
@@ -46,6 +46,7 @@ export function chainsCommand(
     let event = random.oneIn(3) ? makeTransfer(pool) : makePlain(pool);
     if (random.oneIn(4)) event = { ...event, flags: Flag.pending, timeout: random.below(3) };
     else if (random.oneIn(5)) event = { ...makePlain(pool), flags: random.pick(SWEEPS) };
+    if (random.oneIn(12)) event = makeBlocking(pool);
     if (random.oneIn(4)) event = makeResolution(pool, events);
     if (random.oneIn(10)) event = sentBefore(pool, sent) ?? event;
     if (random.oneIn(10)) event = spoil(pool, event);

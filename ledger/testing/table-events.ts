@@ -21,6 +21,9 @@ const TRANSFER_FLAGS = [
   'closing_debit',
   'closing_credit',
   'imported',
+  'noted',
+  'blocking_debit',
+  'blocking_credit',
 ];
 
 /** The names in a table stand for this at a moment of the run. */

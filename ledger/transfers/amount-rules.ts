@@ -97,7 +97,7 @@ export function creditLimitStatus(
   return exceeds ? TransferStatus.exceeds_debits : OK;
 }
 
-/** A closed account takes nothing but voids and expiries. */
+/** A closed account takes nothing but voids, expiries and blocks. */
 export function closedStatus(
   debitPage: Uint32Array,
   debit: number,
@@ -173,6 +173,8 @@ export function burnIfTransient(
     case TransferStatus.pending_transfer_not_found:
     case TransferStatus.debit_account_already_closed:
     case TransferStatus.credit_account_already_closed:
+    case TransferStatus.debit_account_blocked:
+    case TransferStatus.credit_account_blocked:
     case TransferStatus.exceeds_credits:
     case TransferStatus.exceeds_debits:
       state.ids.burn(record, at + TransferWord.id, state.time.lo, state.time.hi);

@@ -127,6 +127,7 @@ function changeSide(
   const flags = words[record + W.codeAndFlags]! >>> 16;
   const amount = record + W.amount;
   counts[at + E.sides]! += sign;
+  if ((flags & side.blocking) !== 0) counts[at + E.closers]! += sign;
   if (kind === CrossingKind.transfer || (kind === CrossingKind.chain && resolves(words, record))) {
     // The amount is pending already, and may be posted or given back.
     const pending = kind === CrossingKind.transfer ? amount : row + OpenRowWord.released;

@@ -1,3 +1,4 @@
+import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -120,7 +121,7 @@ export function existingResolutionStatus(
 
 /**
  * The flag `closed` compares as it was asked for at first: a resend after a later close is
- * `exists`.
+ * `exists`. So is one after a block.
  */
 export function existingAccountStatus(
   { accounts, ruleVersion }: LedgerState,
@@ -131,7 +132,8 @@ export function existingAccountStatus(
   const W = AccountWord;
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
-  const code = (event[e + W.codeAndFlags]! ^ page[row + HotWord.codeAndFlags]!) & ~CLOSED;
+  const passing = CLOSED | (BLOCKED << 16);
+  const code = (event[e + W.codeAndFlags]! ^ page[row + HotWord.codeAndFlags]!) & ~passing;
   if (code >>> 16 !== 0) return AccountStatus.exists_with_different_flags;
   const isAskedClosed = (event[e + W.codeAndFlags]! & CLOSED) !== 0;
   if (ruleVersion >= RuleVersion.closedFirst && isAskedClosed !== wasClosedFirst(page, row)) {
@@ -155,7 +157,7 @@ export function existingAccountStatus(
 /**
  * Only a transfer closes an account later, and none can touch one that was closed from the start.
  */
-function wasClosedFirst(page: Uint32Array, row: number): boolean {
+export function wasClosedFirst(page: Uint32Array, row: number): boolean {
   const isClosed = (page[row + HotWord.codeAndFlags]! & CLOSED) !== 0;
   const latest = row + HotWord.latestTransfer;
   return isClosed && (page[latest]! | page[latest + 1]!) === 0;

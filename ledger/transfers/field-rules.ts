@@ -1,4 +1,5 @@
-import { TransferFlag, TransferWord } from '../layout.ts';
+import { BLOCKING } from '../block.ts';
+import { RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
@@ -9,6 +10,7 @@ import { timestampStatus } from './import-rules.ts';
 const F = TransferFlag;
 const KNOWN_FLAGS = 0x1ff;
 const CLOSES = F.closingDebit | F.closingCredit;
+const NOT_OF_BLOCKS = CLOSES | F.balancingDebit | F.balancingCredit | F.imported;
 
 /** No account of a client can have that id. */
 export function isNobodys(words: Uint32Array, at: number): boolean {
@@ -28,7 +30,9 @@ export function statusOfHead(
   const hi = words[at + W.timestamp + 1]!;
   const timestamp = timestampStatus(state, isImported, lo, hi, TransferStatus);
   if (timestamp !== OK) return timestamp;
-  if ((flags & ~(KNOWN_FLAGS | state.notedFlag)) !== 0) return TransferStatus.reserved_flag;
+  const blocking = state.ruleVersion >= RuleVersion.blocks ? BLOCKING : 0;
+  if ((flags & ~(KNOWN_FLAGS | state.notedFlag | blocking)) !== 0)
+    return TransferStatus.reserved_flag;
   if (isZero(words, at + W.id)) return TransferStatus.id_must_not_be_zero;
   if (isMax(words, at + W.id)) return TransferStatus.id_must_not_be_int_max;
   return OK;
@@ -39,6 +43,8 @@ export function statusOfFields(words: Uint32Array, at: number, flags: number): n
   const W = TransferWord;
   const debit = at + W.debitAccountId;
   const credit = at + W.creditAccountId;
+  const isBlock = (flags & BLOCKING) !== 0;
+  if (isBlock && (flags & NOT_OF_BLOCKS) !== 0) return TransferStatus.flags_are_mutually_exclusive;
   if (isZero(words, debit)) return TransferStatus.debit_account_id_must_not_be_zero;
   if (isHighHalfMax(words, debit)) return TransferStatus.debit_account_id_must_not_be_int_max;
   if (isZero(words, credit)) return TransferStatus.credit_account_id_must_not_be_zero;
@@ -49,10 +55,22 @@ export function statusOfFields(words: Uint32Array, at: number, flags: number): n
     if (words[at + W.timeout] !== 0) return TransferStatus.timeout_reserved_for_pending_transfer;
     if ((flags & CLOSES) !== 0) return TransferStatus.closing_transfer_must_be_pending;
   }
+  const block = isBlock ? statusOfBlock(words, at, flags) : OK;
+  if (block !== OK) return block;
   if (words[at + W.ledger] === 0) return TransferStatus.ledger_must_not_be_zero;
   if ((words[at + W.codeAndFlags]! & 0xffff) === 0) return TransferStatus.code_must_not_be_zero;
   const isOfSpread =
     ((flags & (F.balancingDebit | F.closingDebit)) !== 0 && isSpreadId(words, debit)) ||
     ((flags & (F.balancingCredit | F.closingCredit)) !== 0 && isSpreadId(words, credit));
   return isOfSpread ? TransferStatus.spread_account_must_not_balance_or_close : OK;
+}
+
+function statusOfBlock(words: Uint32Array, at: number, flags: number): number {
+  const { amount, debitAccountId, creditAccountId } = TransferWord;
+  if ((flags & F.pending) === 0 || !isZero(words, at + amount)) {
+    return TransferStatus.block_must_be_pending_and_zero;
+  }
+  const isWrong =
+    isSpreadId(words, at + debitAccountId) || !isSpreadId(words, at + creditAccountId);
+  return isWrong ? TransferStatus.block_has_wrong_accounts : OK;
 }

@@ -23,6 +23,8 @@
  * flags. It books exactly what the general path would, or does nothing. Whoever adds a rule or
  * changes a row must look there too. docs/develop/transfers.md describes the rules for users.
  */
+
+import { BLOCKING } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Leg, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -33,12 +35,12 @@ import { copyRecord } from '../words.ts';
 import {
   balanceCredit,
   balanceDebit,
-  closedStatus,
   creditLimitStatus,
   debitLimitStatus,
   OK,
   overflowStatus,
 } from './amount-rules.ts';
+import { admissionStatus, setBlock } from './block-rules.ts';
 import { importedTransferStatus } from './import-rules.ts';
 import {
   addToColumn,
@@ -88,8 +90,16 @@ export function bookHere(
     if ((flags & F.balancingCredit) !== 0) balanceCredit(amountWords, creditPage, creditAt);
   }
   if (mustWait(state, flags, debit, credit, amountWords, amountAt)) return InternalStatus.undecided;
-  const closed = closedStatus(debitPage, debitAt, creditPage, creditAt);
-  if (closed !== OK) return closed;
+  const admission = admissionStatus(
+    debitPage,
+    debitAt,
+    creditPage,
+    creditAt,
+    flags,
+    amountWords,
+    amountAt,
+  );
+  if (admission !== OK) return admission;
   const isPending = (flags & F.pending) !== 0;
   const overflow = overflowStatus(
     debitPage,
@@ -178,4 +188,5 @@ function book(
     noteRequested(state, words, at + TransferWord.amount);
   }
   if (isPending) notePending(state, stored[TransferWord.timeout] !== 0);
+  if ((flags & BLOCKING) !== 0) setBlock(state);
 }

@@ -1,3 +1,4 @@
+import { BLOCKING } from '../block.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { Leg, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
@@ -6,6 +7,7 @@ import { HotWord } from '../state/account-store.ts';
 import { openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
 import { copy } from '../u128.ts';
+import { liftBlock } from './block-rules.ts';
 import { findClearing } from './clearing.ts';
 import { earmark } from './earmark.ts';
 import { setClosed, takeFromColumn } from './posting.ts';
@@ -50,7 +52,7 @@ function accountOf(
 
 /**
  * Gives back what the pending transfer reserved. With `reopens` the accounts that it closed are
- * open again. A clearing account is never closed.
+ * open again, and a block is lifted. A clearing account is never closed.
  */
 export function release(
   state: LedgerState,
@@ -67,6 +69,7 @@ export function release(
   const flags = pending[p + TransferWord.codeAndFlags]! >>> 16;
   if ((flags & F.closingDebit) !== 0) setClosed(state, debit, false);
   if ((flags & F.closingCredit) !== 0) setClosed(state, credit, false);
+  if ((flags & BLOCKING) !== 0) liftBlock(state, pending, p);
 }
 
 /**

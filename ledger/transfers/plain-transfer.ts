@@ -1,3 +1,4 @@
+import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import {
@@ -18,7 +19,7 @@ import { mustWait } from './undecided.ts';
 
 const W = TransferWord;
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
-const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed) << 16;
+const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed | BLOCKED) << 16;
 
 /**
  * The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. It may have

@@ -1,3 +1,4 @@
+import { BLOCKING } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Known } from '../ids/known.ts';
 import {
@@ -35,6 +36,8 @@ const POST_AND_VOID = F.postPendingTransfer | F.voidPendingTransfer;
 const POSTS = F.postPendingTransfer << 16;
 const EXCLUDED =
   F.pending | F.balancingDebit | F.balancingCredit | F.closingDebit | F.closingCredit;
+/** A block is never posted, and never lifted in the past. */
+const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 
 /**
  * Applies one event that posts or voids a pending transfer, and whose id is new. Returns its
@@ -105,7 +108,8 @@ function statusAcrossUnits(
 /** Tests what the record of a post or void alone decides. */
 export function statusOfResolutionFields(words: Uint32Array, at: number, flags: number): number {
   const pendingId = at + TransferWord.pendingId;
-  if ((flags & POST_AND_VOID) === POST_AND_VOID || (flags & EXCLUDED) !== 0) {
+  const excluded = (flags & BLOCKING) === 0 ? EXCLUDED : EXCLUDED | NOT_OF_LIFTS;
+  if ((flags & POST_AND_VOID) === POST_AND_VOID || (flags & excluded) !== 0) {
     return TransferStatus.flags_are_mutually_exclusive;
   }
   if (isZero(words, pendingId)) return TransferStatus.pending_id_must_not_be_zero;
@@ -178,6 +182,9 @@ function statusOfPending(
   const code = words[at + W.codeAndFlags]! & 0xffff;
   if (code !== 0 && code !== (pending[p + W.codeAndFlags]! & 0xffff)) {
     return TransferStatus.pending_transfer_has_different_code;
+  }
+  if (((words[at + W.codeAndFlags]! ^ pending[p + W.codeAndFlags]!) & (BLOCKING << 16)) !== 0) {
+    return TransferStatus.pending_transfer_has_different_blocking_flags;
   }
   const { amount } = state;
   takeAmount(state, words, at, isVoid, pending, p);

@@ -2,13 +2,8 @@ import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferFlag, TransferWord } from '../layout.ts';
 import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import {
-  closedStatus,
-  creditLimitStatus,
-  debitLimitStatus,
-  OK,
-  overflowStatus,
-} from './amount-rules.ts';
+import { creditLimitStatus, debitLimitStatus, OK, overflowStatus } from './amount-rules.ts';
+import { admissionStatus } from './block-rules.ts';
 import { mustWait } from './undecided.ts';
 
 /**
@@ -33,8 +28,8 @@ export function statusOfSide(
   const debitAt = debit === NO_ACCOUNT ? 0 : earmarks.offsetOf(debit);
   const creditPage = credit === NO_ACCOUNT ? zeroAccount : earmarks.pageOf(credit, 'credit');
   const creditAt = credit === NO_ACCOUNT ? 0 : earmarks.offsetOf(credit);
-  const closed = closedStatus(debitPage, debitAt, creditPage, creditAt);
-  if (closed !== OK) return closed;
+  const admission = admissionStatus(debitPage, debitAt, creditPage, creditAt, flags, words, amount);
+  if (admission !== OK) return admission;
   const overflow = overflowStatus(
     debitPage,
     debitAt,

@@ -10,6 +10,7 @@
  * (state/earmarks.ts), and an event that fits the lower one, or exceeds the upper one, is decided.
  * Earlier events of the same request that are not finished widen the bounds too (earlier.ts).
  */
+import { BLOCKING } from '../block.ts';
 import {
   Earlier,
   EXPONENT_MAX,
@@ -47,6 +48,7 @@ interface Side {
   readonly limit: number;
   readonly balancing: number;
   readonly closing: number;
+  readonly blocking: number;
 }
 
 export const DEBIT: Side = {
@@ -60,6 +62,7 @@ export const DEBIT: Side = {
   limit: AccountFlag.debitsMustNotExceedCredits,
   balancing: F.balancingDebit,
   closing: F.closingDebit,
+  blocking: BLOCKING,
 };
 export const CREDIT: Side = {
   isDebit: false,
@@ -72,6 +75,7 @@ export const CREDIT: Side = {
   limit: AccountFlag.creditsMustNotExceedDebits,
   balancing: F.balancingCredit,
   closing: F.closingCredit,
+  blocking: 0,
 };
 
 /**
@@ -157,7 +161,7 @@ function isPlainlyDecided(
   const place = page[row + HotWord.earmarks]!;
   const accountFlags = page[row + HotWord.codeAndFlags]! >>> 16;
   const unusual =
-    (flags & (side.balancing | side.closing | RESOLVES)) |
+    (flags & (side.balancing | side.closing | side.blocking | RESOLVES)) |
     (accountFlags & AccountFlag.closed) |
     (words[place + E.closers]! | words[place + E.sweeps]! | words[place + side.floors]!) |
     (page[row + side.pending + 3]! | page[row + side.posted + 3]! | amount[at + 3]!) |
@@ -191,6 +195,8 @@ function isUndecided(
   const isResolution = (flags & RESOLVES) !== 0;
   const isQuiet = count(E.sides) === 0 && hint === 0;
   if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
+  // A block must not overtake what has passed this account, nor a lift let earlier events in.
+  if ((flags & side.blocking) !== 0) return isResolution ? hint !== 0 : !isQuiet;
   if (count(E.sweeps) > 0 && (amount > 0n || isResolution)) return true;
   if ((accountFlags & AccountFlag.closed) !== 0) {
     // A void that opens the account again must not let earlier events in.

@@ -46,6 +46,10 @@ export class PendingTable {
     return row[PendingRowWord.state]!;
   }
 
+  unresolved(): bigint[] {
+    return [...this.#rows.keys()].filter((at) => this.stateOf(at) === PendingState.pending);
+  }
+
   /** Only unresolved transfers with a deadline are here, ascending by timestamp. */
   timeouts(): Uint32Array {
     const found = [...this.#rows.values()].filter(

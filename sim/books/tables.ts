@@ -1,6 +1,7 @@
 import { mergeRecords } from '../../ledger/audit/merge.ts';
 import type { AuditBatch, AuditCursor } from '../../ledger/audit/source.ts';
 import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../../ledger/balance-row.ts';
+import { isBlocking } from '../../ledger/block.ts';
 import { type BooksImage, EMPTY_DIGEST, type Fold } from '../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
@@ -156,6 +157,10 @@ export class BooksTables {
       seals: this.#seals.slice(),
       maxTransferId: this.#maxTransferId.slice(),
       timeouts: this.#timeoutPieces(this.#index),
+      blocks: this.#pendings
+        .unresolved()
+        .map((timestamp) => this.#copyOf(this.#ordinalFrom(timestamp)))
+        .filter((row) => isBlocking(row)),
       lastRowTimestamp: this.#lastRowTimestamp(),
       transferCount: this.#transfers.count,
       eventCount: this.#events.count,

@@ -149,7 +149,8 @@ function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps
   // Transfers close and open an account later.
   const opened = (one: AskedAccount): AskedAccount => ({
     ...one,
-    flags: one.flags & ~AccountFlag.closed,
+    flags:
+      one.flags & ~(AccountFlag.closed | AccountFlag.debitsBlocked | AccountFlag.creditsBlocked),
   });
   return {
     lookUp: (ids) => successor.lookupAccounts(ids),

@@ -6,6 +6,7 @@ import {
   accountOf,
   Flag,
   has,
+  spreadId,
   type TransferFields,
   transferOf,
   U128_MAX,
@@ -33,6 +34,8 @@ const sweep = (debit: bigint, credit: bigint) =>
   pay(debit, credit, U128_MAX, { flags: Flag.balancingDebit });
 const close = (debit: bigint, credit: bigint) =>
   pay(debit, credit, 0n, { flags: Flag.pending | Flag.closingDebit });
+const block = (debit: bigint) =>
+  pay(debit, spreadId(0), 0n, { flags: Flag.pending | Flag.blockingDebit });
 const end = ({ id, debit, credit }: TransferFields, flags: number) =>
   pay(debit, credit, flags === Flag.post ? U128_MAX : 0n, { pendingId: id, flags });
 const chain = (...events: TransferFields[]) =>
@@ -49,6 +52,7 @@ function setUp(seed = 1) {
   cluster.createAccounts([
     ...limited,
     accountOf({ id: bank }),
+    accountOf({ id: spreadId(0), flags: AccountBit.spread }),
     accountOf({ id: foreign, ledger: 2 }),
   ]);
   const book = (...events: TransferFields[]) => names(cluster.createTransfers(events));
@@ -383,6 +387,7 @@ describe('a busy account', () => {
   }
 
   it.each([
+    ['a block', () => [block(a)], () => pay(a, b, 1n)],
     ['a sweep', () => [sweep(a, b)], () => (lastId % 2n === 0n ? pay(a, b, 1n) : pay(e, a, 3n))],
     [
       'a chain that sweeps it in its second unit',

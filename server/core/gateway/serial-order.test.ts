@@ -2,8 +2,10 @@ import { expect, it } from 'vitest';
 import {
   AccountBit,
   accountOf,
+  BLOCKS,
   Flag,
   has,
+  spreadId,
   type TransferFields,
   transferOf,
   U128_MAX,
@@ -27,6 +29,7 @@ class World {
   readonly random: Random;
   readonly accounts: bigint[];
   readonly #pendings: TransferFields[] = [];
+  readonly #blocks: TransferFields[] = [];
   #lastId = 0n;
 
   constructor(seed: number) {
@@ -36,6 +39,7 @@ class World {
     const limit = () => this.random.pick([debitsLimited, debitsLimited, creditsLimited, 0]);
     const accounts = [
       ...this.accounts.map((id) => accountOf({ id, flags: limit() })),
+      accountOf({ id: spreadId(0), flags: AccountBit.spread }),
       ...UNITS.map((unit) => accountOf({ id: accountIn(unit, 2), ledger: 1 + unit })),
     ];
     this.cluster.createAccounts(accounts);
@@ -72,9 +76,29 @@ class World {
     });
   }
 
+  /** Sets a block, or lifts one that stands or was asked for last. */
+  #blocking(id: bigint): TransferFields {
+    const { random } = this;
+    const open = this.#blocks.filter(
+      (one, i) =>
+        i === this.#blocks.length - 1 || this.model.pendings.get(one.id)?.state === 'pending',
+    );
+    if (random.below(4) < open.length) {
+      const of = random.pick(open);
+      const { debit, credit } = random.oneIn(3) ? { debit: 0n, credit: 0n } : of;
+      const flags = Flag.void | (of.flags & BLOCKS);
+      return transferOf({ id, pendingId: of.id, debit, credit, flags, amount: 0n });
+    }
+    const flags = Flag.pending | random.pick([Flag.blockingDebit, Flag.blockingCredit, BLOCKS]);
+    const debit = random.pick(this.accounts);
+    this.#blocks.push(transferOf({ id, debit, credit: spreadId(0), flags, amount: 0n }));
+    return this.#blocks.at(-1)!;
+  }
+
   #transfer(): TransferFields {
     const { random } = this;
     const id = ++this.#lastId;
+    if (random.oneIn(7)) return this.#blocking(id);
     const closed = [...this.model.pendings.values()].filter(
       ({ record, state }) =>
         state === 'pending' && has(record, Flag.closingDebit | Flag.closingCredit),

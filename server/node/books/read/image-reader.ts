@@ -1,3 +1,4 @@
+import { isBlocking } from '../../../../ledger/block.ts';
 import type { BooksImage } from '../../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
@@ -5,11 +6,14 @@ import {
   CHANNEL_ROW_WORDS,
   DECISION_ROW_WORDS,
   OPEN_ROW_WORDS,
+  PendingState,
   SEAL_ROW_WORDS,
   SealRowWord,
+  TransferRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
+import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
@@ -17,7 +21,7 @@ import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { IdReader } from './id-reader.ts';
 import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
-import type { PendingReader } from './pending-reader.ts';
+import type { RowReader } from './row-reader.ts';
 
 /** CAST and group_concat join blobs without looking at them, so a whole piece is one value. */
 const ACCOUNT_PIECE = `SELECT CAST(group_concat(row, '') AS BLOB) FROM
@@ -27,11 +31,7 @@ const ACCOUNT_PIECE = `SELECT CAST(group_concat(row, '') AS BLOB) FROM
  * Reads everything that a machine starts from. `indexNow` tells whether a commit has come in
  * between.
  */
-export function readImage(
-  file: CheckedFile,
-  pendings: PendingReader,
-  indexNow: () => number,
-): BooksImage {
+export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => number): BooksImage {
   const read = file.database.transaction(() => {
     const meta = readMeta(file.database);
     const { unit, index, term, lastTimestamp, digest, ruleVersion } = meta;
@@ -61,10 +61,22 @@ export function readImage(
       lastRowTimestamp: readLastRowTimestamp(file),
       accountCount: countAccounts(file),
       accounts: readAccounts(file, () => assertIndex('accounts')),
-      timeouts: pendings.timeouts(() => assertIndex('timeouts')),
+      timeouts: rows.pendings.timeouts(() => assertIndex('timeouts')),
+      blocks: readStandingBlocks(file, rows),
     };
   });
   return file.reading('meta', read);
+}
+
+function readStandingBlocks(file: CheckedFile, rows: RowReader): Uint32Array[] {
+  const timestamps = file.reading('blocking_row', () =>
+    readBlockingRows(file.database, 'standing'),
+  );
+  return timestamps.map((timestamp) => {
+    const row = rows.transferAt(timestamp);
+    if (isBlocking(row) && row[TransferRowWord.pendingState] === PendingState.pending) return row;
+    throw file.damage('blocking_row', `an entry leads to row ${timestamp}, which is no block`);
+  });
 }
 
 function countAccounts(file: CheckedFile): number {

@@ -46,7 +46,7 @@ export class BooksReader {
   }
 
   image(): BooksImage {
-    return readImage(this.#file, this.#rows.pendings, () => this.index());
+    return readImage(this.#file, this.#rows, () => this.index());
   }
 
   lookUp(ids: Uint32Array): LookUp[] {

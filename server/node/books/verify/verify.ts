@@ -9,6 +9,7 @@ import { isLocked, PAGE_BYTES } from '../file/connection.ts';
 import { hasAccountChanges, hasSchema, type Meta, readMeta } from '../file/schema.ts';
 import { checkAccountChanges } from './account-changes.ts';
 import { compareAccounts, loadAccounts } from './account-rows.ts';
+import { BlockingCheck } from './blocking-rows.ts';
 import { rowChunks } from './chunk.ts';
 import { CrossingCheck } from './crossings.ts';
 import { type Difference, DifferenceError, differ, mustEqual } from './difference.ts';
@@ -112,6 +113,7 @@ function verify(
   const ids = new IdCheck(file, runs);
   const userData = new UserDataCheck(file, runs);
   const pendings = new PendingCheck(file);
+  const blocking = new BlockingCheck(file);
   const requested = new RequestedCheck(file);
   let lastTimestamp = 0n;
   let rowSum = 0;
@@ -119,6 +121,7 @@ function verify(
     ids.check(chunk);
     userData.check(chunk);
     pendings.check(chunk);
+    blocking.check(chunk);
     requested.check(chunk);
     replay.play(chunk);
     const { rows } = chunk;
@@ -136,6 +139,7 @@ function verify(
   ids.finish(meta.burntCount);
   userData.finish();
   pendings.finish();
+  blocking.finish();
   requested.finish(meta.requestedCount);
   history.finish();
   crossings.finish(meta.decisionCount);

@@ -9,6 +9,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import { hasOwnId, isTransfer } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
+import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { prepared } from '../file/prepared.ts';
 import { isAppendOnly } from '../file/schema.ts';
 import { burntSeal, sealRows } from '../file/sealed.ts';
@@ -42,6 +43,7 @@ export class BulkIndexes {
   insertTransfers(rows: Uint32Array): void {
     if (rows.length === 0) return;
     this.#assertNew(rows);
+    indexBlockingRows(this.#database, rows);
     if (this.#runs === null) {
       this.#insertSingly(rows);
       return;

@@ -1,0 +1,24 @@
+/**
+ * A block is a pending transfer of 0 from the blocked account to a spread account, with the flag
+ * `blockingDebit`, `blockingCredit` or both. It stands until it is voided or expires. So it has an
+ * id, a timeout and an audit record like any transfer, and never crosses between units. Its void
+ * has the same blocking flags, which lets a gateway judge the caller's rights by the record alone.
+ */
+import { AccountFlag, TransferFlag, TransferWord } from './layout.ts';
+
+export const BLOCKING = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
+export const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked;
+
+/** The transfer record at `at` sets or lifts a block, or is that of a block that has expired. */
+export function isBlocking(record: Uint32Array, at = 0): boolean {
+  return (record[at + TransferWord.codeAndFlags]! & (BLOCKING << 16)) !== 0;
+}
+
+/** Gives the AccountFlag bits that the block of this record causes. */
+export function blockedBy(record: Uint32Array): number {
+  const flags = record[TransferWord.codeAndFlags]! >>> 16;
+  return (
+    (flags & TransferFlag.blockingDebit ? AccountFlag.debitsBlocked : 0) |
+    (flags & TransferFlag.blockingCredit ? AccountFlag.creditsBlocked : 0)
+  );
+}

@@ -1,0 +1,80 @@
+import type { AccountHandle } from '../handle.ts';
+import { invariant } from '../invariant.ts';
+import { AccountFlag, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
+import { type AccountStore, HotWord } from './account-store.ts';
+
+/** The blocks of one account by their ids, and how many of them block each side. */
+interface Standing {
+  readonly rows: Map<string, Uint32Array>;
+  debits: number;
+  credits: number;
+}
+
+interface Change {
+  readonly handle: AccountHandle;
+  readonly row: Uint32Array;
+  readonly sign: 1 | -1;
+}
+
+const { debitsBlocked, creditsBlocked } = AccountFlag;
+
+/**
+ * The blocks that stand on the unit's accounts. A block is a pending transfer, so the books have it
+ * as such, and a machine that starts gets the rows of those that are unresolved. An account's
+ * blocked flags follow from these rows, and are in no stored account. Accounts without a block take
+ * no memory here.
+ */
+export class Blocks {
+  readonly #accounts: AccountStore;
+  readonly #standing = new Map<AccountHandle, Standing>();
+  /** The open chain has made these changes. */
+  readonly #journal: Change[] = [];
+
+  constructor(accounts: AccountStore) {
+    this.#accounts = accounts;
+  }
+
+  /** Gives the rows of the account's blocks, in any order. They may not be changed. */
+  of(handle: AccountHandle): Uint32Array[] {
+    return [...(this.#standing.get(handle)?.rows.values() ?? [])];
+  }
+
+  /** Adds or removes the block of the TRANSFER row at `at`. `undo` reverts it if `isInChain`. */
+  change(rows: Uint32Array, at: number, sign: 1 | -1, isInChain: boolean): AccountHandle {
+    const row = rows.slice(at, at + TRANSFER_ROW_WORDS);
+    const handle = this.#accounts.find(row, TransferWord.debitAccountId);
+    invariant(handle >= 0, 'a block has lost its account');
+    this.#apply({ handle, row, sign });
+    if (isInChain) this.#journal.push({ handle, row, sign });
+    return handle;
+  }
+
+  undo(): void {
+    for (let last = this.#journal.pop(); last !== undefined; last = this.#journal.pop()) {
+      this.#apply({ ...last, sign: last.sign === 1 ? -1 : 1 });
+    }
+  }
+
+  /** A new chain begins, so what the last one changed stays. */
+  keep(): void {
+    if (this.#journal.length > 0) this.#journal.length = 0;
+  }
+
+  #apply({ handle, row, sign }: Change): void {
+    const standing = this.#standing.get(handle) ?? { rows: new Map(), debits: 0, credits: 0 };
+    const id = row.subarray(TransferWord.id, TransferWord.id + 4).join();
+    invariant(standing.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
+    if (sign === 1) standing.rows.set(id, row);
+    else standing.rows.delete(id);
+    const flags = row[TransferWord.codeAndFlags]! >>> 16;
+    if ((flags & TransferFlag.blockingDebit) !== 0) standing.debits += sign;
+    if ((flags & TransferFlag.blockingCredit) !== 0) standing.credits += sign;
+    if (standing.rows.size === 0) this.#standing.delete(handle);
+    else this.#standing.set(handle, standing);
+
+    const blocked = (standing.debits && debitsBlocked) | (standing.credits && creditsBlocked);
+    const page = this.#accounts.pageOf(handle);
+    const at = this.#accounts.offsetOf(handle) + HotWord.codeAndFlags;
+    page[at] = (page[at]! & ~((debitsBlocked | creditsBlocked) << 16)) | (blocked << 16);
+  }
+}

@@ -1,0 +1,35 @@
+import { blockingRowsOf, readBlockingRows } from '../file/blocking-rows.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import type { RowChunk } from './chunk.ts';
+import { mustEqual } from './difference.ts';
+
+const TABLE = 'blocking_row';
+
+/** Checks that the index has every block and nothing else, since a lost entry would lift a block. */
+export class BlockingCheck {
+  readonly #stored: readonly bigint[];
+  #count = 0;
+
+  constructor(file: CheckedFile) {
+    this.#stored = file.reading(TABLE, () => readBlockingRows(file.database, 'all'));
+  }
+
+  check({ rows }: RowChunk): void {
+    for (const timestamp of blockingRowsOf(rows)) this.#next(`row ${timestamp}`);
+  }
+
+  finish(): void {
+    this.#next('no row');
+  }
+
+  #next(expected: string): void {
+    const stored = this.#stored[this.#count];
+    this.#count += 1;
+    mustEqual(
+      TABLE,
+      `entry ${this.#count}`,
+      expected,
+      stored === undefined ? 'no row' : `row ${stored}`,
+    );
+  }
+}
