@@ -64,6 +64,8 @@ export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'un
   readonly side?: 'debits' | 'credits';
   /** Adds the account's balances after each transfer. */
   readonly balances?: boolean;
+  /** Gives only the blocks that stand on the account. It excludes `balances`. */
+  readonly blocks?: boolean;
   /** Adds the transfers' notes. A page then has at most 2,000 rows. */
   readonly notes?: boolean;
 }

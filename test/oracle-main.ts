@@ -59,9 +59,10 @@ const NAMES = {
   ),
 };
 const STATUSES = [...NAMES.accounts.values(), ...NAMES.transfers.values()].filter(
-  (name) => !name.endsWith('crossing_chain_unsupported'),
+  (name) => !/crossing_chain_unsupported|_note$/.test(name),
 );
-const KINDS = Object.entries(Flag).filter(([name]) => name !== 'linked');
+/** A block never crosses. */
+const KINDS = Object.entries(Flag).filter(([name]) => !/linked|blocking/.test(name));
 const CROSSED = [...KINDS.map(([name]) => name), 'plain']
   .flatMap((name) => [`crossed alone: ${name}`, `crossed in a chain: ${name}`])
   .filter((name) => name !== 'crossed in a chain: imported');

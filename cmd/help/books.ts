@@ -54,6 +54,28 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'transfer 2 1 5.00 --ledger EUR --pending --timeout 600 --id 100',
     'transfer --post 100 --amount 4.50',
   ],
+  block: [
+    "block an account's debits or credits",
+    'A block refuses new transfers on one side of an account, or on both, until it is lifted or ends. An account can have several. Setting and lifting need the role compliance.',
+    "block add 2 --debits --reason 'Court order' --id 900",
+    'block list 2',
+  ],
+  'block add': [
+    'block an account',
+    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted.',
+    "block add 2 --debits --reason 'Court order' --reference 2026-K-17 --for 180d",
+    "block add 2 --debits --credits --reason 'Sanctions review' --id 900",
+  ],
+  'block lift': [
+    'lift a block',
+    'Lift one block by its id. The other blocks of the account stay.',
+    "block lift 900 --reason 'Review closed'",
+  ],
+  'block list': [
+    "list an account's blocks",
+    'List the blocks that stand on an account, oldest first, with their reasons and ends.',
+    'block list 2',
+  ],
   statement: [
     "list an account's transfers",
     'List the latest transfers of an account, oldest first, each with the balance after it.',

@@ -16,6 +16,7 @@ import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
 import { ERASED_NAME, namesByAccount, register as registerNames } from './account-names.ts';
 import { lookUpTogether } from './accounts-together.ts';
+import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 
@@ -150,6 +151,9 @@ function accountText(
     `  ledger   ${account.ledger}, code ${account.code}, flags ${flagsText(account.flags)}`,
     ...balanceLines(account, amount),
     ...userDataLines(account),
+    ...(isBlocked(account)
+      ? [`  it is ${blockedText(account)}; 'evenkeel block list ${formatId(account.id)}' shows why`]
+      : []),
   ].join('\n');
 }
 

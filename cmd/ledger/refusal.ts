@@ -1,4 +1,4 @@
-import type { NewTransfer, TransferStatus } from '../../client/index.ts';
+import { type NewTransfer, TransferFlag, type TransferStatus } from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 
@@ -13,6 +13,10 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   credit_account_not_found: ['credit', 'does not exist'],
   debit_account_already_closed: ['debit', 'is closed'],
   credit_account_already_closed: ['credit', 'is closed'],
+  debit_account_blocked: ['debit', 'is blocked for debits'],
+  credit_account_blocked: ['credit', 'is blocked for credits'],
+  block_has_wrong_accounts: ['debit', 'is a spread account, and cannot be blocked'],
+  pending_transfer_has_different_blocking_flags: ['pending', 'is a block'],
   exceeds_credits: ['debit', 'may not be debited with more than it was credited with'],
   exceeds_debits: ['credit', 'may not be credited with more than it was debited with'],
   accounts_must_be_different: ['debit', 'is on both sides'],
@@ -79,6 +83,8 @@ export function refusalOf(transfer: NewTransfer, status: TransferStatus): Failed
 }
 
 function filledIn(reason: string, transfer: NewTransfer): string {
+  const closes = (transfer.flags ?? 0) & (TransferFlag.closingDebit | TransferFlag.closingCredit);
+  if (closes !== 0 && reason.startsWith('is blocked')) return 'is blocked';
   return reason
     .replace('{ledger}', `${transfer.ledger}`)
     .replace('{debit}', formatId(transfer.debitAccountId))
@@ -92,6 +98,8 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
     return `'evenkeel account create ${names}' makes the account`;
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
     return `'evenkeel account show ${names}' shows its balance`;
+  if (status.endsWith('_account_blocked')) return `'evenkeel block list ${names}' shows why`;
+  if (status.endsWith('_blocking_flags')) return "'evenkeel block lift' lifts it";
   if (status.includes('_the_same_ledger'))
     return `'evenkeel account show ${names}' shows their ledgers`;
   return undefined;

@@ -158,7 +158,7 @@ async function resolve(
   await report(client, { ...transfer, ...userData, ...claimed }, ledger, options);
 }
 
-async function submit(
+export async function submit(
   client: EvenkeelClient,
   transfer: NewTransfer,
   balances: boolean,

@@ -41,6 +41,7 @@ const ORDINARY: readonly Spoiler[] = [
   ({ random }, { flags }) => ({
     flags: (flags & ~Flag.pending) | random.pick([Flag.closingDebit, Flag.closingCredit]),
   }),
+  ({ random }) => ({ flags: Flag.pending | Flag.blockingDebit, amount: BigInt(random.below(2)) }),
   ({ accounts }) => ({ debit: accounts.at(-1)! }),
   ({ accounts }) => ({ credit: accounts.at(-2)! }),
   (pool) => withAccount(pool, 'debit', (account) => has(account, 1 << 5)),
@@ -64,6 +65,7 @@ const RESOLVING: readonly Spoiler[] = [
     flags: flags | random.pick([Flag.pending, Flag.balancingDebit, Flag.closingCredit]),
   }),
   (_, { flags }) => ({ flags: flags | Flag.post | Flag.void }),
+  (_, { flags }) => ({ flags: flags ^ Flag.blockingCredit }),
   () => ({ pendingId: U128_MAX }),
   (_, { id }) => ({ pendingId: id }),
   (pool) => ({ pendingId: pool.anyStored()?.id ?? 1n }),

@@ -1,5 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { AccountFlag, PendingState, RuleVersion, TransferFlag } from '../../ledger/layout.ts';
+import {
+  AccountFlag,
+  PendingState,
+  RECORD_WORDS,
+  RuleVersion,
+  TransferFlag,
+} from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import {
   type AccountFields,
@@ -301,6 +307,40 @@ describe('consistent reads of busy accounts', () => {
       gateway.lookupAccounts(wordsOf([a, b]), 2, done, true);
     });
     expect([...seen].sort()).toEqual(['0,0,false,false', '1,1,true,true']);
+  });
+
+  it('show a block exactly while they show the chain that sets it', () => {
+    const units = skewedUnits();
+    const [a, b] = units.customers as [bigint, bigint];
+    units.create([a, b].map((id) => accountOf({ id, ledger: LEDGER })));
+    units.create([accountOf({ id: SPREAD, ledger: LEDGER, flags: AccountFlag.spread })]);
+    const block = { credit: SPREAD, amount: 0n, ledger: LEDGER };
+    const book = (id: bigint, isLift: boolean) => {
+      const flags = F.blockingDebit | (isLift ? F.voidPendingTransfer : F.pending);
+      const pendingId = (own: bigint) => (isLift ? own - 2n : 0n);
+      const chain = [
+        transferOf({ ...block, id, debit: a, pendingId: pendingId(id), flags: flags | F.linked }),
+        transferOf({ ...block, id: id + 1n, debit: b, pendingId: pendingId(id + 1n), flags }),
+      ];
+      units.gateway(1).createTransfers(packTransfers(chain), 2, false, (_error, results) => {
+        expect(statusesOf(results)).toEqual([TransferStatus.created, TransferStatus.created]);
+        book(id + 2n, !isLift);
+      });
+    };
+    book(2n, false);
+    const seen = new Set<string>();
+    const queries = queriesOf([a, b], { balances: false, blocks: true });
+    keepAsking(units, 600, (gateway, next) => {
+      gateway.consistentStatements(queries, (error, pages) => {
+        const shown = pages.map(({ words }) => [
+          accountsIn(words.subarray(0, RECORD_WORDS))[0]!.flags,
+          transfersIn(words.subarray(RECORD_WORDS)).length,
+        ]);
+        seen.add(shown.join());
+        next(error);
+      });
+    });
+    expect([...seen].sort()).toEqual(['0,0,0,0', '128,1,128,1']);
   });
 
   it('show all accounts of a chain or none', () => {

@@ -1,3 +1,4 @@
+import { BLOCKED } from '../../ledger/block.ts';
 import { kindOf } from '../../ledger/crossing-kind.ts';
 import {
   AccountFlag,
@@ -169,11 +170,11 @@ function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
   return memberOf(record, machine.accountLatestTransfer(handle) !== 0n);
 }
 
-/** An account with transfers was not created closed. */
+/** An account with transfers was not created closed, and none was created blocked. */
 function memberOf(record: Uint32Array, hasTransfers: boolean): Member<AskedAccount> {
   const account = unpackAccount(record, 0);
   const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;
-  const flags = hasTransfers ? account.flags & ~closed : account.flags;
+  const flags = hasTransfers ? account.flags & ~(closed | BLOCKED) : account.flags;
   const given = (flags & imported) === 0 ? 0n : timestamp;
   const asked = { id, ledger, code, flags, userData128, userData64, userData32, timestamp: given };
   return { asked, timestamp };

@@ -129,10 +129,12 @@ export function decodeWatch(bytes: Uint8Array): DecodedWatch {
 
 function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfersRequest {
   const side = SIDES[request.side];
+  if (request.blocks && request.balances) throw invalid('blocks: excludes balances');
   return {
     ...queryOf(request),
     accountId: wordsOf(request.accountId, 'account_id'),
     balances: request.balances,
+    ...(request.blocks && { blocks: true }),
     ...(side !== undefined && { side }),
   };
 }

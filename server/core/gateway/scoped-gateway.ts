@@ -1,3 +1,4 @@
+import { isBlocking } from '../../../ledger/block.ts';
 import {
   AccountWord,
   RECORD_WORDS,
@@ -16,6 +17,12 @@ import type {
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
+import {
+  firstWithoutRole,
+  isBlockAccountId,
+  mayCreateBlockAccount,
+  scopeOfTransfer,
+} from './block-rights.ts';
 import { ScopeSearch } from './scope-search.ts';
 
 const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as const;
@@ -26,6 +33,8 @@ const NO_TOKEN = new Uint8Array(0);
  * The books as one caller may see and change them. The stored accounts decide, and never what a
  * request says of them. A write that reaches outside is refused whole, and a read leaves out what
  * lies outside. Neither tells an account outside from one that doesn't exist.
+ *
+ * The role `compliance` sets and lifts blocks, and sees accounts and their blocks (block-rights.ts).
  *
  * A request that needs no unit for its refusal has its `done` called at once.
  */
@@ -44,16 +53,19 @@ export class ScopedGateway implements LedgerGateway {
 
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     const { writes } = this.#rights;
-    if (writes.isAll) return this.#gateway.createAccounts(records, count, done);
     const ids = Array.from({ length: count }, (_, event) => event * RECORD_WORDS + AccountWord.id);
-    const elsewhere = ids.filter((at) => this.#isInside(writes, records, at) === undefined);
+    const elsewhere = writes.isAll
+      ? []
+      : ids.filter((at) => this.#isInside(writes, records, at) === undefined);
     const search = this.#search(done);
     search.find(records, elsewhere, () => {
       // The statuses of an id that is taken would tell the other account field by field.
-      const event = ids.findIndex(
-        (at) =>
-          !writes.hasAccount(records, at - AccountWord.id) ||
-          search.isInside(writes, records, at) === false,
+      const event = ids.findIndex((at) =>
+        isBlockAccountId(records, at)
+          ? !mayCreateBlockAccount(this.#rights, records, at)
+          : !writes.isAll &&
+            (!writes.hasAccount(records, at - AccountWord.id) ||
+              search.isInside(writes, records, at) === false),
       );
       if (event < 0) search.add(this.#gateway.createAccounts(records, count, done));
       else done(this.#denied(`accounts[${event}]`, 'may not create this account'), NO_WORDS);
@@ -71,6 +83,13 @@ export class ScopedGateway implements LedgerGateway {
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
       return refused(done, this.#denied('balances', 'is not a reader'));
+    }
+    const event = firstWithoutRole(this.#rights, records, count);
+    if (event >= 0) {
+      const what = isBlocking(records, event * RECORD_WORDS)
+        ? 'may not set or lift a block without the role compliance'
+        : 'may only set and lift blocks without the role writer';
+      return refused(done, this.#denied(`transfers[${event}].flags`, what));
     }
     const create = () =>
       this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);
@@ -90,11 +109,16 @@ export class ScopedGateway implements LedgerGateway {
     done: GatewayDone,
     consistent = false,
   ): RequestHandle {
-    const { reads } = this.#rights;
+    const { reads, complies } = this.#rights;
+    if (reads.isAll) return this.#gateway.lookupAccounts(ids, count, done, consistent);
     const found: GatewayDone = (error, records) =>
       done(
         error,
-        rowsWhere(records, RECORD_WORDS, (at) => reads.hasAccount(records, at)),
+        rowsWhere(
+          records,
+          RECORD_WORDS,
+          (at) => reads.hasAccount(records, at) || complies.hasAccount(records, at),
+        ),
       );
     return this.#gateway.lookupAccounts(ids, count, found, consistent);
   }
@@ -125,9 +149,15 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
-    const { reads } = this.#rights;
+    const { reads, complies, roles } = this.#rights;
+    if (query.blocks !== true && !roles.has('reader')) {
+      const error = this.#denied('blocks', 'may only list blocks without the role reader');
+      return refused(() => done(error, NO_WORDS, NO_TOKEN), error);
+    }
+    const shows = (account: Uint32Array) =>
+      reads.hasAccount(account, 0) || (query.blocks === true && complies.hasAccount(account, 0));
     return this.#gateway.accountTransfers(query, (error, words, token) => {
-      if (words.length > 0 && reads.hasAccount(words, 0)) done(error, words, token);
+      if (words.length > 0 && shows(words)) done(error, words, token);
       else done(error, NO_WORDS, NO_TOKEN);
     });
   }
@@ -163,14 +193,16 @@ export class ScopedGateway implements LedgerGateway {
     return new ScopeSearch(this.#gateway, this.#isInside, (error) => done(error, NO_WORDS));
   }
 
-  /** A transfer shows if one of its sides lies inside. */
+  /** A transfer shows if one of its sides lies inside, and a block or lift to `compliance` too. */
   #shown(search: ScopeSearch, rows: Uint32Array, done: (shown: Uint32Array) => void): void {
-    const { reads } = this.#rights;
+    const { reads, complies } = this.#rights;
     if (reads.isAll) {
       done(rows);
       return;
     }
-    const shows = (at: number) => SIDES.some((side) => search.isInside(reads, rows, at + side));
+    const shows = (at: number) =>
+      (isBlocking(rows, at) && complies.touches(rows[at + TransferWord.ledger]!)) ||
+      SIDES.some((side) => search.isInside(reads, rows, at + side));
     const sides = sidesOf(rows.length / TRANSFER_ROW_WORDS, TRANSFER_ROW_WORDS);
     search.find(rows, sides, () => done(rowsWhere(rows, TRANSFER_ROW_WORDS, shows)));
   }
@@ -182,13 +214,16 @@ export class ScopedGateway implements LedgerGateway {
     balances: boolean,
     isInside: IsInside,
   ): number {
-    const { reads, writes } = this.#rights;
-    const at = firstOutside(writes, records, count, isInside);
-    return at < 0 && balances ? firstOutside(reads, records, count, isInside) : at;
+    const { reads, writes, complies, roles } = this.#rights;
+    const isAll = writes.isAll && (complies.isAll || !roles.has('compliance'));
+    const scopeOf = (at: number) => scopeOfTransfer(this.#rights, records, at);
+    const at = isAll ? -1 : firstOutside(scopeOf, records, count, isInside);
+    if (at >= 0 || !balances || reads.isAll) return at;
+    return firstOutside(() => reads, records, count, isInside);
   }
 
   #sideDenied(records: Uint32Array, at: number, isInside: IsInside): EvenkeelError {
-    const { writes } = this.#rights;
+    const writes = scopeOfTransfer(this.#rights, records, at - (at % RECORD_WORDS));
     const side = at % RECORD_WORDS === TransferWord.debitAccountId ? 'debit' : 'credit';
     const field = `transfers[${Math.floor(at / RECORD_WORDS)}].${side}_account_id`;
     if (isZero(records, at)) {
@@ -205,13 +240,14 @@ export class ScopedGateway implements LedgerGateway {
 }
 
 function firstOutside(
-  scope: Scope,
+  scopeOf: (at: number) => Scope,
   records: Uint32Array,
   count: number,
   isInside: IsInside,
 ): number {
-  if (scope.isAll) return -1;
   for (let at = 0; at < count * RECORD_WORDS; at += RECORD_WORDS) {
+    const scope = scopeOf(at);
+    if (scope.isAll) continue;
     const debit = at + TransferWord.debitAccountId;
     const credit = at + TransferWord.creditAccountId;
     if (isInside(scope, records, debit) !== true) return debit;

@@ -59,6 +59,11 @@ export class AccountHistory {
     return this.#presentRecord();
   }
 
+  /** The rows of the blocks that stand on the account, in any order. No history is read for them. */
+  blocks(): Uint32Array[] {
+    return this.#source.machine.blocksOf(this.#handle);
+  }
+
   /** Returns the page as it may be given out. It was read from that row timestamp on. */
   endPage(page: UnitPage, _from: bigint, _reversed: boolean): UnitPage {
     return page;

@@ -31,10 +31,11 @@ export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Arra
   let { from, to } = boundsOf(filter);
   let isOver = false;
   const limit = filter[FilterWord.limit]!;
+  const all = hasBit(filter, FilterBit.blocks) ? blockRows(history) : history;
   const candidates: Candidates = {
     limit,
     next: (max) => {
-      const rows = isOver || from > to ? [] : history.rows(from, to, reversed, max);
+      const rows = isOver || from > to ? [] : all.rows(from, to, reversed, max);
       isOver = rows.length < max;
       const last = rows.at(-1);
       if (last !== undefined && reversed) to = rowTimestampOf(last) - 1n;
@@ -51,6 +52,18 @@ export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Arra
   if (!isPart) return packPage(page, account);
   const oldest = reversed ? page.rows.at(-1) : page.rows[0];
   return packPage(page, account, balancesBefore(history, oldest, boundsOf(filter).to));
+}
+
+function blockRows(history: AccountHistory): Pick<AccountHistory, 'rows'> {
+  const blocks = history.blocks().sort((a, b) => Number(rowTimestampOf(a) - rowTimestampOf(b)));
+  return {
+    rows: (from, to, reversed, limit) => {
+      const within = blocks.filter(
+        (row) => rowTimestampOf(row) >= from && rowTimestampOf(row) <= to,
+      );
+      return (reversed ? within.reverse() : within).slice(0, limit);
+    },
+  };
 }
 
 /** If there is no row, the balances did not change up to `to`. */

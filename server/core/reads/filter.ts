@@ -71,6 +71,8 @@ export const FilterBit = {
   oneUnit: 1 << 11,
   /** This only ends a page sooner, so older releases may overlook it, and no token depends on it. */
   brief: 1 << 12,
+  /** Releases before RuleVersion.blocks would overlook this bit, so they must never get it. */
+  blocks: 1 << 16,
 } as const;
 const CONDITIONS =
   FilterBit.userData128 |
@@ -87,6 +89,7 @@ export function packAccountTransfers(query: AccountTransfersRequest): Uint32Arra
   if (query.side === 'debits') words[FilterWord.bits]! |= FilterBit.onlyDebits;
   if (query.side === 'credits') words[FilterWord.bits]! |= FilterBit.onlyCredits;
   if (query.balances === true) words[FilterWord.bits]! |= FilterBit.balances;
+  if (query.blocks === true) words[FilterWord.bits]! |= FilterBit.blocks;
   if (query.isBrief === true) words[FilterWord.bits]! |= FilterBit.brief;
   return words;
 }

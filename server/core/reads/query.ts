@@ -43,6 +43,8 @@ export interface AccountTransfersRequest extends AccountQuery {
   /** Limits the result to transfers that debit the account, or to those that credit it. */
   readonly side?: 'debits' | 'credits';
   readonly balances?: boolean;
+  /** Limits the result to the blocks that stand on the account. It excludes `balances`. */
+  readonly blocks?: boolean;
   /** The call looks at hardly more rows than its limit, since it is one of many in a request. */
   readonly isBrief?: boolean;
 }

@@ -14,6 +14,7 @@ export type MachineReads = Pick<
   | 'accountCount'
   | 'findAccount'
   | 'readAccount'
+  | 'blocksOf'
   | 'firstAccountFrom'
   | 'accountLatestTransfer'
   | 'findResidentTransfer'

@@ -1,3 +1,4 @@
+import { BLOCKED, blockedBy, isBlocking } from '../../../ledger/block.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -10,6 +11,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { hadHold, isExpiry, resolvesPending } from '../../../ledger/leg.ts';
 import { AccountHistory } from './account-history.ts';
+import { findTransfers } from './look-ups.ts';
 import type { UnitPage } from './page.ts';
 import { flagsOf, isTransfer, legOf, rowTimestampOf, sideOfAccount } from './row.ts';
 import { type Source, TIMESTAMP_MAX } from './source.ts';
@@ -24,6 +26,7 @@ const CLOSED = AccountFlag.closed << 16;
  */
 export class ViewedHistory extends AccountHistory {
   readonly newerCount: number = 0;
+  readonly #source: Source;
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
   /** These rows are newer than the position and count. The newest comes first, here and below. */
@@ -42,6 +45,7 @@ export class ViewedHistory extends AccountHistory {
     newerMax: number,
   ) {
     super(source, accountId, handle);
+    this.#source = source;
     this.#accountId = accountId;
     this.#position = view.position.lastRowTimestamp;
     if (source.machine.accountLatestTransfer(handle) > this.#position) {
@@ -77,7 +81,21 @@ export class ViewedHistory extends AccountHistory {
       if (closes === true) record[codeAndFlags]! &= ~CLOSED;
       else if (closes === false) record[codeAndFlags]! |= CLOSED;
     }
+    record[codeAndFlags]! &= ~(BLOCKED << 16);
+    for (const block of this.blocks()) record[codeAndFlags]! |= blockedBy(block) << 16;
     return record;
+  }
+
+  /** A block that a hidden row has ended still stands, and one that is hidden itself does not yet. */
+  override blocks(): Uint32Array[] {
+    const ended = this.#hidden
+      .filter((row) => isBlocking(row) && sideOfAccount(row, this.#accountId) === 'debit')
+      .filter((row) => isExpiry(row) || resolvesPending(row))
+      .map((row) => {
+        const at = isExpiry(row) ? TransferWord.id : TransferWord.pendingId;
+        return findTransfers(this.#source, row.slice(at, at + 4))[0] as Uint32Array;
+      });
+    return [...super.blocks(), ...ended].flatMap((row) => this.shown(row) ?? []);
   }
 
   override rows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {

@@ -12,7 +12,7 @@ export interface CallRecordDeps {
   readonly hasTls: boolean;
 }
 
-/** Decides what the access log hears of one call. Requests of the books never go there. */
+/** Decides what the access log hears of one call. Of the books only blocks go there (block-log.ts). */
 export class CallRecord {
   readonly #deps: CallRecordDeps;
   readonly #caller: Caller;
@@ -33,7 +33,13 @@ export class CallRecord {
   /** Rejects with `access_log_failed` if rights are in force and the line can't be written. */
   async begin(request: Buffer): Promise<void> {
     this.#request = textOf(this.#caller.rule.logged!, request);
-    const written = this.#deps.accessLog.write(this.#record('begun', this.#request));
+    await this.writeLine(this.#request, 'begun');
+  }
+
+  /** Rejects as `begin` does. */
+  async writeLine(detail: string, outcome: string): Promise<void> {
+    if (!this.#isKept) return;
+    const written = this.#deps.accessLog.write(this.#record(outcome, detail));
     if (this.#deps.authority.state.isInForce) await written;
     else written.catch(() => {});
   }

@@ -32,6 +32,8 @@ export class Caller {
   onRefused: (error: EvenkeelError) => void = () => {};
   /** A handler tells the access log here what the call is about, if its request doesn't show that. */
   subject = '';
+  /** Gives the access log a line about a part of the call. It rejects as `CallRecord.begin` does. */
+  writeLine: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
   readonly #deps: CallerDeps;
   #name: string;
   #token: Token | null = null;
@@ -61,6 +63,11 @@ export class Caller {
     return this.#deps.peersMaySpeakPlaintext;
   }
 
+  /** True if the caller had the role `compliance` when it was judged last. */
+  get mayBlock(): boolean {
+    return this.#rights.roles.has('compliance');
+  }
+
   /** Throws if the caller is refused by now. It is cheap enough for each message of a stream. */
   rights(): Rights {
     if (this.#judgedBy !== this.#deps.authority.state) this.judge();
@@ -72,7 +79,7 @@ export class Caller {
   gateway(): LedgerGateway {
     const rights = this.rights();
     const { gateway, isInside } = this.#deps;
-    const isFree = rights.reads.isAll && rights.writes.isAll;
+    const isFree = rights.reads.isAll && rights.writes.isAll && rights.complies.isAll;
     this.#gateway ??= isFree ? gateway : new ScopedGateway(gateway, isInside, this.name, rights);
     return this.#gateway;
   }

@@ -13,12 +13,12 @@ const TABLE = `
   method                       nobody named reader writer operator auditor administrator server lender compliance
   Health/Check                 x      x     x      x      x        x       x             x      x      x
   ServerReflection/ServerReflectionInfo . x x      x      x        x       x             x      x      x
-  Ledger/CreateAccounts        .      .     .      x      .        .       .             .      .      .
-  Ledger/CreateTransfers       .      .     .      x      .        .       .             .      .      .
-  Ledger/SubmitTransfers       .      .     .      x      .        .       .             .      .      .
-  Ledger/LookupAccounts        .      .     x      .      .        .       .             .      .      .
-  Ledger/LookupTransfers       .      .     x      .      .        .       .             .      .      .
-  Ledger/GetAccountTransfers   .      .     x      .      .        .       .             .      .      .
+  Ledger/CreateAccounts        .      .     .      x      .        .       .             .      .      x
+  Ledger/CreateTransfers       .      .     .      x      .        .       .             .      .      x
+  Ledger/SubmitTransfers       .      .     .      x      .        .       .             .      .      x
+  Ledger/LookupAccounts        .      .     x      .      .        .       .             .      .      x
+  Ledger/LookupTransfers       .      .     x      .      .        .       .             .      .      x
+  Ledger/GetAccountTransfers   .      .     x      .      .        .       .             .      .      x
   Ledger/GetStatements         .      .     x      .      .        .       .             .      .      .
   Ledger/GetAccountBalance     .      .     x      .      .        .       .             .      .      .
   Ledger/QueryAccounts         .      .     x      .      .        .       .             .      .      .

@@ -25,12 +25,12 @@ export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'ad
 
 const RULES: ReadonlyMap<string, Rule> = new Map([
   ...rows(Ledger, {
-    createAccounts: ['writer'],
-    createTransfers: ['writer'],
-    submitTransfers: ['writer'],
-    lookupAccounts: ['reader'],
-    lookupTransfers: ['reader'],
-    getAccountTransfers: ['reader'],
+    createAccounts: ['writer', 'compliance'],
+    createTransfers: ['writer', 'compliance'],
+    submitTransfers: ['writer', 'compliance'],
+    lookupAccounts: ['reader', 'compliance'],
+    lookupTransfers: ['reader', 'compliance'],
+    getAccountTransfers: ['reader', 'compliance'],
     getStatements: ['reader'],
     getAccountBalance: ['reader'],
     queryAccounts: ['reader'],

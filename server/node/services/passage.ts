@@ -31,6 +31,7 @@ export class Passage {
       if (!this.#hasEnded) refuse(error);
     };
     caller.onRefused = this.#refuse;
+    caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
   }
 
   /** The headers have come. */

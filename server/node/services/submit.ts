@@ -12,6 +12,7 @@ import type { Slab } from '../../core/gateway/slab.ts';
 import { renewed } from '../../core/renewed.ts';
 import { concat } from '../../core/words.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
+import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
 import { askerOf, type Door } from './doors.ts';
@@ -263,13 +264,8 @@ export class SubmitStream {
       const gateway = begunBy ?? this.#caller.gateway();
       const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
       const isBundle = isShared(request);
-      request.handle = gateway.createTransfers(
-        records,
-        count,
-        balances,
-        done,
-        isBundle,
-        members.length,
+      request.handle = withBlocksLogged(this.#caller, records, count, done, (then) =>
+        gateway.createTransfers(records, count, balances, then, isBundle, members.length),
       );
     } catch (error) {
       if (!isRefusal(error)) throw error;

@@ -27,6 +27,7 @@ import type { GatewayDone, RequestHandle, StatementsDone } from '../../core/gate
 import type { Slab } from '../../core/gateway/slab.ts';
 import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
+import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
 import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
@@ -54,7 +55,10 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
       const { records, count, balances } = decodeCreateTransfers(request, slab);
       allowance?.take(count);
       const encode = (words: Uint32Array) => encodeTransferResults(words, balances);
-      return caller.gateway().createTransfers(records, count, balances, answerWith(reply, encode));
+      const gateway = caller.gateway();
+      return withBlocksLogged(caller, records, count, answerWith(reply, encode), (done) =>
+        gateway.createTransfers(records, count, balances, done),
+      );
     }),
     LookupAccounts: handler(doors.reads, report, (request, reply, caller) => {
       const { ids, count, consistent } = decodeLookup(request);

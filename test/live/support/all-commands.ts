@@ -36,6 +36,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'zone set': 'nowhere --city far',
   'ledger add': '978 EUR',
   transfer: '98 99 1 --ledger 99',
+  'block add': '99 --debits',
   watch: '--from 0 --count 1',
   feed: './lake --until now',
   'bank open': 'bank.json',

@@ -4,6 +4,7 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { BLOCKING_ROWS } from './blocking-rows.ts';
 import { NOTE_TABLES } from './note-tables.ts';
 import { noteView } from './note-view.ts';
 import { RUN_TABLES } from './run-tables.ts';
@@ -195,7 +196,7 @@ export const UPGRADES = [
     ruleVersion: RuleVersion.appendOnlyBooks,
     tables: ACCOUNT_BLOCKS + RUN_TABLES,
   },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.notes, tables: NOTE_TABLES },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.notes, tables: NOTE_TABLES + BLOCKING_ROWS },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */

@@ -1,0 +1,77 @@
+import { inspect } from 'node:util';
+import { BLOCK_ACCOUNT_MARK, BLOCK_CODE } from '../proto/block.ts';
+import { ClientError } from './error.ts';
+import { spreadAccountId } from './id.ts';
+import type { Note } from './note.ts';
+import { type PendingTransfer, pending, voidOf } from './transfers.ts';
+import { AccountFlag, type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
+
+const { blockingDebit, blockingCredit } = TransferFlag;
+const FLAGS = new Map<NewBlock['sides'], number>([
+  ['debits', blockingDebit],
+  ['credits', blockingCredit],
+  ['both', blockingDebit | blockingCredit],
+]);
+
+export interface NewBlock {
+  /** Choose the id with `id()`, and keep it for every retry and to lift the block. */
+  readonly id: bigint;
+  readonly accountId: bigint;
+  /** The ledger of the account. */
+  readonly ledger: number;
+  readonly sides: 'debits' | 'credits' | 'both';
+  /** Up to 140 characters. It becomes the text of the block's note. */
+  readonly reason: string;
+  /** A case number, for example, by which `queryTransfers` finds the block. */
+  readonly reference?: string | undefined;
+  /** The block ends after so many seconds. Without this, or with 0, it stands until it is lifted. */
+  readonly timeout?: number | undefined;
+}
+
+/**
+ * Gives the spread account that the blocks of a ledger stand against. Create it before the first
+ * block. The role `compliance` may create this account and no other.
+ */
+export function blockAccount(ledger: number): NewAccount {
+  if (!Number.isInteger(ledger) || ledger < 1 || ledger > 0xffff_ffff) {
+    throw new ClientError('invalid_argument', `ledger: ${inspect(ledger)}, must be 1 .. 2^32-1`);
+  }
+  const id = spreadAccountId((BigInt(BLOCK_ACCOUNT_MARK) << 32n) | BigInt(ledger));
+  return { id, ledger, code: BLOCK_CODE, flags: AccountFlag.spread };
+}
+
+/**
+ * Makes the transfer that blocks an account. It needs the role `compliance`.
+ *
+ * @example
+ * ```ts
+ * await client.createAccounts([blockAccount(978)]);
+ * const order = block({ id: id(), accountId: alice, ledger: 978, sides: 'debits', reason: 'Court order' });
+ * await client.transfer(order);
+ * await client.transfer(liftOf(order, { id: id() }));
+ * ```
+ */
+export function block(of: NewBlock): NewTransfer {
+  const { id, accountId, ledger, sides, reason, reference, timeout } = of;
+  const flags = FLAGS.get(sides);
+  if (flags === undefined) {
+    const text = `sides: ${inspect(sides)}, must be 'debits', 'credits' or 'both'`;
+    throw new ClientError('invalid_argument', text);
+  }
+  if (typeof reason !== 'string' || reason.trim() === '') {
+    throw new ClientError('invalid_argument', 'reason: is missing, a block needs one');
+  }
+  const accounts = { debitAccountId: accountId, creditAccountId: blockAccount(ledger).id };
+  const note = { text: reason, ...(reference !== undefined && { reference }) };
+  return pending({ id, ...accounts, amount: 0n, ledger, code: BLOCK_CODE, flags, note }, timeout);
+}
+
+/** Makes the void that lifts a block. `of` comes from `block`, or from a read. */
+export function liftOf(
+  of: PendingTransfer & Pick<NewTransfer, 'flags'>,
+  options: { readonly id: bigint; readonly note?: Note | undefined },
+): NewTransfer {
+  const blocking = (of.flags ?? 0) & (blockingDebit | blockingCredit);
+  if (blocking === 0) throw new ClientError('invalid_argument', 'liftOf: the transfer is no block');
+  return { ...voidOf(of, options), flags: TransferFlag.voidPendingTransfer | blocking };
+}

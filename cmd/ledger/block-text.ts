@@ -1,0 +1,17 @@
+import { type Account, AccountFlag } from '../../client/index.ts';
+
+const { debitsBlocked, creditsBlocked } = AccountFlag;
+
+export function isBlocked({ flags }: Pick<Account, 'flags'>): boolean {
+  return (flags & (debitsBlocked | creditsBlocked)) !== 0;
+}
+
+/** Completes "the account is". */
+export function blockedText(account: Pick<Account, 'flags'>): string {
+  if (!isBlocked(account)) return 'not blocked';
+  const sides = [
+    account.flags & debitsBlocked && 'debits',
+    account.flags & creditsBlocked && 'credits',
+  ];
+  return `blocked for ${sides.filter(Boolean).join(' and ')}`;
+}

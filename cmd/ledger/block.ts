@@ -1,0 +1,186 @@
+import type { Command } from 'commander';
+import {
+  type Account,
+  block,
+  blockAccount,
+  ClientError,
+  type EvenkeelClient,
+  id,
+  liftOf,
+  type NewTransfer,
+  noteProblem,
+  type TransferResult,
+  unitOfAccount,
+} from '../../client/index.ts';
+import { blockedSidesOf, sidesText } from '../../proto/block.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseId } from '../../tools/terminal/parse.ts';
+import { table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { asList } from '../options/list.ts';
+import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
+import { type EndFlags, endOf, isEndOf, parseEnd } from './block-end.ts';
+import { blockedText, isBlocked } from './block-text.ts';
+import { noAccount, refusalOf } from './refusal.ts';
+import { submit } from './transfer.ts';
+
+interface LiftFlags extends ConnectionFlags {
+  readonly id?: string;
+  readonly reason?: string;
+}
+
+interface AddFlags extends LiftFlags, EndFlags, NameFlags {
+  readonly debits?: true;
+  readonly credits?: true;
+  readonly reason: string;
+  readonly reference?: string;
+}
+
+const ID_HELP = 'give the same one to retry safely (default: a new one)';
+
+export function register(program: Command): void {
+  const command = program.command('block');
+  const adding = command
+    .command('add <account>')
+    .option('--debits', 'refuse transfers that debit the account')
+    .option('--credits', 'refuse transfers that credit the account')
+    .requiredOption('--reason <text>', 'why it is blocked, in up to 140 characters')
+    .option('--reference <text>', 'a case number that can be searched, of up to 35 characters')
+    .option('--until <time>', 'end the block after this day (UTC) or time, such as 2027-01-31')
+    .option('--for <duration>', 'end the block after this long, such as 48h or 180d')
+    .option('--id <id>', `the block's id; ${ID_HELP}`);
+  withConnection(withNameLedger(adding)).action(add);
+  const lifting = command
+    .command('lift <block>')
+    .option('--reason <text>', 'why it is lifted, in up to 140 characters')
+    .option('--id <id>', `the id of the transfer that lifts it; ${ID_HELP}`);
+  withConnection(lifting).action(lift);
+  withConnection(asList(withNameLedger(command.command('list <account>')))).action(list);
+}
+
+/** Mistakes in the command line alone are reported before any server is asked. */
+async function add(text: string, flags: AddFlags): Promise<void> {
+  const { debits, credits, reason, reference } = flags;
+  if (!debits && !credits) throw new MisuseError('say what to block: --debits, --credits or both');
+  if (reason.trim() === '') throw new MisuseError('--reason is empty: say why it is blocked');
+  checkTexts(reason, reference);
+  const sides = debits && credits ? 'both' : debits ? 'debits' : 'credits';
+  const { timeout, untilNs } = parseEnd(flags, Date.now());
+  const blockId = flags.id === undefined ? id() : parseId('--id', flags.id);
+  const arg = parseAccount('account', text);
+  await withClient(flags, async (client) => {
+    const accountId = await accountIdOf(client, arg, flags.ledger);
+    const { ledger } = await accountOf(client, accountId);
+    await needBlockAccount(client, ledger, accountId);
+    let order = block({ id: blockId, accountId, ledger, sides, reason, reference, timeout });
+    let result = await submit(client, order, false);
+    if (result.status === 'exists_with_different_timeout' && untilNs !== null) {
+      // An earlier try had more seconds to go until the same time.
+      const [first] = await client.lookupTransfers([blockId]);
+      if (first !== undefined && isEndOf(first, untilNs)) {
+        order = { ...order, timeout: first.timeout };
+        result = await submit(client, order, false);
+      }
+    }
+    const end = result.ok ? endOf({ timestamp: result.timestamp, timeout: order.timeout! }) : null;
+    const until = end === null ? 'until it is lifted' : `until ${timeText(end)}`;
+    const line = `block ${formatId(blockId)}: ${result.status}, ${sidesText(sides)} of account ${formatId(accountId)} ${until}`;
+    report(order, result, line, { sides, endTimestamp: end }, flags);
+  });
+}
+
+async function lift(text: string, flags: LiftFlags): Promise<void> {
+  checkTexts(flags.reason);
+  const blockId = parseId('block', text);
+  const liftId = flags.id === undefined ? id() : parseId('--id', flags.id);
+  await withClient(flags, async (client) => {
+    const [found] = await client.lookupTransfers([blockId]);
+    if (found?.pendingState === 'none' || blockedSidesOf(found?.flags ?? 0) === null) {
+      const hint = "'evenkeel block list ACCOUNT' shows the ids of an account's blocks";
+      const details = { code: 'transfer_not_found', hint, transferId: blockId };
+      throw new FailedError(`there is no block ${formatId(blockId)}`, details);
+    }
+    const order = liftOf(found!, { id: liftId, note: { text: flags.reason } });
+    const result = await submit(client, order, false);
+    report(order, result, `block ${formatId(blockId)}: lifted`, { blockId }, flags);
+    if (flags.json) return;
+    const account = await accountOf(client, order.debitAccountId);
+    const still = isBlocked(account) ? 'still ' : '';
+    console.log(`  account ${formatId(account.id)} is ${still}${blockedText(account)}`);
+  });
+}
+
+async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<void> {
+  const arg = parseAccount('account', text);
+  await withClient(flags, async (client) => {
+    const accountId = await accountIdOf(client, arg, flags.ledger);
+    const account = await accountOf(client, accountId);
+    const rows = [['block', 'stops', 'since', 'until', 'reference', 'reason']];
+    // A cluster that is too old for the query has no blocked accounts.
+    const found = isBlocked(account)
+      ? client.statement(accountId, { blocks: true, notes: true })
+      : [];
+    for await (const one of found) {
+      const [sides, end] = [blockedSidesOf(one.flags)!, endOf(one)];
+      if (flags.json) console.log(toJson({ ...one, sides, endTimestamp: end }));
+      const { reference = '', text: reason = '', erased } = one.note ?? {};
+      const times = [timeText(one.timestamp), end === null ? 'lifted' : timeText(end)];
+      rows.push([
+        formatId(one.id),
+        sidesText(sides),
+        ...times,
+        reference,
+        erased ? '(erased)' : reason,
+      ]);
+    }
+    if (flags.json) return;
+    console.log(rows.length > 1 ? table(rows) : `account ${formatId(accountId)} is not blocked`);
+  });
+}
+
+function checkTexts(text?: string, reference?: string): void {
+  const problem = noteProblem({ text, reference });
+  if (problem === null) return;
+  throw new MisuseError(
+    `${problem.field === 'text' ? '--reason' : '--reference'}: ${problem.text}`,
+  );
+}
+
+async function accountOf(client: EvenkeelClient, accountId: bigint): Promise<Account> {
+  const [account] = await client.lookupAccounts([accountId]);
+  if (account === undefined) throw noAccount([accountId]);
+  return account;
+}
+
+/** Creating a spread account needs all units, so the account's own unit is asked first. */
+async function needBlockAccount(
+  client: EvenkeelClient,
+  ledger: number,
+  accountId: bigint,
+): Promise<void> {
+  const wanted = blockAccount(ledger);
+  const unit = unitOfAccount((await client.topology()).units, accountId);
+  try {
+    await client.accountTransfers(wanted.id, { unit, blocks: true });
+    return;
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.code !== 'not_found') throw error;
+  }
+  const { ok, status } = (await client.createAccounts([wanted]))[0]!;
+  if (ok) return;
+  const text = `account ${formatId(wanted.id)}, which blocks stand against, was refused: ${status}`;
+  throw new FailedError(text, { code: status, accountIds: [wanted.id] });
+}
+
+function report(
+  order: NewTransfer,
+  { ok, status, timestamp }: TransferResult,
+  line: string,
+  more: object,
+  { json }: ConnectionFlags,
+): void {
+  const accountId = order.debitAccountId;
+  if (json) console.log(toJson({ id: order.id, status, timestamp, accountId, ...more, ok }));
+  else if (ok) console.log(line);
+  if (!ok) throw refusalOf(order, status);
+}

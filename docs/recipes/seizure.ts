@@ -1,0 +1,38 @@
+import {
+  block,
+  chain,
+  type EvenkeelClient,
+  isChainDone,
+  liftOf,
+  type NewBlock,
+  TransferFlag,
+} from '../../client/index.ts';
+
+const SEIZURE = 700;
+
+export interface Seizure {
+  /** The block that stands, without a timeout. Any other block of debits makes the seizure fail. */
+  readonly order: NewBlock;
+  /** The account that gets the money. It may be in any unit. */
+  readonly creditor: bigint;
+  /** As much of this as the account has is taken. */
+  readonly amount: bigint;
+  /** Three from `id()`, kept for every retry. The last is the id of the block from then on. */
+  readonly ids: readonly [lift: bigint, payment: bigint, block: bigint];
+}
+
+/**
+ * Pays a creditor from an account that is blocked for debits. The chain lifts the block, pays and
+ * blocks again, so no other debit can come in between. The caller needs the roles `compliance` and
+ * `writer`.
+ */
+export async function seize(client: EvenkeelClient, seizure: Seizure): Promise<boolean> {
+  const { order, creditor, amount, ids } = seizure;
+  const way = { debitAccountId: order.accountId, creditAccountId: creditor, ledger: order.ledger };
+  const all = chain([
+    liftOf(block(order), { id: ids[0] }),
+    { id: ids[1], ...way, amount, code: SEIZURE, flags: TransferFlag.balancingDebit },
+    block({ ...order, id: ids[2] }),
+  ]);
+  return isChainDone(await client.createTransfers(all));
+}

@@ -1,0 +1,82 @@
+import { isBlocking } from '../../../ledger/block.ts';
+import { RECORD_WORDS, ResultWord, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { TransferStatus } from '../../../ledger/status.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
+import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
+import type { EvenkeelError } from '../../core/error.ts';
+import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import type { Caller } from './caller.ts';
+
+/** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from all callers. */
+const LINES_TOGETHER = 128;
+const STATUS_NAMES = new Map<number, string>(
+  Object.entries(TransferStatus).map(([name, status]) => [status, name]),
+);
+
+/**
+ * Calls `create` for a request of transfers. Each one that sets or lifts a block is first written to
+ * the access log, and again with its outcome, like an administrative call. The lines have no note.
+ */
+export function withBlocksLogged(
+  caller: Caller,
+  records: Uint32Array,
+  count: number,
+  done: GatewayDone,
+  create: (done: GatewayDone) => RequestHandle,
+): RequestHandle {
+  const blocking: number[] = [];
+  if (caller.mayBlock) {
+    for (let i = 0; i < count; i += 1) if (isBlocking(records, i * RECORD_WORDS)) blocking.push(i);
+  }
+  if (blocking.length === 0) return create(done);
+
+  const details = blocking.map((i) => detailOf(records, i * RECORD_WORDS));
+  const write = async (outcomeOf: (event: number) => string): Promise<void> => {
+    const outcomes = blocking.map(outcomeOf);
+    for (let from = 0; from < details.length; from += LINES_TOGETHER) {
+      const some = details.slice(from, from + LINES_TOGETHER);
+      await Promise.all(some.map((detail, i) => caller.writeLine(detail, outcomes[from + i]!)));
+    }
+  };
+  let hasEnded = false;
+  const end = (outcomeOf: (event: number) => string): void => {
+    // What was done can't be refused any more, and the log tells of its own failure.
+    if (!hasEnded) write(outcomeOf).catch(() => {});
+    hasEnded = true;
+  };
+  const finish: GatewayDone = (error, results) => {
+    if (hasEnded) return;
+    const statusOf = (i: number) => results[(i * results.length) / count + ResultWord.status]!;
+    // A transfer of a bundle may have no result yet, and is then sent and logged again.
+    end((i) => error?.code ?? STATUS_NAMES.get(statusOf(i)) ?? 'repeated');
+    done(error, results);
+  };
+  let handle: RequestHandle | null = null;
+  write(() => 'begun').then(
+    () => {
+      if (!hasEnded) handle = create(finish);
+    },
+    (error: EvenkeelError) => finish(error, new Uint32Array(0)),
+  );
+  return {
+    cancel: () => {
+      end(() => 'cancelled');
+      handle?.cancel();
+    },
+  };
+}
+
+function detailOf(records: Uint32Array, at: number): string {
+  const idAt = (word: number) => {
+    const id = toBigInt(records, at + word);
+    return id < 2n ** 64n ? `${id}` : `0x${id.toString(16)}`;
+  };
+  const { id, pendingId, debitAccountId, codeAndFlags, timeout } = TransferWord;
+  const flags = records[at + codeAndFlags]! >>> 16;
+  const what = `${sidesText(blockedSidesOf(flags)!)} of account ${idAt(debitAccountId)}`;
+  if ((flags & TransferFlag.voidPendingTransfer) !== 0) {
+    return `lift block ${idAt(pendingId)} by transfer ${idAt(id)}: ${what}`;
+  }
+  const seconds = records[at + timeout]!;
+  return `set block ${idAt(id)}: ${what}${seconds === 0 ? '' : ` for ${seconds} s`}`;
+}
