@@ -1,5 +1,5 @@
 export * from './access-types.ts';
-export { currencyOf, formatAmount, formatAmount, parseAmount, parseAmount } from './amount.ts';
+export { currencyOf, formatAmount, parseAmount } from './amount.ts';
 export { block, blockAccount, liftOf, type NewBlock } from './blocks.ts';
 export { EvenkeelClient } from './client.ts';
 export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossings.ts';
