@@ -49,6 +49,7 @@ interface Fields {
   creditRecord: Account | null;
   transferId: bigint;
   transferTimestamp: bigint;
+  ledger: number;
 }
 
 function readFields(reader: BinaryReader, end: number): Fields {
@@ -67,6 +68,7 @@ function readFields(reader: BinaryReader, end: number): Fields {
     creditRecord: null,
     transferId: 0n,
     transferTimestamp: 0n,
+    ledger: 0,
   };
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -84,6 +86,7 @@ function readFields(reader: BinaryReader, end: number): Fields {
     else if (tag === 0x62) fields.creditRecord = account(reader, endOf(reader));
     else if (tag === 0x6a) fields.transferId = u128(reader);
     else if (tag === 0x71) fields.transferTimestamp = u64(reader);
+    else if (tag === 0x78) fields.ledger = reader.uint32();
     else reader.skip(tag & 7);
   }
   return fields;
@@ -97,8 +100,8 @@ function eventOf(fields: Fields): WatchedEvent | null {
     return { kind, timestamp, cursor, account: present(fields.account, 'account') };
   }
   if (kind === 'note_erased') {
-    const { transferId, transferTimestamp } = fields;
-    return { kind, timestamp, cursor, transferId, transferTimestamp };
+    const { transferId, transferTimestamp, ledger } = fields;
+    return { kind, timestamp, cursor, transferId, transferTimestamp, ledger };
   }
   const side = SIDES[fields.side] ?? 'both';
   const debitAccount = withBalances(fields.debitRecord, fields.debitAccount);

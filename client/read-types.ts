@@ -158,6 +158,7 @@ export interface NoteErasedEvent extends EventBase {
   readonly transferId: bigint;
   /** This tells the transfer from one with the same id that another unit has booked. */
   readonly transferTimestamp: bigint;
+  readonly ledger: number;
 }
 
 /** Events that a server has sent together. There may be none if the batch says `isCaughtUp`. */

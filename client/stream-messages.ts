@@ -6,20 +6,27 @@ const BUNDLE_TAG = 0x20;
 /** A message ends with at most two flags, each a tag and a 1. */
 const FLAGS_BYTES_MAX = 2 * 2;
 
-/** Servers take messages of 1 MiB, and only transfers with notes can fill so much. */
+/** Servers take messages of 1.25 MiB, and only transfers with notes can fill so much. */
 const BUNDLE_BYTES_MAX = 768 << 10;
 
 export interface StreamTransfer {
   /** The transfer as `encodeTransfer` has written it. Every try sends the same bytes. */
   readonly encoded: Buffer;
+  readonly hasNote?: boolean;
   readonly balances: boolean;
 }
 
 /**
  * Writes transfers for a SubmitTransfers stream, each message after its header. With `bundles`,
  * neighbours that ask for the same share a message. The server numbers them alike in both ways.
+ * Transfers with notes share one only with `bundlesNotes`.
  */
-export function streamMessages(transfers: readonly StreamTransfer[], bundles: boolean): Buffer {
+export function streamMessages(
+  transfers: readonly StreamTransfer[],
+  bundles: boolean,
+  bundlesNotes = false,
+): Buffer {
+  const mayShare = (i: number) => bundles && (bundlesNotes || transfers[i]!.hasNote !== true);
   let bytesMax = transfers.length * (HEADER_BYTES + FLAGS_BYTES_MAX);
   for (const { encoded } of transfers) bytesMax += encoded.length;
   const bytes = Buffer.allocUnsafe(bytesMax);
@@ -34,9 +41,10 @@ export function streamMessages(transfers: readonly StreamTransfer[], bundles: bo
       at += encoded.length;
       next += 1;
     } while (
-      bundles &&
       at - start < BUNDLE_BYTES_MAX &&
       next < transfers.length &&
+      mayShare(first) &&
+      mayShare(next) &&
       transfers[next]!.balances === balances
     );
     if (balances) at = writeFlag(bytes, at, BALANCES_TAG);

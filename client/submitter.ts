@@ -1,5 +1,5 @@
 import { Pace, STREAM_PACE } from '../proto/flow/pace.ts';
-import { BUNDLES_HEADER } from '../proto/trailers.ts';
+import { BUNDLES_HEADER, BUNDLES_WITH_NOTES } from '../proto/trailers.ts';
 import { onAbort } from './abort.ts';
 import type { Call } from './connection/call.ts';
 import { type CallEnd, GrpcStatus, isOwnRefusal } from './connection/call-end.ts';
@@ -156,6 +156,7 @@ export class Submitter {
     const entry: Entry = {
       promise,
       encoded,
+      hasNote: transfer.note !== undefined,
       balances,
       resolve,
       reject,
@@ -280,8 +281,8 @@ export class Submitter {
         piece.push(entry);
       }
       if (piece.length === 0) break;
-      const bundles = this.#options.bundles && stream.call.headers[BUNDLES_HEADER] !== undefined;
-      stream.call.write(streamMessages(piece, bundles));
+      const offer = this.#options.bundles ? stream.call.headers[BUNDLES_HEADER] : undefined;
+      stream.call.write(streamMessages(piece, offer !== undefined, offer === BUNDLES_WITH_NOTES));
       this.#writtenMs = nowMs;
     }
     stream.call.isWaiting = stream.unanswered.size > 0;

@@ -98,7 +98,8 @@ function waitingRequestOf(error: unknown): number | undefined {
 
 function waitingText(request: number, [command]: readonly string[]): string {
   const needsAdministrator = command === 'access' || command === 'audit';
-  const who = needsAdministrator ? 'Another administrator' : 'Another operator or an administrator';
+  const peer = command === 'note' ? 'Somebody else with the role compliance' : 'Another operator';
+  const who = needsAdministrator ? 'Another administrator' : `${peer} or an administrator`;
   return `Request ${request} is waiting for a second person. Nothing has changed yet.
 ${who} must run this within a day:
   evenkeel access approve ${request}

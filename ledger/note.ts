@@ -44,7 +44,7 @@ export const NoteForm = {
   erased: 1,
   /**
    * Not a note, but the order to erase all earlier ones with this id and timestamp. Only folds have
-   * these. Of the head they have id, timestamp, ledger and sequence.
+   * these. They begin with the body of their audit record, and have a sequence.
    */
   erasure: 2,
 } as const;
@@ -60,6 +60,8 @@ export const NOTE_CONTENT_BYTES_MAX = 1_152;
  */
 export const ERASURE_WORDS = 8;
 export const ERASURE_REASON_WORD = 7;
+/** In the audit record and in a fold, the time (u64) of the erasure follows. */
+export const ERASURE_TIME_WORD = 8;
 export const ErasureReason = {
   asked: 0,
   /** The transfer began here, and another unit has refused it or made it give way. */

@@ -22,6 +22,8 @@ export function parseServers(value: string): string[] {
 
 /** A SubmitTransfers stream that takes bundles has this among its response headers. */
 export const BUNDLES_HEADER = 'evenkeel-bundles';
+/** Its value, if the server knows notes. An older one would refuse a whole bundle for one note. */
+export const BUNDLES_WITH_NOTES = '2';
 
 /** By this metadata a client stays with one cluster. ledger.proto says what each means. */
 export const ClusterHeader = {

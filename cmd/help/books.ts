@@ -76,6 +76,16 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'List the blocks that stand on an account, oldest first, with their reasons and ends.',
     'block list 2',
   ],
+  note: [
+    'erase the notes of transfers',
+    'A note says what a transfer was for. It never changes, but it can be erased.',
+    'note erase 100',
+  ],
+  'note erase': [
+    'erase notes for good',
+    'Erase the notes of up to 256 transfers, except for their value days. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person. Exits with 1 if a transfer is not found.',
+    'note erase 100 101',
+  ],
   statement: [
     "list an account's transfers",
     'List the latest transfers of an account, oldest first, each with the balance after it.',

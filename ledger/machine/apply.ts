@@ -126,7 +126,7 @@ function applySubBatch(
     case SubBatchKind.eraseNotes:
       for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += ERASURE_WORDS) {
         beginEvent(state);
-        eraseNote(state, words, at);
+        eraseNote(state, words, at, state.time);
         endEvent(state, CREATED, results);
       }
       break;

@@ -5,6 +5,7 @@ import { CrossingKind, OpenRowWord, RECORD_WORDS, ResultWord, TransferWord } fro
 import { isImported } from '../leg.ts';
 import {
   ERASURE_REASON_WORD,
+  ERASURE_TIME_WORD,
   ErasureReason,
   isNoted,
   NOTE_BODY_WORDS,
@@ -19,6 +20,8 @@ import { copyWords, writeSafeU64 } from '../words.ts';
 import { addEvent } from './events.ts';
 import type { ResultWriter } from './results.ts';
 import type { LedgerState } from './state.ts';
+
+type Time = { readonly lo: number; readonly hi: number };
 
 /**
  * Stores the notes of a `createTransfers` that has just been applied: those of the transfers that
@@ -60,8 +63,19 @@ export function restoreNote(state: LedgerState, note: Uint32Array): void {
   record(state, at);
 }
 
-/** The erasure at `at` has ERASURE_WORDS. The machine does not know whether there is such a note. */
-export function eraseNote(state: LedgerState, words: Uint32Array, at: number): void {
+/**
+ * The erasure at `at` has ERASURE_WORDS, and then its time unless that is given. The machine does not
+ * know whether there is such a note.
+ */
+export function eraseNote(
+  state: LedgerState,
+  words: Uint32Array,
+  at: number,
+  time: Time = {
+    lo: words[at + ERASURE_TIME_WORD] ?? 0,
+    hi: words[at + ERASURE_TIME_WORD + 1] ?? 0,
+  },
+): void {
   const reason = words[at + ERASURE_REASON_WORD]!;
   erase(
     state,
@@ -70,6 +84,7 @@ export function eraseNote(state: LedgerState, words: Uint32Array, at: number): v
     at + NoteWord.timestamp,
     words[at + NoteWord.ledger]!,
     reason,
+    time,
   );
 }
 
@@ -82,7 +97,15 @@ export function dropNote(state: LedgerState, words: Uint32Array, row: number): v
   if (!isNoted(words, at) || kindOf(words, row) === CrossingKind.account) return;
   if (words[row + OpenRowWord.askedBy] !== 0) return;
   const { id, timestamp, ledger } = TransferWord;
-  erase(state, words, at + id, at + timestamp, words[at + ledger]!, ErasureReason.notBooked);
+  erase(
+    state,
+    words,
+    at + id,
+    at + timestamp,
+    words[at + ledger]!,
+    ErasureReason.notBooked,
+    state.time,
+  );
 }
 
 function record(state: LedgerState, note: number): void {
@@ -100,16 +123,19 @@ function erase(
   timestamp: number,
   ledger: number,
   reason: number,
+  time: Time,
 ): void {
   const at = state.notes.addRow(NOTE_HEAD_WORDS);
   const notes = state.notes.words;
   copy(words, id, notes, at + NoteWord.id);
   copyWords(words, timestamp, notes, at + NoteWord.timestamp, 2);
   notes[at + NoteWord.ledger] = ledger;
+  notes[at + ERASURE_REASON_WORD] = reason;
+  notes[at + ERASURE_TIME_WORD] = time.lo;
+  notes[at + ERASURE_TIME_WORD + 1] = time.hi;
   notes[at + NoteWord.form] = NoteForm.erasure;
   const body = addEvent(state, RECORD_KIND.erasure);
-  copyWords(notes, at, state.events.rows.words, body, ERASURE_REASON_WORD);
-  state.events.rows.words[body + ERASURE_REASON_WORD] = reason;
+  copyWords(notes, at, state.events.rows.words, body, ERASURE_TIME_WORD + 2);
   writeSafeU64(notes, at + NoteWord.sequence, state.events.last);
   state.digest.mix(notes[at + NoteWord.timestamp]!);
 }

@@ -159,6 +159,14 @@ export const READ_SCAN_ROWS_MAX = 8_192;
 export const READ_SCAN_ACCOUNTS_MAX = 16_384;
 /** A page of accounts with past balances ends once about this many rows were read for them. */
 export const READ_HISTORY_ROWS_MAX = 512;
+/** A page or look-up with notes has at most this many rows, so that its answer stays below 4 MiB. */
+export const NOTED_ROWS_MAX = 2_000;
+/** A unit is asked for this many notes at a time, and one search by reference examines as many. */
+export const NOTE_KEYS_MAX = 512;
+/** The records and packed notes of one request have at most this many bytes, and so fit an entry. */
+export const NOTED_REQUEST_BYTES_MAX = 1 << 20;
+/** One call erases the notes of at most this many transfers. */
+export const ERASED_IDS_MAX = 256;
 /** For a page over many units each unit gives at least this many rows, or twice its even share. */
 export const READ_UNIT_ROWS_MIN = 512;
 

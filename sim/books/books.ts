@@ -198,6 +198,10 @@ export class SimulatedBooks implements Books {
     return this.#tables.notes.withReference(query);
   }
 
+  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
+    return this.#tables.erasuresAfter(sequence, limit);
+  }
+
   notesBetween(after: number, through: number, limit: number): Uint32Array {
     return this.#tables.notes.between(after, through, limit);
   }

@@ -189,6 +189,14 @@ export class BooksTables {
     };
   }
 
+  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
+    const found: Uint32Array[] = [];
+    for (let at = sequence; at < this.#events.count && found.length < limit; at++) {
+      if (hasAskedErasure(this.#events.row(at))) found.push(this.#events.row(at).slice());
+    }
+    return found;
+  }
+
   /**
    * The copy has all that somebody needs who has the rows up to that time, and so many events. Of
    * transfers, what belongs to them, and events it has only the next `rowsMax`.

@@ -42,6 +42,7 @@ export class LoneServer {
       disk: this.disk,
       clock: { monotonicMs: () => 0, wallNs: () => 0n },
       random: () => 0,
+      randomWords: (count) => new Uint32Array(count),
       epoch: 1,
       hasBooks: () => false,
       removeBooks: () => {

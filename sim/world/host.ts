@@ -240,6 +240,7 @@ export class Host {
         },
       },
       random: () => random.next(),
+      randomWords: (length) => Uint32Array.from({ length }, () => random.next()),
       epoch: this.#process,
       openBooks: (unit) => this.#openBooks(unit),
       hasBooks: (unit) => this.#books.has(unit),

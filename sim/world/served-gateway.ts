@@ -3,8 +3,11 @@ import type { EvenkeelError } from '../../server/core/error.ts';
 import type { AdmissionTicket } from '../../server/core/gateway/admission.ts';
 import type {
   CrossingsQuery,
+  ErasureDone,
+  ErasureRequest,
   Gateway,
   GatewayDone,
+  NotesDone,
   PageDone,
   RequestHandle,
   StatementPage,
@@ -126,6 +129,16 @@ export class ServedGateway implements Gateway {
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
     return this.#readPage(done, (finish) => this.#gateway.accountTransfers(query, finish));
+  }
+
+  /** The call that has read the rows holds its place at the door meanwhile. */
+  readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
+    return this.#gateway.readNotes(rows, done);
+  }
+
+  /** Erasures pass no door. */
+  eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle {
+    return this.#gateway.eraseNotes(request, done);
   }
 
   accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle {

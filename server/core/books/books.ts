@@ -97,6 +97,8 @@ export interface Books {
    * as they are now: of an erased note the result has the head.
    */
   notesBetween(after: number, through: number, limit: number): Uint32Array;
+  /** The first `limit` EVENT rows after that sequence of erasures that users have asked for. */
+  erasuresAfter(sequence: number, limit: number): Uint32Array[];
   /** No later entry in the books has an erasure that a user asked for. It is 0 if none has. */
   readonly erasedIndex: number;
   /**

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { EventRowWord } from '../../../ledger/layout.ts';
 import { ErasureReason, NoteWord } from '../../../ledger/note.ts';
 import { concat, u64At } from '../words.ts';
 import { type BooksUnderTest, commit } from './books.conformance.ts';
@@ -49,6 +50,9 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       await put([]);
       expect([found([old!]), search(books, 'a')]).toEqual([[headOf(again!)], [[2, 9n]]]);
       expect(books.erasedIndex).toBe(2);
+      const erasures = (after: number, limit: number) =>
+        books.erasuresAfter(after, limit).map((row) => row[EventRowWord.sequence]);
+      expect([erasures(0, 9), erasures(0, 1), erasures(6, 9)]).toEqual([[6, 7], [6], [7]]);
       await hosts[0]!.restart();
       books = hosts[0]!.open(UNIT);
       expect(books.erasedIndex).toBe(2);

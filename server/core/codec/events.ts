@@ -1,4 +1,5 @@
-import { CURSOR_BYTES } from '../feed/cursor.ts';
+import { NoteWord } from '../../../ledger/note.ts';
+import { CURSOR_BYTES_MAX } from '../feed/cursor.ts';
 import type { FeedEvent } from '../feed/event.ts';
 import { putU64 } from '../words.ts';
 import {
@@ -15,7 +16,7 @@ const EVENT_BYTES_MAX =
   3 +
   2 +
   9 +
-  (2 + CURSOR_BYTES) +
+  (2 + CURSOR_BYTES_MAX) +
   ACCOUNT_BYTES_MAX +
   2 * TRANSFER_BYTES_MAX +
   18 +
@@ -36,13 +37,19 @@ const Tag = {
   creditAccount: 0x52,
   debitAccountRecord: 0x5a,
   creditAccountRecord: 0x62,
+  transferId: 0x6a,
+  transferTimestamp: 0x71,
+  ledger: 0x78,
 } as const;
 
 const CAUGHT_UP_TAG = 0x10;
 
 /** Writes a WatchEventsResponse. */
 export function encodeEvents(events: readonly FeedEvent[], isCaughtUp = false): Buffer {
-  const writer = new Writer(events.length * EVENT_BYTES_MAX + 2);
+  let noteBytes = 0;
+  for (const { note, pendingNote } of events)
+    noteBytes += (note?.byteLength ?? 0) + (pendingNote?.byteLength ?? 0);
+  const writer = new Writer(events.length * EVENT_BYTES_MAX + noteBytes + 2);
   const timestamp = new Uint32Array(2);
   for (const event of events) {
     const start = writer.open(0x0a);
@@ -51,14 +58,20 @@ export function encodeEvents(events: readonly FeedEvent[], isCaughtUp = false): 
     writer.fixed64(Tag.timestamp, timestamp, 0);
     writer.bytesField(Tag.cursor, event.cursor);
     writeRecord(writer, Tag.account, event.account);
-    if (event.transfer !== null) writeTransfer(writer, Tag.transfer, event.transfer, 0);
+    if (event.transfer !== null) writeTransfer(writer, Tag.transfer, event.transfer, 0, event.note);
     if (event.requested !== null) writer.u128Set(Tag.requestedAmount, event.requested, 0);
-    if (event.pending !== null) writeTransfer(writer, Tag.pendingTransfer, event.pending, 0);
+    if (event.pending !== null)
+      writeTransfer(writer, Tag.pendingTransfer, event.pending, 0, event.pendingNote);
     writer.uint32(Tag.side, event.side);
     writeSide(writer, Tag.debitAccount, event.debitBalances);
     writeSide(writer, Tag.creditAccount, event.creditBalances);
     writeRecord(writer, Tag.debitAccountRecord, event.debitAccount);
     writeRecord(writer, Tag.creditAccountRecord, event.creditAccount);
+    if (event.erasure !== undefined) {
+      writer.u128(Tag.transferId, event.erasure, NoteWord.id);
+      writer.fixed64(Tag.transferTimestamp, event.erasure, NoteWord.timestamp);
+      writer.uint32(Tag.ledger, event.erasure[NoteWord.ledger]!);
+    }
     writer.close(start);
   }
   writer.uint32(CAUGHT_UP_TAG, Number(isCaughtUp));

@@ -16,6 +16,7 @@ export const TransferTag = {
   timestamp: 0x69,
   pendingState: 0x70,
   expiresTimestamp: 0x79,
+  note: 0x82,
 } as const;
 
 export const AccountTag = {

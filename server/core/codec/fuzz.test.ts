@@ -61,7 +61,7 @@ describe.each(DECODERS)('$name', (decoder) => {
           fc.property(validBytes(name), (bytes) => {
             const valid = outcome(decoder, bytes);
             // Values that the types allow may still be out of range, or in the wrong order.
-            expect(valid).toMatch(/^decoded$|, must be |, at most |after|above/);
+            expect(valid).toMatch(/^decoded$|, must be |, at most |after|above|: excludes /);
           }),
           runs(100),
         );
@@ -121,9 +121,9 @@ describe.each(DECODERS)('$name', (decoder) => {
     let bytes = new Uint8Array(0);
     for (let depth = 0; depth < 1_000; depth += 1) bytes = wrap(bytes);
     const groups = new Uint8Array(1 << 20).fill(0x0b);
-    // These requests are lists of packed numbers, which may be any bytes.
-    const isPacked = ['RemoveServersRequest', 'SetKeepersRequest'].some((name) =>
-      decoder.messages.includes(name),
+    // These requests are lists of packed numbers or of ids, which may be any bytes.
+    const isPacked = ['RemoveServersRequest', 'SetKeepersRequest', 'EraseNotesRequest'].some(
+      (name) => decoder.messages.includes(name),
     );
     if (!isPacked) expect(outcome(decoder, bytes)).not.toBe('decoded');
     expect(outcome(decoder, groups)).not.toBe('decoded');

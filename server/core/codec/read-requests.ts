@@ -14,7 +14,8 @@ import {
   QueryTransfersRequestSchema,
   WatchEventsRequestSchema,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { READ_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
+import { NOTE_CHARACTERS_MAX } from '../../../proto/note.ts';
+import { NOTED_ROWS_MAX, READ_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import type {
   AccountQuery,
   AccountsRequest,
@@ -22,7 +23,8 @@ import type {
   TransferQuery,
 } from '../reads/query.ts';
 import { decodeRequest } from './messages.ts';
-import { invalid } from './reader.ts';
+import { checkText } from './note.ts';
+import { invalid, Reader } from './reader.ts';
 import { u128Of, wordsOf } from './values.ts';
 
 /**
@@ -47,6 +49,7 @@ export interface DecodedWatch {
   readonly afterTimestamp: bigint;
   readonly cursor: Uint8Array;
   readonly tellCaughtUp: boolean;
+  readonly notes?: true;
 }
 
 const TIMESTAMP_MAX = 2n ** 63n - 1n;
@@ -69,7 +72,11 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   const share = Math.floor(READ_ROWS_MAX / count);
   if (query.limit > share)
     throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
-  const shared = accountTransfersOf({ ...query, limit: query.limit || share });
+  const limit = Math.min(
+    query.limit || share,
+    query.notes ? Math.floor(NOTED_ROWS_MAX / count) : share,
+  );
+  const shared = accountTransfersOf({ ...query, limit });
   const queries = accountIds.map((id, i) => {
     const accountId = wordsOf(id, `account_ids[${i}]`);
     // Each of these would ask all units for hundreds of rows.
@@ -113,6 +120,8 @@ export function decodeQueryTransfers(bytes: Uint8Array): TransferQuery {
     ...(amountMin !== undefined && { amountMin }),
     ...(amountMax !== undefined && { amountMax }),
     pendingState: pendingState as PendingState,
+    ...notesOf(request),
+    ...(request.ifReference.case && { reference: referenceOf(request.ifReference.value) }),
   };
 }
 
@@ -124,7 +133,7 @@ export function decodeWatch(bytes: Uint8Array): DecodedWatch {
   if (cursor.length > 0 && afterTimestamp !== 0n) {
     throw invalid('cursor: excludes after_timestamp');
   }
-  return { unit, afterTimestamp, cursor, tellCaughtUp };
+  return { unit, afterTimestamp, cursor, tellCaughtUp, ...(request.notes && { notes: true }) };
 }
 
 function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfersRequest {
@@ -135,6 +144,7 @@ function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfe
     accountId: wordsOf(request.accountId, 'account_id'),
     balances: request.balances,
     ...(request.blocks && { blocks: true }),
+    ...notesOf(request),
     ...(side !== undefined && { side }),
   };
 }
@@ -161,6 +171,20 @@ function queryOf(request: Query): AccountQuery {
     ...(ifUserData32.case && { userData32: ifUserData32.value }),
     ...(ifCode.case && { code: met('code', ifCode.value, 0xffff) }),
   };
+}
+
+/** Pages with notes are shorter. */
+function notesOf({ notes, limit }: GetAccountTransfersRequest | QueryTransfersRequest) {
+  return notes && { notes, limit: Math.min(limit || NOTED_ROWS_MAX, NOTED_ROWS_MAX) };
+}
+
+function referenceOf(text: string): Uint8Array {
+  if (text === '')
+    throw invalid('reference: empty matches nothing; leave the field out to match any value');
+  const bytes = Buffer.from(text);
+  // A reader that has read no tag names field 0 in its refusals.
+  checkText(new Reader(bytes, ['reference']), bytes.length, NOTE_CHARACTERS_MAX.reference);
+  return bytes;
 }
 
 function ledgerOf({ ifLedger }: QueryAccountsRequest | QueryTransfersRequest) {

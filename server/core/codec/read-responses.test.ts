@@ -158,6 +158,7 @@ function transfer({ fields, state }: Row): Record<string, unknown> {
     amount: fields.wide[3]!,
     pendingId: fields.wide[4]!,
     timeout,
+    note: null,
     pendingState: state,
     expiresTimestamp: doesExpire ? expires.toString() : '0',
   };

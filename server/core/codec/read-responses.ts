@@ -4,7 +4,7 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
-import type { StatementPage } from '../gateway/api.ts';
+import type { RowNotes, StatementPage } from '../gateway/api.ts';
 import { BalanceWord } from '../reads/account-balance.ts';
 import {
   ACCOUNT_BYTES_MAX,
@@ -38,21 +38,29 @@ export function encodeQueriedAccounts(records: Uint32Array, token: Uint8Array): 
 }
 
 /** Writes a LookupTransfersResponse of rows that have TRANSFER_ROW_WORDS each. */
-export function encodeTransfers(rows: Uint32Array): Buffer {
-  const writer = new Writer((rows.length / TRANSFER_ROW_WORDS) * TRANSFER_BYTES_MAX);
+export function encodeTransfers(rows: Uint32Array, notes: RowNotes = []): Buffer {
+  const writer = new Writer(
+    (rows.length / TRANSFER_ROW_WORDS) * TRANSFER_BYTES_MAX + bytesOf(notes),
+  );
   for (let base = 0; base < rows.length; base += TRANSFER_ROW_WORDS) {
-    writeTransfer(writer, LIST_TAG, rows, base);
+    writeTransfer(writer, LIST_TAG, rows, base, notes[base / TRANSFER_ROW_WORDS]);
   }
   return writer.finish();
 }
 
 /** Writes a QueryTransfersResponse of rows that have TRANSFER_ROW_WORDS each. */
-export function encodeQueriedTransfers(rows: Uint32Array, token: Uint8Array): Buffer {
+export function encodeQueriedTransfers(
+  rows: Uint32Array,
+  token: Uint8Array,
+  notes: RowNotes = [],
+): Buffer {
   const count = rows.length / TRANSFER_ROW_WORDS;
-  const writer = new Writer(count * BOOKED_BYTES_MAX + TOKEN_HEADER_BYTES_MAX + token.length);
+  const writer = new Writer(
+    count * BOOKED_BYTES_MAX + bytesOf(notes) + TOKEN_HEADER_BYTES_MAX + token.length,
+  );
   for (let base = 0; base < rows.length; base += TRANSFER_ROW_WORDS) {
     const start = writer.open(LIST_TAG);
-    writeBooked(writer, rows, base);
+    writeBooked(writer, rows, base, notes[base / TRANSFER_ROW_WORDS]);
     writer.close(start);
   }
   writer.bytesField(0x12, token);
@@ -67,19 +75,21 @@ export function encodeAccountTransfers(
   words: Uint32Array,
   balances: boolean,
   token: Uint8Array,
+  notes: RowNotes = [],
 ): Buffer {
   const stride = TRANSFER_ROW_WORDS + (balances ? BALANCES_WORDS : 0);
   const count = (words.length - RECORD_WORDS) / stride;
   const writer = new Writer(
     ACCOUNT_BYTES_MAX +
       count * (BOOKED_BYTES_MAX + BALANCES_BYTES_MAX) +
+      bytesOf(notes) +
       TOKEN_HEADER_BYTES_MAX +
       token.length,
   );
   writeAccount(writer, LIST_TAG, words, 0);
   for (let base = RECORD_WORDS; base < words.length; base += stride) {
     const start = writer.open(0x12);
-    writeBooked(writer, words, base);
+    writeBooked(writer, words, base, notes[(base - RECORD_WORDS) / stride]);
     if (balances) writeBalances(writer, 0x1a, words, base + TRANSFER_ROW_WORDS);
     writer.close(start);
   }
@@ -87,9 +97,28 @@ export function encodeAccountTransfers(
   return writer.finish();
 }
 
-/** Writes a GetStatementsResponse. */
-export function encodeStatements(pages: readonly StatementPage[], balances: boolean): Buffer {
-  const messages = pages.map(({ words, token }) => encodeAccountTransfers(words, balances, token));
+/** Gives the rows among the words that `encodeAccountTransfers` takes. */
+export function statementRows(words: Uint32Array, balances: boolean): Uint32Array[] {
+  return rowsOf(words.subarray(RECORD_WORDS), TRANSFER_ROW_WORDS + (balances ? BALANCES_WORDS : 0));
+}
+
+export function rowsOf(words: Uint32Array, stride: number = TRANSFER_ROW_WORDS): Uint32Array[] {
+  return Array.from({ length: words.length / stride }, (_, i) =>
+    words.subarray(i * stride, (i + 1) * stride),
+  );
+}
+
+/** Writes a GetStatementsResponse. `notes` are those of the rows of all pages. */
+export function encodeStatements(
+  pages: readonly StatementPage[],
+  balances: boolean,
+  notes: RowNotes = [],
+): Buffer {
+  const left = [...notes];
+  const messages = pages.map(({ words, token }) => {
+    const own = left.length === 0 ? left : left.splice(0, statementRows(words, balances).length);
+    return encodeAccountTransfers(words, balances, token, own);
+  });
   const writer = new Writer(messages.reduce((sum, { length }) => sum + 6 + length, 0));
   for (const message of messages) writer.bytesField(LIST_TAG, message);
   return writer.finish();
@@ -105,7 +134,16 @@ export function encodeAccountBalance(words: Uint32Array): Buffer {
 }
 
 /** Messages of booked transfers share their first two fields. */
-function writeBooked(writer: Writer, words: Uint32Array, base: number): void {
-  writeTransfer(writer, 0x0a, words, base);
+function writeBooked(
+  writer: Writer,
+  words: Uint32Array,
+  base: number,
+  note: Uint32Array | null | undefined,
+): void {
+  writeTransfer(writer, 0x0a, words, base, note);
   writer.fixed64(0x11, words, base + TransferRowWord.rowTimestamp);
+}
+
+function bytesOf(notes: RowNotes): number {
+  return notes.reduce((sum, note) => sum + (note?.byteLength ?? 0), 0);
 }

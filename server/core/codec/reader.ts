@@ -17,6 +17,8 @@ export class Reader {
   /** The index of the event that is being read in the field `#list`. Outside of events it is -1. */
   #event = -1;
   #list = '';
+  /** The path within the event of the message that is being read, if it is not the event itself. */
+  #inner = '';
   #names: readonly string[];
 
   /** `names` has the names of the fields by number, for the text of refusals. */
@@ -39,6 +41,20 @@ export class Reader {
     this.#event = -1;
     this.#names = names;
     this.end = this.bytes.length;
+  }
+
+  /** Goes into a message within an event, and returns the end of the one around it for `leave`. */
+  enter(path: string, names: readonly string[]): number {
+    const { end } = this;
+    this.leave(this.length(), path, names);
+    return end;
+  }
+
+  leave(end: number, path: string, names: readonly string[]): void {
+    this.end = end;
+    this.#inner = path;
+    this.#names = names;
+    this.#tag = 0;
   }
 
   /** A tag is field number << 3 | wire type. */
@@ -238,7 +254,7 @@ export class Reader {
   #path(withField: boolean): string {
     const name = withField ? (this.#names[this.#tag >>> 3] ?? '') : '';
     if (this.#event < 0) return name;
-    const event = `${this.#list}[${this.#event}]`;
+    const event = `${this.#list}[${this.#event}]${this.#inner === '' ? '' : `.${this.#inner}`}`;
     return name === '' ? event : `${event}.${name}`;
   }
 }

@@ -6,6 +6,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { u64At } from '../words.ts';
 import { AccountTag, TransferTag } from './fields.ts';
+import { writeNote } from './note.ts';
 import type { Writer } from './writer.ts';
 
 /** With tag and length a u128 takes up to 18 bytes, a u64 9, a u32 6, a u16 4. */
@@ -34,8 +35,14 @@ export function writeAccount(writer: Writer, tag: number, words: Uint32Array, ba
   writer.close(start);
 }
 
-/** A transfer row with its pending state begins at `base`. */
-export function writeTransfer(writer: Writer, tag: number, words: Uint32Array, base: number): void {
+/** A transfer row with its pending state begins at `base`. The bytes of a packed `note` come on top of TRANSFER_BYTES_MAX. */
+export function writeTransfer(
+  writer: Writer,
+  tag: number,
+  words: Uint32Array,
+  base: number,
+  note?: Uint32Array | null,
+): void {
   const start = writer.open(tag);
   writer.u128(TransferTag.id, words, base + TransferWord.id);
   writer.u128(TransferTag.debitAccountId, words, base + TransferWord.debitAccountId);
@@ -53,6 +60,7 @@ export function writeTransfer(writer: Writer, tag: number, words: Uint32Array, b
   writer.fixed64(TransferTag.timestamp, words, base + TransferWord.timestamp);
   writer.uint32(TransferTag.pendingState, words[base + TransferRowWord.pendingState]!);
   writeExpiry(writer, words, base);
+  if (note != null) writeNote(writer, note);
   writer.close(start);
 }
 

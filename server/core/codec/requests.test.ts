@@ -53,7 +53,9 @@ function pack(events: readonly RecordFields[]): Uint32Array {
   return words;
 }
 
-const events = fc.array(recordFields, { minLength: 1, maxLength: 4 });
+/** note.test.ts has the flag `noted`, which only a note sets. */
+const unnoted = recordFields.map((fields) => ({ ...fields, flags: fields.flags & ~0x200 }));
+const events = fc.array(unnoted, { minLength: 1, maxLength: 4 });
 
 function refusal(decode: () => unknown): string {
   try {
@@ -185,7 +187,7 @@ describe('malformed requests are refused by field and event', () => {
     [transfers(2, `0a 7f ${zeros(4)}`), 'transfers[1].id: truncated: 127 bytes announced, 4 left'],
     [transfers(1, '58 80 80 04'), 'transfers[0].code: 65536, at most 65535'],
     [transfers(1, '60 80 80 04'), 'transfers[0].flags: 65536, at most 65535'],
-    [transfers(3, '82 01 00'), `transfers[2]: unknown field 16${newer}`],
+    [transfers(3, '8a 01 00'), `transfers[2]: unknown field 17${newer}`],
     [transfers(1, '00'), 'transfers[0]: unknown field 0'],
     [transfers(1, '08 01'), 'transfers[0].id: wire type 0, expected 2'],
     [transfers(1, '0b'), 'transfers[0].id: wire type 3, expected 2'],

@@ -27,17 +27,21 @@ import {
   RECORD_WORDS,
   TransferFlag,
   TransferWord,
+  WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import {
   AccountSchema,
   CreateAccountsRequestSchema,
   CreateTransfersRequestSchema,
   LookupAccountsRequestSchema,
+  LookupTransfersRequestSchema,
   TransferSchema,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { Slab } from '../gateway/slab.ts';
+import { NOTED_REQUEST_BYTES_MAX, NOTED_ROWS_MAX } from '../limits.ts';
 import { AccountTag, TransferTag } from './fields.ts';
 import { fieldsOf } from './messages.ts';
+import { NotePacker } from './note.ts';
 import { invalid, Reader, SET_BY_LEDGER } from './reader.ts';
 
 /**
@@ -46,7 +50,7 @@ import { invalid, Reader, SET_BY_LEDGER } from './reader.ts';
  */
 
 export interface DecodedTransfers {
-  /** Each transfer has RECORD_WORDS. */
+  /** Each transfer has RECORD_WORDS, and their notes follow (gateway/noted-records.ts). */
   readonly records: Uint32Array;
   readonly count: number;
   readonly balances: boolean;
@@ -67,11 +71,15 @@ export interface DecodedIds {
   readonly ids: Uint32Array;
   readonly count: number;
   readonly consistent: boolean;
+  readonly notes: boolean;
 }
 
 const CREATE_TRANSFERS = fieldsOf(CreateTransfersRequestSchema);
 const CREATE_ACCOUNTS = fieldsOf(CreateAccountsRequestSchema);
-const LOOKUP = fieldsOf(LookupAccountsRequestSchema);
+const LOOKUPS = {
+  accounts: fieldsOf(LookupAccountsRequestSchema),
+  transfers: fieldsOf(LookupTransfersRequestSchema),
+};
 const ACCOUNT = fieldsOf(AccountSchema);
 const TRANSFER = fieldsOf(TransferSchema);
 const TRANSFER_WIRE_TYPES = TRANSFER.wireTypes
@@ -83,15 +91,25 @@ const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
 const BUNDLE_TAG = 0x20;
 const CONSISTENT_TAG = 0x10;
+const NOTES_TAG = 0x18;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
+/** This replaces the flag `noted` on a transfer without a note, which is then refused as reserved. */
+const RESERVED_FLAG = 1 << 15;
 
-export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): DecodedTransfers {
+const packer = new NotePacker();
+
+export function decodeCreateTransfers(
+  bytes: Uint8Array,
+  slab = new Slab(),
+  isStream = false,
+): DecodedTransfers {
   const reader = new Reader(bytes, CREATE_TRANSFERS.names);
   const count = countEvents(reader, 'transfers', TRANSFERS_FLAGS, CREATE_TRANSFERS.wireTypes);
   const records = slab.take(count * RECORD_WORDS);
   let balances = false;
   let anyOrder = false;
   let isBundle = false;
+  packer.length = 0;
   let index = 0;
   while (reader.pos < reader.end) {
     const tag = reader.tag();
@@ -107,7 +125,15 @@ export function decodeCreateTransfers(bytes: Uint8Array, slab = new Slab()): Dec
     reader.leaveEvent(CREATE_TRANSFERS.names);
     index += 1;
   }
-  return { records, count, balances, anyOrder, isBundle };
+  if (packer.length === 0) return { records, count, balances, anyOrder, isBundle };
+  const words = records.length + packer.length;
+  // A bundle is split into requests that fit.
+  if (words * WORD_BYTES > NOTED_REQUEST_BYTES_MAX && !(isBundle && isStream)) {
+    throw invalid(
+      `transfers: ${count} take ${words * WORD_BYTES} bytes with their notes, at most ${NOTED_REQUEST_BYTES_MAX}; send fewer in each request: 750 always fit`,
+    );
+  }
+  return { records: packer.behind(records, slab.take(words)), count, balances, anyOrder, isBundle };
 }
 
 export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
@@ -123,12 +149,19 @@ export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
   return { records, count };
 }
 
-/** LookupAccountsRequest and LookupTransfersRequest have the same fields. */
-export function decodeLookup(bytes: Uint8Array): DecodedIds {
-  const reader = new Reader(bytes, LOOKUP.names);
-  const count = countEvents(reader, 'ids', [CONSISTENT_TAG], LOOKUP.wireTypes);
+/** LookupTransfersRequest has the fields of LookupAccountsRequest, and `notes`. */
+export function decodeTransferLookup(bytes: Uint8Array): DecodedIds {
+  return decodeLookup(bytes, 'transfers');
+}
+
+export function decodeLookup(bytes: Uint8Array, of: keyof typeof LOOKUPS = 'accounts'): DecodedIds {
+  const { names, wireTypes } = LOOKUPS[of];
+  const reader = new Reader(bytes, names);
+  const flags = of === 'transfers' ? [CONSISTENT_TAG, NOTES_TAG] : [CONSISTENT_TAG];
+  const count = countEvents(reader, 'ids', flags, wireTypes);
   const ids = new Uint32Array(count * 4);
   let consistent = false;
+  let notes = false;
   let index = 0;
   while (reader.pos < reader.end) {
     const tag = reader.tag();
@@ -136,9 +169,15 @@ export function decodeLookup(bytes: Uint8Array): DecodedIds {
       reader.u128(ids, index * 4);
       index += 1;
     } else if (tag === CONSISTENT_TAG) consistent = reader.bool();
-    else reader.skipUnknown(LOOKUP.wireTypes);
+    else if (tag === NOTES_TAG) notes = reader.bool();
+    else reader.skipUnknown(wireTypes);
   }
-  return { ids, count, consistent };
+  if (notes && count > NOTED_ROWS_MAX) {
+    throw invalid(
+      `ids: ${count}, at most ${NOTED_ROWS_MAX} with notes; ask for the others in further calls`,
+    );
+  }
+  return { ids, count, consistent, notes };
 }
 
 /**
@@ -183,6 +222,7 @@ function readTransfer(reader: Reader, records: Uint32Array, base: number): void 
   let code = 0;
   let flags = 0;
   let hasAmount = false;
+  let hasNote = false;
   while (reader.pos < reader.end) {
     switch (reader.tag()) {
       case TransferTag.id:
@@ -225,6 +265,10 @@ function readTransfer(reader: Reader, records: Uint32Array, base: number): void 
       case TransferTag.timestamp:
         reader.fixed64(records, base + TransferWord.timestamp);
         break;
+      case TransferTag.note:
+        if (hasNote) reader.fail('given twice; send one note');
+        hasNote = packer.read(reader, TRANSFER.names);
+        break;
       default:
         reader.skipUnknown(TRANSFER_WIRE_TYPES);
     }
@@ -232,6 +276,9 @@ function readTransfer(reader: Reader, records: Uint32Array, base: number): void 
   if (!hasAmount && (flags & TransferFlag.postPendingTransfer) !== 0) {
     reader.failMissing(TransferTag.amount >>> 3, POST_WITHOUT_AMOUNT);
   }
+  if (hasNote) flags |= TransferFlag.noted;
+  else if ((flags & TransferFlag.noted) !== 0)
+    flags = (flags & ~TransferFlag.noted) | RESERVED_FLAG;
   records[base + TransferWord.codeAndFlags] = code | (flags << 16);
 }
 

@@ -11,6 +11,8 @@ import type { Former } from '../registry/former.ts';
 export interface FeedPosition {
   readonly account: bigint;
   readonly row: bigint;
+  /** The sequence of the last erasure of a note that the feed has passed, if it has passed one. */
+  readonly erasure?: number;
 }
 
 /** A cursor is version, unit, both timestamps, and a check. */
@@ -24,17 +26,19 @@ const UNCHECKED_BYTES = 1 + 2 + 8 + 8;
  * version stays, because feeds of older releases read the timestamps and refuse a higher one.
  */
 export const CURSOR_BYTES = UNCHECKED_BYTES + 2 + CHECK_BYTES;
-const CHECKED_LENGTHS = [UNCHECKED_BYTES + CHECK_BYTES, CURSOR_BYTES];
+/** A cursor that has passed an erasure has the promotions, also if none, and then its sequence. */
+export const CURSOR_BYTES_MAX = CURSOR_BYTES + 8;
+const CHECKED_LENGTHS = [UNCHECKED_BYTES + CHECK_BYTES, CURSOR_BYTES, CURSOR_BYTES_MAX];
 
 /** `checked` says that all servers take cursors with a check. */
 export function encodeCursor(
   unit: number,
-  { account, row }: FeedPosition,
+  { account, row, erasure }: FeedPosition,
   checked: boolean,
   promotions = 0,
 ): Uint8Array {
-  const version = checked || promotions > 0 ? VERSION : UNCHECKED;
-  const checkedBytes = CHECKED_LENGTHS[Math.min(promotions, 1)]!;
+  const version = checked || promotions > 0 || erasure !== undefined ? VERSION : UNCHECKED;
+  const checkedBytes = CHECKED_LENGTHS[erasure === undefined ? Math.min(promotions, 1) : 2]!;
   const bytes = new Uint8Array(version === VERSION ? checkedBytes : UNCHECKED_BYTES);
   const view = new DataView(bytes.buffer);
   bytes[0] = version;
@@ -42,6 +46,7 @@ export function encodeCursor(
   view.setBigUint64(3, account);
   view.setBigUint64(11, row);
   if (promotions > 0) view.setUint16(UNCHECKED_BYTES, promotions);
+  if (erasure !== undefined) view.setBigUint64(UNCHECKED_BYTES + 2, BigInt(erasure));
   if (version !== UNCHECKED) putChecksum(bytes);
   return bytes;
 }
@@ -58,7 +63,10 @@ export function decodeCursor(unit: number, bytes: Uint8Array): FeedPosition {
   if (view.getUint16(1) !== unit) throw refused(`of unit ${view.getUint16(1)}`);
   const [account, row] = [view.getBigUint64(3), view.getBigUint64(11)];
   if (account > TIMESTAMP_MAX || row > TIMESTAMP_MAX) throw refused(DAMAGED);
-  return { account, row };
+  if (bytes.length < CURSOR_BYTES_MAX) return { account, row };
+  const erasure = Number(view.getBigUint64(UNCHECKED_BYTES + 2));
+  if (!Number.isSafeInteger(erasure)) throw refused(DAMAGED);
+  return { account, row, erasure };
 }
 
 /** A reader has had events of a former cluster after `keptThrough`, up to `readThrough`. */
@@ -70,6 +78,19 @@ export interface LostEvents {
   readonly cursor: Uint8Array;
 }
 
+/** The sequence of an erasure means nothing to a cluster that has succeeded the one that gave it. */
+export function positionAfter(unit: number, bytes: Uint8Array, promotions: number): FeedPosition {
+  const { erasure, ...times } = decodeCursor(unit, bytes);
+  return erasure !== undefined && promotionsOf(bytes) === promotions
+    ? { ...times, erasure }
+    : times;
+}
+
+function promotionsOf(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return bytes.length >= CURSOR_BYTES ? view.getUint16(UNCHECKED_BYTES) : 0;
+}
+
 /** Gives null if this cluster has all events up to the cursor. Throws as `decodeCursor` does. */
 export function lostEventsOf(
   unit: number,
@@ -77,8 +98,7 @@ export function lostEventsOf(
   formers: readonly Pick<Former, 'clusterId' | 'events'>[],
 ): LostEvents | null {
   const { account, row } = decodeCursor(unit, bytes);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const promotions = bytes.length === CURSOR_BYTES ? view.getUint16(UNCHECKED_BYTES) : 0;
+  const promotions = promotionsOf(bytes);
   if (promotions > formers.length) throw refused('of another cluster, which a promotion founded');
   const former = formers[promotions];
   if (former === undefined) return null;

@@ -6,6 +6,7 @@ export const EventKind = {
   posted: 4,
   voided: 5,
   expired: 6,
+  noteErased: 7,
 } as const;
 export type EventKind = (typeof EventKind)[keyof typeof EventKind];
 
@@ -40,4 +41,9 @@ export interface FeedEvent {
   /** The records of the same accounts, without balances. */
   readonly debitAccount: Uint32Array | null;
   readonly creditAccount: Uint32Array | null;
+  /** The packed notes of `transfer` and `pending`, once they have been added (noted-events.ts). */
+  readonly note?: Uint32Array | null;
+  readonly pendingNote?: Uint32Array | null;
+  /** Only `noteErased` has this. It begins as a note does, with id, timestamp and ledger. */
+  readonly erasure?: Uint32Array;
 }

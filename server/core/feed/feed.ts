@@ -11,6 +11,9 @@
  * must know that it has seen everything confirms that the replica is current, and then uses
  * `markEnd`.
  *
+ * A feed that is asked for notes also tells of their erasures (erasures.ts), and its position then has
+ * the last of these too. The notes themselves may lie in other units (noted-events.ts).
+ *
  * There is no order between units. A transfer between two units makes an event in each, with the
  * side that this unit holds. Rows that only reserve or release money for such a transfer make no
  * event, nor does the creation of a clearing account.
@@ -41,6 +44,7 @@ import { type Source, TIMESTAMP_MAX } from '../reads/source.ts';
 import { TimeRows } from '../reads/time-rows.ts';
 import { u64At } from '../words.ts';
 import { encodeCursor, type FeedPosition } from './cursor.ts';
+import { Erasures } from './erasures.ts';
 import { EventKind, EventSide, type FeedEvent } from './event.ts';
 import { requestedAmounts } from './requested.ts';
 import { RunningBalances, sidesOf } from './running-balances.ts';
@@ -64,6 +68,7 @@ export class Feed {
   readonly #limits: FeedLimits;
   readonly #balances: RunningBalances;
   readonly #promotions: number;
+  readonly #erasures: Erasures | null;
   #position: FeedPosition;
   /** The next account to pass has this handle. */
   #handle: number;
@@ -75,7 +80,9 @@ export class Feed {
     after: FeedPosition,
     limits: FeedLimits = LIMITS,
     promotions = 0,
+    tellsErasures = false,
   ) {
+    this.#erasures = tellsErasures ? new Erasures(source, after) : null;
     this.#promotions = promotions;
     this.#unit = unit;
     this.#source = source;
@@ -88,13 +95,17 @@ export class Feed {
   /** True if there is something that the feed has not passed yet. */
   get hasNews(): boolean {
     const { machine } = this.#source;
+    if (this.#erasures?.isRead === false || this.#erasures?.isEmpty === false) return true;
     return machine.lastRowTimestamp > this.#position.row || this.#handle < machine.accountCount;
   }
 
   /** Gives a test of whether the feed has passed all that the replica has applied by now. */
   markEnd(): () => boolean {
-    const { lastRowTimestamp, accountCount } = this.#source.machine;
-    return () => this.#position.row >= lastRowTimestamp && this.#handle >= accountCount;
+    const { lastRowTimestamp, accountCount, index, lastTimestamp } = this.#source.machine;
+    return () =>
+      this.#position.row >= lastRowTimestamp &&
+      this.#handle >= accountCount &&
+      this.#erasures?.hasPassed(index, lastTimestamp) !== false;
   }
 
   /**
@@ -105,18 +116,18 @@ export class Feed {
     const events: FeedEvent[] = [];
     const { machine } = this.#source;
     const last = machine.lastRowTimestamp;
+    this.#erasures?.read();
     const rows = this.#nextRows();
     const pendings = new PendingRows(this.#source);
     pendings.add(rows);
     const requested = requestedAmounts(this.#source, rows);
     const rowsReadMax = this.#balances.rowsRead + this.#limits.rows;
     for (const row of rows) {
-      this.#accountsBefore(rowTimestampOf(row), events);
-      if (events.length >= this.#limits.events) return events;
+      if (!this.#othersBefore(rowTimestampOf(row), events)) return events;
       if (this.#balances.rowsRead > rowsReadMax) return events;
       this.#pass(row, pendings.of(row), requested, events);
     }
-    if (this.#position.row >= last) this.#accountsBefore(TIMESTAMP_MAX + 1n, events);
+    if (this.#position.row >= last) this.#othersBefore(TIMESTAMP_MAX + 1n, events);
     return events;
   }
 
@@ -124,6 +135,34 @@ export class Feed {
     const from = this.#position.row + 1n;
     const range = { from, to: TIMESTAMP_MAX, reversed: false };
     return new TimeRows(this.#source, { kind: 'all' }, range).next(this.#limits.events);
+  }
+
+  /** Adds the accounts and erasures before `timestamp`. The result is false if there may be more. */
+  #othersBefore(timestamp: bigint, events: FeedEvent[]): boolean {
+    const erasures = this.#erasures;
+    if (erasures !== null) {
+      // Erasures that are not read yet come after those that are.
+      const isKnown = erasures.reaches(timestamp);
+      for (
+        let next = erasures.next;
+        next !== undefined && next.timestamp < timestamp;
+        next = erasures.next
+      ) {
+        this.#accountsBefore(next.timestamp, events);
+        if (events.length >= this.#limits.events) return false;
+        erasures.pass();
+        this.#position = { ...this.#position, erasure: next.sequence };
+        events.push({
+          ...NOTHING,
+          ...this.#at(next.timestamp),
+          kind: EventKind.noteErased,
+          erasure: next.words,
+        });
+      }
+      if (!isKnown) return false;
+    }
+    this.#accountsBefore(timestamp, events);
+    return events.length < this.#limits.events;
   }
 
   /** Adds the accounts that were created before `timestamp`. */
@@ -212,6 +251,7 @@ const STATES_OF_TRANSFERS: Readonly<Record<EventKind, PendingState>> = {
   [EventKind.posted]: PendingState.none,
   [EventKind.voided]: PendingState.none,
   [EventKind.expired]: PendingState.none,
+  [EventKind.noteErased]: PendingState.none,
 };
 
 /** Rows of the other legs are steps of transfers between units. */

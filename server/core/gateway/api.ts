@@ -14,7 +14,8 @@ export interface Gateway {
    */
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
   /**
-   * The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The
+   * The notes of the transfers follow their records (noted-records.ts), and need all servers to know
+   * RuleVersion.notes. The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The
    * transfers of a bundle have different callers, so none waits for another's result: those that
    * would have to wait have the status 0, and must be sent again one by one. If each has come in a
    * message of its own, `messages` is their count, by which the request is counted and limited.
@@ -77,6 +78,13 @@ export interface Gateway {
   /** The result has transfer rows (TRANSFER_ROW_WORDS) from all units. Linearizable. */
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
   /**
+   * Gives the notes for rows that another read has given, and so checks no rights. Fails with
+   * `unavailable` after READ_WAIT_MS_MAX. Linearizable.
+   */
+  readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle;
+  /** Gives a result for each id, once the erasures are committed. */
+  eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle;
+  /**
    * The result has the open crossings of a home unit, oldest first, in rows of CROSSING_WORDS
    * (unit/open-crossings.ts). Fails with `invalid_request` if there is no such unit. Linearizable.
    */
@@ -101,7 +109,13 @@ export interface Gateway {
 /** Readers and writers get this part of a gateway. */
 export type LedgerGateway = Omit<
   Gateway,
-  'openCrossings' | 'trialBalance' | 'hasRoom' | 'onRoom' | 'limitParts'
+  | 'readNotes'
+  | 'eraseNotes'
+  | 'openCrossings'
+  | 'trialBalance'
+  | 'hasRoom'
+  | 'onRoom'
+  | 'limitParts'
 >;
 
 export interface CrossingsQuery {
@@ -117,6 +131,30 @@ export interface StatementPage {
   readonly words: Uint32Array;
   readonly token: Uint8Array;
 }
+
+/** The numbers are those of ledger.proto. */
+export const ErasureStatus = { erased: 1, alreadyErased: 2, noNote: 3, notFound: 4 } as const;
+
+export interface ErasureRequest {
+  /** Each id has four words. */
+  readonly ids: Uint32Array;
+  /** Transfers of other ledgers count as not found. */
+  readonly isAllowed: (ledger: number) => boolean;
+  /** Nothing is erased, and the results say what would be. */
+  readonly isDryRun: boolean;
+}
+
+export interface ErasureResult {
+  readonly status: (typeof ErasureStatus)[keyof typeof ErasureStatus];
+  /** The ledgers of the notes. Several units may each have booked a transfer with the id. */
+  readonly ledgers: readonly number[];
+}
+
+export type ErasureDone = (error: EvenkeelError | null, results: readonly ErasureResult[]) => void;
+
+/** Each row has its packed note (ledger/note.ts), that of its pending transfer, or null. */
+export type RowNotes = readonly (Uint32Array | null)[];
+export type NotesDone = (error: EvenkeelError | null, notes: RowNotes) => void;
 
 /** The balance is null if there is an error. */
 export type TrialBalanceDone = (error: EvenkeelError | null, balance: TrialBalance | null) => void;

@@ -17,6 +17,7 @@ import { copy } from '../../../ledger/u128.ts';
 import { copyRecord } from '../../../ledger/words.ts';
 import { ATTEMPTS_PER_GUESS } from '../limits.ts';
 import type { GatewayContext } from './context.ts';
+import { RequestNotes } from './noted-records.ts';
 import type { RequestOrder } from './request-order.ts';
 import type { EventKind, Found } from './routing.ts';
 
@@ -37,6 +38,7 @@ export class Attempts {
   readonly #kind: EventKind;
   readonly #records: Uint32Array;
   readonly #count: number;
+  readonly notes: RequestNotes | null;
   /** These are by the first event of a chain, or by a single event. Few requests have any. */
   #attempts: Map<number, Attempt> | null = null;
   /** Each event has a u128 here once a unit has told any guess. */
@@ -59,6 +61,7 @@ export class Attempts {
     this.#kind = kind;
     this.#records = records;
     this.#count = count;
+    this.notes = kind === 'transfers' ? RequestNotes.of(records, count) : null;
   }
 
   beginRound(order: RequestOrder | null): void {
@@ -145,10 +148,14 @@ export class Attempts {
         (doubt !== 0 || this.#ticket !== 0 || events.some((event) => order?.earlierOf(event))));
     const hints = SUB_BATCH_HEADER_WORDS + count * RECORD_WORDS;
     const guesses = hints + (hasHints ? HintWord.earlier + count : 0);
-    const words = this.#context.slab.take(guesses + (hasGuesses ? count * 4 : 0));
+    const notes = guesses + (hasGuesses ? count * 4 : 0);
+    const words = this.#context.slab.take(notes + (this.notes?.wordsOfAll(events) ?? 0));
     const kind =
       this.#kind === 'accounts' ? SubBatchKind.createAccounts : SubBatchKind.createTransfers;
-    const added = (hasHints ? SubBatchFlag.hints : 0) | (hasGuesses ? SubBatchFlag.amounts : 0);
+    const added =
+      (hasHints ? SubBatchFlag.hints : 0) |
+      (hasGuesses ? SubBatchFlag.amounts : 0) |
+      (words.length > notes ? SubBatchFlag.notes : 0);
     words[SubBatchWord.kindAndFlags] = ((flags | added) << 16) | kind;
     words[SubBatchWord.count] = count;
     words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;
@@ -164,6 +171,7 @@ export class Attempts {
       if (hasGuesses) copy(this.#needGuesses(), event * 4, words, guesses + i * 4);
     }
     if (hasHints) words.set([this.#ticket, doubt], hints + HintWord.ticket);
+    this.notes?.copy(events, words, notes);
     return words;
   }
 

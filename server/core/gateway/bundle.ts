@@ -1,9 +1,16 @@
-import { RECORD_WORDS, ResultWord, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import {
+  RECORD_WORDS,
+  ResultWord,
+  TransferFlag,
+  TransferWord,
+  WORD_BYTES,
+} from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { isZero } from '../../../ledger/u128.ts';
-import { copyRecord } from '../../../ledger/words.ts';
 import type { EvenkeelError } from '../error.ts';
+import { NOTED_REQUEST_BYTES_MAX } from '../limits.ts';
+import { pickTransfers, RequestNotes } from './noted-records.ts';
 import type { Slab } from './slab.ts';
 
 /** With these flags a transfer would change what becomes of its neighbours in a request. */
@@ -12,6 +19,7 @@ const BINDING = (TransferFlag.linked | TransferFlag.imported) << 16;
 /** Some transfers of a bundle, which are booked as one request. */
 export interface BundlePart {
   readonly records: Uint32Array;
+  readonly count: number;
   /** Each transfer has the number by which its stream knows it. */
   readonly numbers: readonly number[];
 }
@@ -22,24 +30,41 @@ export interface BundlePart {
  */
 export function splitBundle(
   records: Uint32Array,
+  count: number,
   firstNumber: number,
   slotOwners: Uint16Array,
   slab: Slab,
 ): BundlePart[] {
+  const notes = RequestNotes.of(records, count);
   const byRoute = new Map<number, number[]>();
-  for (let at = 0, number = firstNumber; at < records.length; at += RECORD_WORDS, number += 1) {
-    const route = routeOf(records, at, slotOwners) ?? -1 - at;
-    const numbers = byRoute.get(route);
-    if (numbers === undefined) byRoute.set(route, [number]);
-    else numbers.push(number);
+  for (let event = 0; event < count; event += 1) {
+    const route = routeOf(records, event * RECORD_WORDS, slotOwners) ?? -1 - event;
+    const events = byRoute.get(route);
+    if (events === undefined) byRoute.set(route, [event]);
+    else events.push(event);
   }
-  return [...byRoute.values()].map((numbers) => {
-    const own = slab.take(numbers.length * RECORD_WORDS);
-    for (let i = 0; i < numbers.length; i += 1) {
-      copyRecord(records, (numbers[i]! - firstNumber) * RECORD_WORDS, own, i * RECORD_WORDS);
-    }
-    return { records: own, numbers };
-  });
+  const routes = [...byRoute.values()];
+  return (notes === null ? routes : routes.flatMap((events) => inRequests(events, notes))).map(
+    (events) => ({
+      records: pickTransfers(records, notes, events, slab),
+      count: events.length,
+      numbers: events.map((event) => firstNumber + event),
+    }),
+  );
+}
+
+/** Cuts transfers into groups that each fit a request with their notes. */
+function inRequests(events: readonly number[], notes: RequestNotes): number[][] {
+  const groups: number[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const event of events) {
+    const own = (RECORD_WORDS + notes.wordsOf(event)) * WORD_BYTES;
+    if (bytes + own > NOTED_REQUEST_BYTES_MAX) bytes = 0;
+    if (bytes === 0) groups.push([]);
+    groups.at(-1)!.push(event);
+    bytes += own;
+  }
+  return groups;
 }
 
 /** Transfers with the same route need the same units. One that can't share a request has none. */
@@ -54,13 +79,18 @@ export function hasResult(results: Uint32Array, count: number, index: number): b
   return results[(index * results.length) / count + ResultWord.status] !== 0;
 }
 
+/** True if nothing of a request was begun because of one transfer, which must then fail alone. */
+export function isAboutOne(error: EvenkeelError | null): boolean {
+  return error?.code === 'unknown_ledger' || error?.code === 'release_too_old';
+}
+
 /** Counts the transfers of a bundle's request that have ended with it. Others are sent again. */
 export function countEnded(
   count: number,
   error: EvenkeelError | null,
   results: Uint32Array,
 ): number {
-  if (error !== null) return error.code === 'unknown_ledger' ? 0 : count;
+  if (error !== null) return isAboutOne(error) ? 0 : count;
   let ended = 0;
   for (let i = 0; i < count; i += 1) if (hasResult(results, count, i)) ended += 1;
   return ended;

@@ -33,6 +33,7 @@ import { findHomes } from './find-homes.ts';
 import { askMissingBalances } from './missing-balances.ts';
 import { nameAccounts } from './name-accounts.ts';
 import { Parts } from './parts.ts';
+import { compareRepeatedNotes } from './repeated-notes.ts';
 import { RequestOrder } from './request-order.ts';
 import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
 
@@ -201,7 +202,8 @@ export class EventRequest implements RequestHandle {
     for (const { unit, isOverUnits, doubt, events } of groups.values()) {
       const flags = this.#flags | (isOverUnits ? SubBatchFlag.overUnits : 0);
       this.#underWay += 1;
-      this.#parts.add(events.length * RECORD_WORDS * WORD_BYTES, (done) => {
+      const words = events.length * RECORD_WORDS + (this.#attempts.notes?.wordsOfAll(events) ?? 0);
+      this.#parts.add(words * WORD_BYTES, (done) => {
         const answered = (results: Uint32Array) => {
           done();
           this.#answered(events, results);
@@ -368,11 +370,22 @@ export class EventRequest implements RequestHandle {
         hasEnded: () => this.#ended,
       };
       new AccountCompletion(this.#context, records, results, this.#overUnits, rest).start();
-    } else if (this.#stride === RESULT_WORDS) this.#end();
+    } else if (this.#stride === RESULT_WORDS) this.#compareNotes();
     else {
-      const next = () => this.#end();
+      const next = () => this.#compareNotes();
       this.#waitFor(askMissingBalances(this.#context, records, results, next), next);
     }
+  }
+
+  #compareNotes(): void {
+    const { notes } = this.#attempts;
+    const next = (error: EvenkeelError | null) =>
+      error === null ? this.#end() : this.#fail(error);
+    const sent =
+      notes &&
+      compareRepeatedNotes(this.#context, this.#records, notes, this.#results, this.#stride, next);
+    if (sent === null) this.#end();
+    else this.#sent.add(sent);
   }
 
   /** The last answer calls `next`. If nothing was sent, it is called here. */

@@ -65,6 +65,7 @@ function setUp(knownRules: number = RuleVersion.last) {
     () => {},
     (ruleVersion) => ruleVersion <= knownRules,
     () => true,
+    (count) => new Uint32Array(count),
   );
   return { registry, gateway, open, asked, clock };
 }

@@ -28,6 +28,7 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';
+import { isNoted } from '../../../ledger/note.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { EvenkeelError } from '../error.ts';
@@ -47,10 +48,15 @@ import { concat, putU64 } from '../words.ts';
 import { AccountBalance } from './account-balance.ts';
 import type {
   CrossingsQuery,
+  ErasureDone,
+  ErasureRequest,
+  ErasureResult,
   Gateway,
   GatewayDone,
+  NotesDone,
   PageDone,
   RequestHandle,
+  RowNotes,
   StatementPage,
   StatementsDone,
   TrialBalanceDone,
@@ -62,6 +68,10 @@ import { EventRequest } from './event-request.ts';
 import { type KnowsLedger, LedgerCheck, unknownLedger } from './ledger-check.ts';
 import type { Ledgers } from './ledgers.ts';
 import { AccountLookup, AgreedTransferLookup, TransferLookup } from './lookups.ts';
+import { NoteErasure } from './note-erasure.ts';
+import { readNotes } from './note-lookup.ts';
+import { NoteRules } from './note-rules.ts';
+import { hasNotes, saltNotes } from './noted-records.ts';
 import type { OpenRequests } from './open-requests.ts';
 import { AccountPage, type PageRequest, QueryPage, UnitAccountsPage } from './pages.ts';
 import type { EventKind } from './routing.ts';
@@ -101,6 +111,8 @@ const NO_TOKEN = new Uint8Array(0);
 /** Splits requests by unit, and puts the answers back into the order of the request. */
 export class UnitGateway implements Gateway {
   readonly #ledgerCheck: LedgerCheck;
+  readonly #noteRules: NoteRules;
+  readonly #randomWords: (count: number) => Uint32Array;
   readonly #context: GatewayContext;
   #delayed: Delayed[] = [];
   #earlyStarts: (() => void)[] = [];
@@ -125,7 +137,9 @@ export class UnitGateway implements Gateway {
     wake: () => void,
     doAllKnow: (ruleVersion: number) => boolean,
     takesHints: () => boolean | null,
+    randomWords: (count: number) => Uint32Array,
   ) {
+    this.#randomWords = randomWords;
     this.#open = open;
     this.#ledgerCheck = new LedgerCheck((ledger) => registry.knowsLedger(ledger), ledgers);
     this.#wake = wake;
@@ -143,6 +157,8 @@ export class UnitGateway implements Gateway {
       units: () => Array.from({ length: registry.topology!.units }, (_, i) => i + 1),
       later: (dueMs, callback) => this.#delayed.push({ dueMs, callback }),
     };
+    const serverBefore = (ruleVersion: number) => registry.serverBefore(ruleVersion);
+    this.#noteRules = new NoteRules(this.#context, { doAllKnow, serverBefore });
   }
 
   get hasRoom(): boolean {
@@ -266,8 +282,34 @@ export class UnitGateway implements Gateway {
     return this.#query(query, packTransferQuery(query), done, (page, finish) => {
       const { unit } = query;
       if (unit !== undefined) this.#assertAnswersAlone(unit);
-      return new QueryPage(this.#context, 'transfers', { ...page, unit }, finish);
+      const begin = () => new QueryPage(this.#context, 'transfers', { ...page, unit }, finish);
+      if (query.reference === undefined) return begin();
+      const refuse = (error: EvenkeelError) => finish(error, NO_WORDS, NO_TOKEN);
+      return this.#noteRules.beginIfAdopted('reference', 'notes', begin, refuse);
     });
+  }
+
+  readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
+    let notes: RowNotes = [];
+    const begin = (finish: GatewayDone) =>
+      readNotes(this.#context, rows, (error, found) => {
+        notes = found;
+        finish(error, NO_WORDS);
+      });
+    return this.#start(0, (error) => done(error, notes), begin);
+  }
+
+  eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle {
+    let results: readonly ErasureResult[] = [];
+    const check = (finish: GatewayDone) => {
+      const end: ErasureDone = (error, all) => {
+        results = all;
+        finish(error, NO_WORDS);
+      };
+      const begin = () => new NoteErasure(this.#context, request, end);
+      return this.#noteRules.beginIfAdopted('ids', 'notes', begin, (error) => end(error, []));
+    };
+    return this.#start(0, (error) => done(error, results), check);
   }
 
   openCrossings({ unit, minAgeMs, limit }: CrossingsQuery, done: GatewayDone): RequestHandle {
@@ -425,7 +467,18 @@ export class UnitGateway implements Gateway {
         return request;
       };
       const unknown = (knows: KnowsLedger) => unknownLedger(kind, records, count, knows);
-      return this.#ledgerCheck.beginIfKnown(unknown, begin, (error) => finish(error, NO_WORDS));
+      const refuse = (error: EvenkeelError) => finish(error, NO_WORDS);
+      const beginIfKnown = () => this.#ledgerCheck.beginIfKnown(unknown, begin, refuse);
+      if (kind === 'accounts' || !hasNotes(records, count)) return beginIfKnown();
+      saltNotes(records, count, this.#randomWords);
+      let first = 0;
+      while (first < count - 1 && !isNoted(records, first * RECORD_WORDS)) first += 1;
+      return this.#noteRules.beginIfAdopted(
+        `transfers[${first}].note`,
+        'notes',
+        beginIfKnown,
+        refuse,
+      );
     };
     return this.#start(records.byteLength, done, check, messages);
   }

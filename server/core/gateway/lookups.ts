@@ -22,7 +22,7 @@ import { WaitingRead } from './waiting-read.ts';
 type Found = (Uint32Array | undefined)[];
 
 /** A unit has given this row for a transfer's id. */
-interface Side {
+export interface Side {
   readonly unit: number;
   readonly row: Uint32Array;
 }
@@ -183,7 +183,7 @@ export class AgreedTransferLookup implements RequestHandle {
 }
 
 /** `done` gets for each id the rows that units have given, ascending by unit. */
-function findSides(
+export function findSides(
   context: ReadContext,
   ids: Uint32Array,
   count: number,

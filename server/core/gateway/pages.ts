@@ -1,20 +1,23 @@
 import {
   AccountWord,
   BALANCES_WORDS,
+  Leg,
   RECORD_WORDS,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
+  TransferWord,
 } from '../../../ledger/layout.ts';
+import { legOf } from '../../../ledger/leg.ts';
 import { READ_UNIT_ROWS_MIN } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
-import { boundsOf, FilterBit, FilterWord, hasBit } from '../reads/filter.ts';
+import { boundsOf, FilterBit, FilterWord, hasBit, meetsTransfer } from '../reads/filter.ts';
 import { mergePages, type Part } from '../reads/merge.ts';
 import { PAGE_HEADER_WORDS, unpackPage } from '../reads/page.ts';
 import { type Cursor, decodeToken, encodeToken } from '../reads/token.ts';
 import { concat, putU64, u64At } from '../words.ts';
 import type { PageDone, RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
-import { addSpreadParts } from './lookups.ts';
+import { addSpreadParts, findSides } from './lookups.ts';
 
 export interface PageRequest {
   /** The filter is packed as for the first page. */
@@ -100,7 +103,9 @@ export class QueryPage implements RequestHandle {
       const merged = mergePages(parts, mergeOptions(filter, kind));
       const token = tokenOf(context, kind, filter, merged.cursors);
       const answer = (rows: readonly Uint32Array[]) => done(null, concat(rows), token);
-      if (what === 'transfers') answer(merged.rows);
+      if (hasBit(filter, FilterBit.reference))
+        this.#sent.push(...withHomeRows(context, filter, merged.rows, answer));
+      else if (what === 'transfers') answer(merged.rows);
       else this.#sent.push(...addSpreadParts(context, merged.rows, answer));
     };
     cursors.forEach((cursor, i) => {
@@ -120,6 +125,32 @@ export class QueryPage implements RequestHandle {
   cancel(): void {
     for (const sent of this.#sent) sent.cancel();
   }
+}
+
+/**
+ * A search by reference gives a far row for a transfer that is listed by another unit than that of its
+ * note. This replaces it by the home row, if there is one yet and it meets the filter.
+ */
+function withHomeRows(
+  context: ReadContext,
+  filter: Uint32Array,
+  rows: readonly Uint32Array[],
+  done: (rows: readonly Uint32Array[]) => void,
+): RequestHandle[] {
+  const far = rows.filter((row) => legOf(row) === Leg.far);
+  if (far.length === 0) {
+    done(rows);
+    return [];
+  }
+  const timeOf = (row: Uint32Array) => u64At(row, TransferWord.timestamp);
+  const ids = concat(far.map((row) => row.subarray(0, 4)));
+  const sent = findSides(context, ids, far.length, (all) => {
+    const sidesOf = new Map(far.map((row, i) => [row, all[i]!.map((side) => side.row)]));
+    const isHomeOf = (row: Uint32Array) => (side: Uint32Array) =>
+      legOf(side) !== Leg.far && timeOf(side) === timeOf(row) && meetsTransfer(filter, side);
+    done(rows.flatMap((row) => sidesOf.get(row)?.filter(isHomeOf(row)).slice(0, 1) ?? [row]));
+  });
+  return [sent];
 }
 
 /**
@@ -160,8 +191,10 @@ export function unitFilter(filter: Uint32Array, { position }: Cursor, limit: num
 }
 
 export function mergeOptions(filter: Uint32Array, kind: number) {
-  const word =
-    kind === RequestKind.queryAccounts ? AccountWord.timestamp : TransferRowWord.rowTimestamp;
+  const ofTransfer = hasBit(filter, FilterBit.reference)
+    ? TransferWord.timestamp
+    : TransferRowWord.rowTimestamp;
+  const word = kind === RequestKind.queryAccounts ? AccountWord.timestamp : ofTransfer;
   return {
     reversed: hasBit(filter, FilterBit.reversed),
     limit: filter[FilterWord.limit]!,

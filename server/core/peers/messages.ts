@@ -97,6 +97,13 @@ export const RequestKind = {
    */
   consistent: 22,
   /**
+   * The body holds keys of NOTE_KEY_WORDS each, and the answer the packed notes found. Servers before
+   * RuleVersion.notes would never answer this, or `rules`.
+   */
+  notes: 23,
+  /** Asks which rules the unit follows. There is no body; the answer is one word. */
+  rules: 24,
+  /**
    * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and
    * the ledger that is there (registry/request.ts).
    */

@@ -3,11 +3,13 @@ import {
   PendingState,
   TransferRowWord,
   TransferWord,
+  WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { equal, greater } from '../../../ledger/u128.ts';
+import { NOTE_CHARACTERS_MAX } from '../../../proto/note.ts';
 import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
-import { putU64, u64At } from '../words.ts';
+import { concat, putU64, u64At } from '../words.ts';
 import type {
   AccountQuery,
   AccountsRequest,
@@ -19,9 +21,11 @@ import { TIMESTAMP_MAX } from './source.ts';
 
 /**
  * A filter is packed into words on its way to the units. All reads that page use the same form. The
- * words of a scope may follow.
+ * words of a scope may follow, and then those of a reference.
  */
 export const FILTER_WORDS = 28;
+/** A reference is its length, and up to four bytes for each of its characters. */
+const REFERENCE_WORDS = 1 + NOTE_CHARACTERS_MAX.reference;
 export const FilterWord = {
   /** The FilterBit values that are set. */
   bits: 0,
@@ -73,6 +77,8 @@ export const FilterBit = {
   brief: 1 << 12,
   /** Releases before RuleVersion.blocks would overlook this bit, so they must never get it. */
   blocks: 1 << 16,
+  /** Releases before RuleVersion.notes would refuse such a filter, so they must never get it. */
+  reference: 1 << 20,
 } as const;
 const CONDITIONS =
   FilterBit.userData128 |
@@ -99,7 +105,12 @@ export function packTransferQuery(query: TransferQuery): Uint32Array {
   words[FilterWord.pendingState] = query.pendingState ?? PendingState.none;
   putU128(words, FilterWord.amountMin, query.amountMin ?? 0n);
   if (query.amountMax !== undefined) putU128(words, FilterWord.amountMax, query.amountMax);
-  return words;
+  if (query.reference === undefined) return words;
+  words[FilterWord.bits]! |= FilterBit.reference;
+  const reference = new Uint32Array(REFERENCE_WORDS);
+  reference[0] = query.reference.length;
+  new Uint8Array(reference.buffer, WORD_BYTES).set(query.reference);
+  return concat([words, reference]);
 }
 
 export function packAccountQuery(query: AccountsRequest): Uint32Array {
@@ -151,7 +162,19 @@ export function hasBit(filter: Uint32Array, bit: number): boolean {
 }
 
 export function scopeOf(filter: Uint32Array): Scope | null {
-  return hasBit(filter, FilterBit.scoped) ? new Scope(filter.subarray(FILTER_WORDS)) : null;
+  return hasBit(filter, FilterBit.scoped)
+    ? new Scope(filter.subarray(FILTER_WORDS, endOfScope(filter)))
+    : null;
+}
+
+export function wantedReference(filter: Uint32Array): Uint8Array | null {
+  if (!hasBit(filter, FilterBit.reference)) return null;
+  const at = endOfScope(filter);
+  return new Uint8Array(filter.slice(at + 1).buffer).subarray(0, filter[at]);
+}
+
+function endOfScope(filter: Uint32Array): number {
+  return filter.length - (hasBit(filter, FilterBit.reference) ? REFERENCE_WORDS : 0);
 }
 
 export function boundsOf(filter: Uint32Array): { readonly from: bigint; readonly to: bigint } {
@@ -218,11 +241,13 @@ export function isListed(filter: Uint32Array, row: Uint32Array): boolean {
 
 /** Says why a peer's filter can't be served, or null. */
 export function filterProblem(words: Uint32Array): string | null {
-  const rest = words.length - FILTER_WORDS;
-  const isScope = rest > 0 && hasBit(words, FilterBit.scoped) && rest % SCOPE_RANGE_WORDS === 0;
-  if (rest !== 0 && !isScope) return 'no filter';
+  if (words.length < FILTER_WORDS) return 'no filter';
   const { from, to } = boundsOf(words);
   if (from > to || to > TIMESTAMP_MAX) return 'its times are out of bounds';
+  const rest = endOfScope(words) - FILTER_WORDS;
+  const isScope = rest > 0 && hasBit(words, FilterBit.scoped) && rest % SCOPE_RANGE_WORDS === 0;
+  if (rest !== 0 && !isScope) return 'no filter';
+  if (wantedReference(words)?.length === 0) return 'its reference is empty';
   const limit = words[FilterWord.limit]!;
   return limit >= 1 && limit <= READ_ROWS_MAX ? null : `its limit is ${limit}`;
 }

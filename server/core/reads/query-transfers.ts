@@ -1,11 +1,29 @@
-import { Leg, PendingState, TransferWord } from '../../../ledger/layout.ts';
+import {
+  Leg,
+  PendingState,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { NoteWord } from '../../../ledger/note.ts';
 import { isZero } from '../../../ledger/u128.ts';
 import type { Scope } from '../access/scope.ts';
 import type { ScanQuery } from '../books/books.ts';
-import { u64At } from '../words.ts';
-import { boundsOf, FilterBit, FilterWord, hasBit, meetsTransfer, scopeOf } from './filter.ts';
-import { collectPage, packPage } from './page.ts';
-import { legOf, rowTimestampOf } from './row.ts';
+import { NOTE_KEYS_MAX } from '../limits.ts';
+import { concat, u64At } from '../words.ts';
+import {
+  boundsOf,
+  FilterBit,
+  FilterWord,
+  hasBit,
+  meetsTransfer,
+  scopeOf,
+  wantedReference,
+} from './filter.ts';
+import { findTransfers } from './look-ups.ts';
+import { notesWithReference } from './notes.ts';
+import { collectPage, packPage, type UnitPage } from './page.ts';
+import { legOf, rowTimestampOf, withPendingState } from './row.ts';
 import type { Source } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
@@ -14,6 +32,8 @@ import { TimeRows } from './time-rows.ts';
  * the unit of its debit account, once it is booked there.
  */
 export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array {
+  const reference = wantedReference(filter);
+  if (reference !== null) return packPage(pageByReference(source, filter, reference));
   const rows = new TimeRows(source, scanSource(filter), {
     ...boundsOf(filter),
     reversed: hasBit(filter, FilterBit.reversed),
@@ -33,6 +53,51 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
   // The last row that was looked at may lie outside, and its time would stand in the page token.
   const last = page.rows.at(-1);
   return packPage({ ...page, position: last === undefined ? 0n : rowTimestampOf(last) });
+}
+
+/**
+ * Lists the transfers whose notes this unit stores, by their own timestamps. For one that another unit
+ * lists, it gives a far row with only id and timestamp, which the gateway replaces.
+ */
+function pageByReference(source: Source, filter: Uint32Array, reference: Uint8Array): UnitPage {
+  const { from: fromTimestamp, to: toTimestamp } = boundsOf(filter);
+  const reversed = hasBit(filter, FilterBit.reversed);
+  const query = { reference, fromTimestamp, toTimestamp, reversed, limit: NOTE_KEYS_MAX };
+  const { notes, next } = notesWithReference(source, query);
+  const found = findTransfers(source, concat(notes.map((note) => note.subarray(0, 4))));
+  const scope = scopeOf(filter);
+  const rows: Uint32Array[] = [];
+  let position = 0n;
+  for (const [i, note] of notes.entries()) {
+    const row = rowOfNote(source, note, found[i]);
+    const ledger = row[TransferWord.ledger]!;
+    const isWanted =
+      legOf(row) === Leg.far
+        ? ledger === 0 || scope?.touches(ledger) !== false
+        : meetsTransfer(filter, row) && (scope === null || mayShow(source, scope, row));
+    if (!isWanted) continue;
+    position = u64At(note, NoteWord.timestamp);
+    if (rows.push(row) === filter[FilterWord.limit]) return { more: true, position, rows };
+  }
+  if (next === null) return { more: false, position, rows };
+  return { more: true, position: reversed ? next + 1n : next - 1n, rows };
+}
+
+function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint32Array {
+  const timestamp = u64At(note, NoteWord.timestamp);
+  if (
+    found instanceof Uint32Array &&
+    legOf(found) < Leg.far &&
+    u64At(found, TransferWord.timestamp) === timestamp
+  ) {
+    return withPendingState(machine, [found])[0]!;
+  }
+  const row = new Uint32Array(TRANSFER_ROW_WORDS);
+  row.set(note.subarray(0, 4), TransferWord.id);
+  row.set(note.subarray(NoteWord.timestamp, NoteWord.timestamp + 2), TransferWord.timestamp);
+  row[TransferWord.ledger] = note[NoteWord.ledger]!;
+  row[TransferRowWord.leg] = Leg.far;
+  return row;
 }
 
 /** The gateway decides on a transfer with an account that this server doesn't know yet. */

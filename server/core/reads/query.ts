@@ -35,6 +35,10 @@ export interface TransferQuery extends AccountQuery {
   readonly amountMin?: bigint;
   readonly amountMax?: bigint;
   readonly pendingState?: PendingState;
+  /** The UTF-8 of a note's reference. Range and order then go by the transfers' own timestamps. */
+  readonly reference?: Uint8Array;
+  /** The service adds notes to the rows. */
+  readonly notes?: boolean;
 }
 
 export interface AccountTransfersRequest extends AccountQuery {
@@ -45,6 +49,8 @@ export interface AccountTransfersRequest extends AccountQuery {
   readonly balances?: boolean;
   /** Limits the result to the blocks that stand on the account. It excludes `balances`. */
   readonly blocks?: boolean;
+  /** The service adds notes to the rows. */
+  readonly notes?: boolean;
   /** The call looks at hardly more rows than its limit, since it is one of many in a request. */
   readonly isBrief?: boolean;
 }

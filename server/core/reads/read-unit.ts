@@ -27,6 +27,7 @@ import { RequestKind } from '../peers/messages.ts';
 import { accountBalance } from './account-balance.ts';
 import { accountTransfers } from './account-transfers.ts';
 import { locateTransfers, lookupAccounts, lookupTransfers } from './look-ups.ts';
+import { lookupNotes } from './notes.ts';
 import { queryAccounts } from './query-accounts.ts';
 import { queryTransfers } from './query-transfers.ts';
 import type { Source } from './source.ts';
@@ -48,6 +49,10 @@ export function readUnit(source: Source, kind: number, words: Uint32Array): Uint
       return queryTransfers(source, words);
     case RequestKind.queryAccounts:
       return queryAccounts(source, words);
+    case RequestKind.notes:
+      return lookupNotes(source, words);
+    case RequestKind.rules:
+      return Uint32Array.of(source.machine.ruleVersion);
     default:
       throw new Error(`unknown read of kind ${kind}`);
   }

@@ -9,6 +9,8 @@ export const TIMESTAMP_MAX = 2n ** 63n - 1n;
 export type MachineReads = Pick<
   Machine,
   | 'unit'
+  | 'index'
+  | 'lastTimestamp'
   | 'ruleVersion'
   | 'owns'
   | 'accountCount'
@@ -22,6 +24,7 @@ export type MachineReads = Pick<
   | 'lastRowTimestamp'
   | 'unfoldedRows'
   | 'unfoldedRequested'
+  | 'unfoldedNotes'
   | 'unfoldedAccountTransfers'
   | 'visitUnfolded'
   | 'newestFoldedRow'
@@ -33,7 +36,14 @@ export type MachineReads = Pick<
  */
 export type BooksReads = Pick<
   Books,
-  'lookUp' | 'accountTransfers' | 'scan' | 'balancesAt' | 'requestedAt'
+  | 'lookUp'
+  | 'accountTransfers'
+  | 'scan'
+  | 'balancesAt'
+  | 'requestedAt'
+  | 'notesAt'
+  | 'notesWithReference'
+  | 'erasuresAfter'
 >;
 
 /** One unit as reads see it: memory and books together hold everything that is applied. */

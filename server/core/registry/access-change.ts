@@ -1,4 +1,5 @@
 import { type Grants, grantsProblem, hasScope, holderProblem, type Role } from '../access/grant.ts';
+import { ERASED_IDS_MAX } from '../limits.ts';
 import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
 
@@ -23,10 +24,18 @@ export type RightsChange =
 const GUARDED_LAYOUT = ['moveUnit', 'placeUnit', 'balance', 'setKeepers', 'survive'] as const;
 export type LayoutOperation = Extract<LayoutChange, { change: (typeof GUARDED_LAYOUT)[number] }>;
 
+/** Erases the notes that these transfers have in these ledgers. The ids are in hex, with 0x. */
+export interface NoteErasureOperation {
+  readonly change: 'eraseNotes';
+  readonly transfers: readonly string[];
+  readonly ledgers: readonly number[];
+}
+
 /** The server that takes the approval of such an operation carries it out. */
 export type Operation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
   | LayoutOperation
+  | NoteErasureOperation
   | { readonly change: 'rotateKeys' };
 
 export type AccessChange =
@@ -69,6 +78,12 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
 
 function operationProblem(operation: Operation): string | null {
   if (isLayoutOperation(operation)) return layoutChangeProblem(operation);
+  if (operation.change === 'eraseNotes') {
+    const { transfers, ledgers } = operation;
+    const areIds =
+      transfers.length <= ERASED_IDS_MAX && transfers.every((id) => /^0x[\da-f]{1,32}$/.test(id));
+    return areIds && ledgers.every(Number.isInteger) ? null : 'transfers: no list of ids';
+  }
   return operation.change === 'rotateKeys' ? null : changeProblem(operation);
 }
 
@@ -87,6 +102,7 @@ export function layoutRequestId(approvalNumber: number): string {
 
 /** Whoever asks for this must have the role. */
 export function roleFor(asked: RightsChange | Operation): Role {
+  if (asked.change === 'eraseNotes') return 'compliance';
   return isOperation(asked) && asked.change !== 'rotateKeys' ? 'operator' : 'administrator';
 }
 
@@ -105,6 +121,8 @@ export function describe(asked: RightsChange | Operation): string {
       return `remove servers ${asked.ids.join(', ')}${asked.acceptRisk ? ', accepting the risk' : ''}`;
     case 'rotateKeys':
       return 'change the audit keys';
+    case 'eraseNotes':
+      return `erase${ledgersText({ ...asked, role: 'compliance' })} the notes of transfers ${asked.transfers.join(', ')}`;
     case 'moveUnit':
       return `move unit ${asked.unit} from server ${asked.from} to server ${asked.to}`;
     case 'placeUnit':

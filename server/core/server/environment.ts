@@ -19,6 +19,8 @@ export interface Environment extends UnitEnvironment {
   removeBooks(unit: number, done: (error: Error | null) => void): void;
   /** Draws a u32 from a stream of the server's own. */
   readonly random: () => number;
+  /** Draws words that nobody can predict, for the nonces of notes. */
+  readonly randomWords: (count: number) => Uint32Array;
   /** Each process of this server has another epoch. */
   readonly epoch: number;
   /**

@@ -217,13 +217,15 @@ export function openGateway(
     () => env.wake(),
     (ruleVersion) => doAllKnow(shared, ruleVersion),
     () => takesHints(shared),
+    env.randomWords,
   );
 }
 
 /**
  * True if the cluster's state proves that all servers know these rules. Up to RuleVersion.layout a
  * layout does, and so does one unit that has adopted them, for without a layout all servers replicate
- * all units. No unit adopts RuleVersion.serializable before all servers have said that they know it.
+ * all units. No unit adopts RuleVersion.serializable or RuleVersion.notes before all servers have said
+ * that they know it.
  */
 export function isAdopted(
   { cluster, replicas }: Pick<SharedParts, 'cluster' | 'replicas'>,

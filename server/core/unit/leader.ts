@@ -19,7 +19,7 @@ import { Crossings } from './crossings.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { Expiry } from './expiry.ts';
 import { Proposals } from './proposals.ts';
-import { hasHints, needsHints, withoutHints } from './sub-batches.ts';
+import { hasHints, needsHints, needsNoteRules, withoutHints } from './sub-batches.ts';
 import { GivenTurns } from './turns.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
@@ -72,8 +72,8 @@ export class UnitLeader {
   #lastStamped = 0n;
   /** The rules of the last entry that this leader proposed. */
   #ruleVersion = 0;
-  /** Another unit has adopted RuleVersion.serializable, so every server knows it. */
-  #isSerializableElsewhere = false;
+  /** A request has shown that every server knows these rules. It waits until the unit follows them. */
+  #neededRules = 0;
   /** Digests up to this index were sent to the other replicas, or are on their way. */
   #comparedTo = 0;
   #initProposed = false;
@@ -124,9 +124,11 @@ export class UnitLeader {
   }
 
   take(subBatch: Uint32Array, done: ProposalDone, request: UnansweredRequest): void {
-    const isEarly = this.#ruleVersion < RuleVersion.serializable && hasHints(subBatch);
-    this.#isSerializableElsewhere ||= isEarly && needsHints(subBatch);
-    const taken = isEarly && !this.#isSerializableElsewhere ? withoutHints(subBatch) : subBatch;
+    const { serializable, notes } = RuleVersion;
+    if (this.#ruleVersion < notes && needsNoteRules(subBatch)) this.#neededRules = notes;
+    const isEarly = this.#ruleVersion < serializable && hasHints(subBatch);
+    if (isEarly && needsHints(subBatch)) this.#neededRules ||= serializable;
+    const taken = isEarly && this.#neededRules === 0 ? withoutHints(subBatch) : subBatch;
     this.#proposals.add(taken, done, request);
   }
 
@@ -196,8 +198,8 @@ export class UnitLeader {
 
   /**
    * The newest rules that all servers of the unit's group can apply, or those in force if these are
-   * as new. RuleVersion.serializable changes what units and gateways say to each other, so it needs
-   * all servers of the cluster.
+   * as new. RuleVersion.serializable and RuleVersion.notes change what units and gateways say to each
+   * other, so they need all servers of the cluster.
    */
   #nextRules(): number {
     const { self, ruleVersion, ruleVersionOf } = this.#options;
@@ -207,9 +209,10 @@ export class UnitLeader {
     for (const server of [...voters, ...outgoing, ...learners]) {
       if (server !== self) common = Math.min(common, ruleVersionOf(server));
     }
-    const { serializable } = RuleVersion;
-    const isKnown = this.#isSerializableElsewhere || this.#options.doAllKnow(serializable);
-    common = isKnown ? Math.max(common, serializable) : Math.min(common, serializable - 1);
+    for (const shared of [RuleVersion.serializable, RuleVersion.notes]) {
+      const isKnown = this.#neededRules >= shared || this.#options.doAllKnow(shared);
+      common = isKnown ? Math.max(common, shared) : Math.min(common, shared - 1);
+    }
     return Math.max(Math.min(common, ruleVersion), this.#ruleVersion, RuleVersion.common);
   }
 
@@ -239,7 +242,7 @@ export class UnitLeader {
       !isPaused &&
       !diskFull &&
       !auditLags &&
-      (!this.#isSerializableElsewhere || this.#ruleVersion >= RuleVersion.serializable) &&
+      this.#ruleVersion >= this.#neededRules &&
       !this.#isGathering() &&
       this.#proposals.entriesInFlight < IN_FLIGHT_ENTRIES_MAX &&
       this.#state.machine.unfoldedBytes < UNFOLDED_BYTES_SLOW

@@ -1,6 +1,7 @@
 import { subBatchProblem } from '../../../ledger/entry.ts';
 import { SubBatchKind, SubBatchWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { READ_ROWS_MAX } from '../limits.ts';
+import { NOTE_KEY_WORDS } from '../books/notes.ts';
+import { NOTE_KEYS_MAX, READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
 import { BALANCE_QUERY_WORDS } from '../reads/account-balance.ts';
 import { stepProblem } from '../reads/consistent-reads.ts';
@@ -11,6 +12,7 @@ import { crossingsQueryProblem } from './open-crossings.ts';
 import { splitSubBatches } from './sub-batches.ts';
 
 const ID_BYTES = 16;
+const KEY_BYTES = NOTE_KEY_WORDS * WORD_BYTES;
 
 /**
  * Says why a peer's request must not be taken, or null. A peer may be broken or of another release.
@@ -41,6 +43,12 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
       return bytes % WORD_BYTES === 0 ? stepProblem(asWords(body)) : 'no whole words';
     case RequestKind.members:
       return bytes === 0 ? null : 'members are asked for with nothing';
+    case RequestKind.notes:
+      return bytes % KEY_BYTES === 0 && bytes <= NOTE_KEYS_MAX * KEY_BYTES
+        ? null
+        : 'no list of keys';
+    case RequestKind.rules:
+      return bytes === 0 ? null : 'rules are asked for with nothing';
     default:
       return 'its kind is unknown';
   }
@@ -63,6 +71,7 @@ function proposalProblem(unit: number, words: Uint32Array): string | null {
       kind === SubBatchKind.createTransfers ||
       kind === SubBatchKind.seal ||
       kind === SubBatchKind.keys ||
+      kind === SubBatchKind.eraseNotes ||
       (kind === SubBatchKind.decide && subBatch[SubBatchWord.unit] !== unit);
     if (!isAsked) return `a sub-batch of kind ${kind} is not a peer's to propose`;
   }

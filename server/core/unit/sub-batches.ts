@@ -1,3 +1,4 @@
+import { concernsNotes } from '../../../ledger/entry.ts';
 import {
   HintWord,
   RECORD_WORDS,
@@ -32,6 +33,12 @@ export function hasHints(subBatch: Uint32Array): boolean {
 export function needsHints(subBatch: Uint32Array): boolean {
   if ((subBatch[SubBatchWord.kindAndFlags]! & 0xffff) === SubBatchKind.decide) return true;
   return subBatch[endOfRecords(subBatch) + HintWord.doubt] !== 0;
+}
+
+/** A gateway sends such a sub-batch only once all servers know RuleVersion.notes. */
+export function needsNoteRules(subBatch: Uint32Array): boolean {
+  const kindAndFlags = subBatch[SubBatchWord.kindAndFlags]!;
+  return concernsNotes({ kind: kindAndFlags & 0xffff, flags: kindAndFlags >>> 16 });
 }
 
 /** Makes a `createTransfers` that older rules can apply. */

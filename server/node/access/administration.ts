@@ -76,7 +76,7 @@ export class Administration {
       this.#assertOwnCertName(outcome.operation);
       await carryOut(outcome.operation);
       // The registry sees for itself when servers or the layout have changed.
-      if (outcome.operation.change === 'rotateKeys')
+      if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change))
         await this.#send(caller, { change: 'close', number });
       // The approver is told the units' new goals, from this server's replica.
       if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
@@ -104,8 +104,11 @@ export class Administration {
     if (approval === undefined) {
       throw new EvenkeelError('request_unknown', `request_unknown: ${noSuchRequest(number)}`);
     }
-    const { roles } = caller.rights();
-    if (roles.has('administrator') || roles.has(roleFor(approval.asked))) {
+    const { roles, complies } = caller.rights();
+    const { asked } = approval;
+    const hasLedgers =
+      asked.change !== 'eraseNotes' || asked.ledgers.every((ledger) => complies.touches(ledger));
+    if (roles.has('administrator') || (roles.has(roleFor(asked)) && hasLedgers)) {
       caller.subject = `request ${number} of ${approval.askedBy}: ${describe(approval.asked)}`;
       return approval.asked;
     }

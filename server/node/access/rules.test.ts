@@ -68,12 +68,12 @@ const TABLE = `
   Audit/Cosign                 .      .     .      .      .        .       .             x      .      .
   Audit/KeepCheckpoints        .      .     .      .      .        .       .             x      .      .
   Access/WhoAmI                .      x     x      x      x        x       x             x      x      x
-  Access/ListGrants            .      .     .      .      x        x       x             .      .      .
+  Access/ListGrants            .      .     .      .      x        x       x             .      .      x
   Access/GrantRole             .      .     .      .      .        .       x             .      .      .
   Access/RevokeRole            .      .     .      .      .        .       x             .      .      .
   Access/EnableRights          .      .     .      .      .        .       x             .      .      .
-  Access/Approve               .      .     .      .      x        .       x             .      .      .
-  Access/Reject                .      .     .      .      x        .       x             .      .      .
+  Access/Approve               .      .     .      .      x        .       x             .      .      x
+  Access/Reject                .      .     .      .      x        .       x             .      .      x
   Access/GetReadiness          .      .     .      .      .        .       .             x      .      .
   AccessLog/ReadAccessLog      .      .     .      .      .        x       .             .      .      .
   AccessLog/ListNotedHeads     .      .     .      .      .        x       .             .      .      .

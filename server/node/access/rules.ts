@@ -89,12 +89,12 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   }),
   ...rows(Access, {
     whoAmI: ['named'],
-    listGrants: ['operator', 'auditor', 'administrator'],
+    listGrants: ['operator', 'auditor', 'administrator', 'compliance'],
     grantRole: ['administrator'],
     revokeRole: ['administrator'],
     enableRights: ['administrator'],
-    approve: ['operator', 'administrator'],
-    reject: ['operator', 'administrator'],
+    approve: ['operator', 'administrator', 'compliance'],
+    reject: ['operator', 'administrator', 'compliance'],
     getReadiness: ['server'],
   }),
   ...rows(AccessLog, {
@@ -139,6 +139,7 @@ function rows<Service extends DescService>(
     const { name, input } = service.method[method]!;
     const isLogged =
       service.method[method] === Bank.method.closeDay ||
+      service.method[method] === Ledger.method.eraseNotes ||
       ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
     const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };
     return [`/${service.typeName}/${name}`, rule];

@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../core/error.ts';
-import { type LostEvents, lostEventsOf } from '../../core/feed/cursor.ts';
+import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
@@ -29,7 +29,7 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
     get isCutOff() {
       return core.isCutOff;
     },
-    open: (unit, after, cursor) => {
+    open: (unit, after, cursor, tellsErasures) => {
       const { topology, formers } = core.registry;
       // Cursors are checked against the registry, and tell of it.
       if (topology === null) throw new EvenkeelError('unavailable', 'this server is starting');
@@ -39,7 +39,8 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       // A copy that is on its way here would keep the stream silent until it has arrived.
       if (replica === undefined || (!replica.machine.initialised && isPlaced(unit)))
         throw noCopy(unit);
-      const feed = new Feed(unit, replica, after, undefined, formers.length);
+      const position = cursor.length === 0 ? after : positionAfter(unit, cursor, formers.length);
+      const feed = new Feed(unit, replica, position, undefined, formers.length, tellsErasures);
       return {
         get hasNews() {
           return replica.isClosed || feed.hasNews;

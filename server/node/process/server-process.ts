@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { randomFillSync, randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -493,6 +493,7 @@ export class ServerProcess {
         wallNs: () => BigInt(Date.now()) * 1_000_000n,
       },
       random: () => randomInt(0, 2 ** 32),
+      randomWords: (count) => randomFillSync(new Uint32Array(count)),
       epoch,
       openBooks: (unit) => this.#storage.open(unit, folder, clusterId),
       arbiter: arbiterHost({

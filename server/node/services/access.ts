@@ -16,8 +16,10 @@ import {
   type RightsChange,
 } from '../../core/registry/access-change.ts';
 import type { Topology } from '../../core/topology.ts';
+import type { Caller } from '../access/caller.ts';
 import { auditOf } from './audit.ts';
 import { changeCluster } from './cluster.ts';
+import { eraseApproved } from './erase-notes.ts';
 import { changeLayout } from './layout.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
@@ -83,7 +85,7 @@ export function accessHandlers(deps: ServiceDeps) {
     })),
     Approve: answer(method.approve, async ({ number }, caller, left) => {
       const asked = await administration.approve(caller, number, (operation) =>
-        carryOut(deps, operation, number, left),
+        carryOut(deps, caller, operation, number, left),
       );
       return { text: describe(asked), ...changeMessage(asked, authority.topology) };
     }),
@@ -96,11 +98,13 @@ export function accessHandlers(deps: ServiceDeps) {
 
 function carryOut(
   deps: ServiceDeps,
+  caller: Caller,
   operation: Operation,
   number: number,
   left: AbortSignal,
 ): Promise<unknown> {
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
+  if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
   if (isLayoutOperation(operation))
     return changeLayout(deps, operation, layoutRequestId(number), left);
   return changeCluster(deps, operation, left);

@@ -62,7 +62,7 @@ export const CLOSING_LOOKS_MAX = 10;
 /** A connection whose certificate was refused is asked to leave after so many looks. */
 export const REFUSED_LOOKS_MAX = 5;
 
-/** Each event stream holds a message of at most 256 KiB, and 4.3 MiB of balances. */
+/** Each event stream holds a message of at most 256 KiB, or 1 MiB with notes, and 4.3 MiB of balances. */
 export const WATCH_STREAMS_MAX = 32;
 /** Each export has a thread of its own, with a hash of every account. */
 export const EXPORTS_MAX = 2;

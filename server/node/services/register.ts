@@ -34,6 +34,7 @@ import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
+import { eraseNotesHandler } from './erase-notes.ts';
 import type { Gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
 import { layoutHandlers } from './layout.ts';
@@ -107,7 +108,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const owners = slotOwners(feeds.units);
   const doors = openDoors(gateway, deps.onWritten);
   const allowances = new Allowances(deps.access.authority);
-  const watches = new WatchStreams(feeds, onDefect);
+  const watches = new WatchStreams(feeds, gateway, onDefect);
   const jobs = new JobThread(JOBS_WORKER, onDefect);
   const handlers = new Map<DescService, UntypedServiceImplementation>();
   const serve = (service: DescService, byName: UntypedServiceImplementation) => {
@@ -118,7 +119,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
 
   serve(Ledger, {
-    ...unaryHandlers(doors, allowances, slab, onDefect),
+    ...unaryHandlers(doors, gateway, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
       new SubmitStream(call, {
         slab,
@@ -129,6 +130,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
       });
     },
     WatchEvents: watches.open,
+    EraseNotes: eraseNotesHandler(deps),
   });
   serve(Bank, bankHandlers({ access: deps.access, allowances, jobs, handlerOf, onDefect }));
   serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps) });

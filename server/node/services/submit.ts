@@ -1,14 +1,20 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
-import { RECORD_WORDS } from '../../../ledger/layout.ts';
-import { copyRecord } from '../../../ledger/words.ts';
-import { BUNDLES_HEADER, Trailer } from '../../../proto/trailers.ts';
+import { BUNDLES_HEADER, BUNDLES_WITH_NOTES, Trailer } from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
 import type { GatewayDone, LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
-import { type BundlePart, hasResult, routeOf, splitBundle } from '../../core/gateway/bundle.ts';
+import {
+  type BundlePart,
+  hasResult,
+  isAboutOne,
+  routeOf,
+  splitBundle,
+} from '../../core/gateway/bundle.ts';
+import { joinTransfers, pickTransfers, RequestNotes } from '../../core/gateway/noted-records.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
+import { NOTED_REQUEST_BYTES_MAX } from '../../core/limits.ts';
 import { renewed } from '../../core/renewed.ts';
 import { concat } from '../../core/words.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
@@ -34,7 +40,7 @@ const NO_WORDS = new Uint32Array(0);
 /** A busy stream writes so often several times a second. */
 const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
-TAKES_BUNDLES.set(BUNDLES_HEADER, '1');
+TAKES_BUNDLES.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
 
 /**
  * What gets one answer: a message, which has one number however many transfers it has, or a part of
@@ -96,6 +102,7 @@ export class SubmitStream {
   /** The messages that were read in this turn, grouped into requests, and how many they are. */
   #bundled: Pending[][] = [];
   #bundledMessages = 0;
+  #bundledBytes = 0;
   /** The newest of these groups for each route. */
   #byRoute = new Map<number, Pending[]>();
   /** The door counts the requests that wait for admission. They hold so many more messages. */
@@ -146,27 +153,32 @@ export class SubmitStream {
   /** The next message can't be read. It ends the stream after the answers of all before it. */
   #failInput(error: unknown): void {
     if (this.#inputEnded || this.#closed) return;
-    this.#add({ records: NO_WORDS, numbers: [this.#received] }, false, false, 0).error = error;
+    this.#add({ records: NO_WORDS, count: 0, numbers: [this.#received] }, false, false, 0).error =
+      error;
     this.#finishInput();
   }
 
   #submit(bytes: Buffer): void {
     const { slab, allowances, slotOwners } = this.#deps;
     const allowance = allowances.of(this.#caller);
-    const { records, count, balances, anyOrder, isBundle } = decodeCreateTransfers(bytes, slab);
+    const { records, count, balances, anyOrder, isBundle } = decodeCreateTransfers(
+      bytes,
+      slab,
+      true,
+    );
     const number = this.#received;
     this.#received += isBundle ? count : 1;
     // A limited rate is met more evenly one by one.
     this.#offersBundles = allowance === null;
     const route = count === 1 && allowance === null ? routeOf(records, 0, slotOwners) : null;
     if (route !== null) {
-      const message = { records, numbers: [number] };
+      const message = { records, count, numbers: [number] };
       this.#bundle(this.#add(message, balances, anyOrder || isBundle, bytes.length), route);
       return;
     }
     const parts = isBundle
-      ? splitBundle(records, number, slotOwners, slab)
-      : [{ records, numbers: [number] }];
+      ? splitBundle(records, count, number, slotOwners, slab)
+      : [{ records, count, numbers: [number] }];
     // This message overtakes none that was read before it, and none overtakes it.
     this.#enterBundled();
     const added = parts.map((part) => {
@@ -179,13 +191,14 @@ export class SubmitStream {
   }
 
   #add(
-    { records, numbers }: BundlePart,
+    { records, count, numbers }: BundlePart,
     balances: boolean,
     anyOrder: boolean,
     cost: number,
   ): Pending {
     const pending = {
       records,
+      count,
       numbers,
       balances,
       anyOrder,
@@ -201,6 +214,9 @@ export class SubmitStream {
   }
 
   #bundle(message: Pending, route: number): void {
+    if (this.#bundledBytes + message.records.byteLength > NOTED_REQUEST_BYTES_MAX)
+      this.#enterBundled();
+    this.#bundledBytes += message.records.byteLength;
     // Most clients send a frame for each message, and Node runs `nextTick` after each frame.
     if (this.#bundledMessages === 0) setImmediate(this.#enterBundled);
     const members = this.#byRoute.get(route);
@@ -219,6 +235,7 @@ export class SubmitStream {
     const bundled = this.#bundled;
     this.#bundled = [];
     this.#bundledMessages = 0;
+    this.#bundledBytes = 0;
     this.#byRoute = new Map();
     for (const members of bundled) this.#enter(members);
     this.#regulate();
@@ -257,8 +274,10 @@ export class SubmitStream {
       place.leave(false);
       return;
     }
-    const records = recordsOf(members, this.#deps.slab);
-    const count = records.length / RECORD_WORDS;
+    const { records, count } =
+      members.length === 1
+        ? members[0]!
+        : { records: joinTransfers(members, this.#deps.slab), count: members.length };
     const { balances, begunBy } = members[0]!;
     try {
       const gateway = begunBy ?? this.#caller.gateway();
@@ -285,7 +304,7 @@ export class SubmitStream {
     this.#scheduleFlush();
     const { members, place } = request;
     const first = members[0]!;
-    if (isShared(request) && (error?.code === 'unknown_ledger' || isRefusal(error))) {
+    if (isShared(request) && (isAboutOne(error) || isRefusal(error))) {
       // Nothing was begun, for the sake of one transfer that must fail alone.
       const singles = members.length > 1 ? members : this.#split(first, NO_WORDS);
       for (const single of singles) single.request = null;
@@ -343,17 +362,21 @@ export class SubmitStream {
     this.#waiting.delete(part);
     this.#hasSplit = true;
     this.#recordBytes -= records.byteLength;
-    const pick = (from: Uint32Array, some: readonly number[]) => {
-      const size = from.length / numbers.length;
-      return concat(some.map((i) => from.subarray(i * size, (i + 1) * size)));
-    };
+    const stride = words.length / numbers.length;
+    const resultsOf = (some: readonly number[]) =>
+      concat(some.map((i) => words.subarray(i * stride, (i + 1) * stride)));
+    const notes = RequestNotes.of(records, numbers.length);
     const partOf = (some: readonly number[]) => {
-      const own = { records: pick(records, some), numbers: some.map((i) => numbers[i]!) };
+      const own = {
+        records: pickTransfers(records, notes, some, this.#deps.slab),
+        count: some.length,
+        numbers: some.map((i) => numbers[i]!),
+      };
       return this.#add(own, balances, true, Math.ceil((cost * some.length) / numbers.length));
     };
     const all = [...numbers.keys()];
     const finished = all.filter((i) => !isOpen(i));
-    if (finished.length > 0) this.#settle(partOf(finished), null, pick(words, finished));
+    if (finished.length > 0) this.#settle(partOf(finished), null, resultsOf(finished));
     return all.filter(isOpen).map((i) => partOf([i]));
   }
 
@@ -503,15 +526,6 @@ export class SubmitStream {
 /** True if the request holds transfers that have nothing to do with each other. */
 function isShared({ members }: Request): boolean {
   return members.length > 1 || members[0]!.numbers.length > 1;
-}
-
-function recordsOf(members: readonly Pending[], slab: Slab): Uint32Array {
-  if (members.length === 1) return members[0]!.records;
-  const records = slab.take(members.length * RECORD_WORDS);
-  for (let i = 0; i < members.length; i += 1) {
-    copyRecord(members[i]!.records, 0, records, i * RECORD_WORDS);
-  }
-  return records;
 }
 
 function isUnderWay({ request, begunBy, response, error }: Pending): boolean {

@@ -14,16 +14,28 @@ import {
   encodeQueriedTransfers,
   encodeStatements,
   encodeTransfers,
+  rowsOf,
+  statementRows,
 } from '../../core/codec/read-responses.ts';
 import {
   decodeCreateAccounts,
   decodeCreateTransfers,
   decodeLookup,
+  decodeTransferLookup,
 } from '../../core/codec/requests.ts';
 import { encodeAccountResults, encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
-import type { GatewayDone, RequestHandle, StatementsDone } from '../../core/gateway/api.ts';
+import type {
+  Gateway,
+  GatewayDone,
+  NotesDone,
+  PageDone,
+  RequestHandle,
+  RowNotes,
+  StatementsDone,
+} from '../../core/gateway/api.ts';
+import { mayShowNote } from '../../core/gateway/note-lookup.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
@@ -40,8 +52,15 @@ import { type CallStatus, toCallStatus } from './status.ts';
 type Reply = (error: EvenkeelError | null, encode?: () => Buffer) => void;
 /** Decodes a request and starts it. Throws EvenkeelError if it is malformed or refused. */
 type Start = (request: Buffer, reply: Reply, caller: Caller) => RequestHandle;
+type NoteReader = Pick<Gateway, 'readNotes'>;
 
-export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, report: Report) {
+export function unaryHandlers(
+  doors: Doors,
+  gateway: NoteReader,
+  allowances: Allowances,
+  slab: Slab,
+  report: Report,
+) {
   return {
     CreateAccounts: handler(doors.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
@@ -67,29 +86,44 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
         .lookupAccounts(ids, count, answerWith(reply, encodeAccounts), consistent);
     }),
     LookupTransfers: handler(doors.reads, report, (request, reply, caller) => {
-      const { ids, count, consistent } = decodeLookup(request);
-      return caller
-        .gateway()
-        .lookupTransfers(ids, count, answerWith(reply, encodeTransfers), consistent);
+      const { ids, count, consistent, notes } = decodeTransferLookup(request);
+      const read = new RowsRead(gateway, reply, notes);
+      const done: GatewayDone = (error, words) =>
+        read.answer(
+          error,
+          () => rowsOf(words),
+          (found) => encodeTransfers(words, found),
+        );
+      return read.add(caller.gateway().lookupTransfers(ids, count, done, consistent));
     }),
     GetAccountTransfers: handler(doors.reads, report, (request, reply, caller) => {
       const query = decodeAccountTransfers(request);
-      return caller.gateway().accountTransfers(query, (error, words, token) => {
-        if (error !== null) reply(error);
-        else if (words.length === 0)
-          reply(new EvenkeelError('account_not_found', 'no such account'));
-        else reply(null, () => encodeAccountTransfers(words, query.balances === true, token));
-      });
+      const balances = query.balances === true;
+      const read = new RowsRead(gateway, reply, query.notes);
+      const done: PageDone = (error, words, token) =>
+        read.answer(
+          error ??
+            (words.length > 0 ? null : new EvenkeelError('account_not_found', 'no such account')),
+          () => statementRows(words, balances),
+          (found) => encodeAccountTransfers(words, balances, token, found),
+        );
+      return read.add(caller.gateway().accountTransfers(query, done));
     }),
     GetStatements: handler(doors.reads, report, (request, reply, caller) => {
       const { queries, consistent } = decodeStatements(request);
-      const done: StatementsDone = (error, pages) => {
-        if (error !== null) reply(error);
-        else reply(null, () => encodeStatements(pages, queries[0]!.balances === true));
-      };
-      return consistent
-        ? caller.gateway().consistentStatements(queries, done)
-        : readStatements(caller.gateway(), queries, done);
+      const balances = queries[0]!.balances === true;
+      const read = new RowsRead(gateway, reply, queries[0]!.notes);
+      const done: StatementsDone = (error, pages) =>
+        read.answer(
+          error,
+          () => pages.flatMap(({ words }) => statementRows(words, balances)),
+          (found) => encodeStatements(pages, balances, found),
+        );
+      return read.add(
+        consistent
+          ? caller.gateway().consistentStatements(queries, done)
+          : readStatements(caller.gateway(), queries, done),
+      );
     }),
     GetAccountBalance: handler(doors.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);
@@ -105,13 +139,53 @@ export function unaryHandlers(doors: Doors, allowances: Allowances, slab: Slab, 
         else reply(null, () => encodeQueriedAccounts(words, token));
       }),
     ),
-    QueryTransfers: handler(doors.reads, report, (request, reply, caller) =>
-      caller.gateway().queryTransfers(decodeQueryTransfers(request), (error, words, token) => {
-        if (error !== null) reply(error);
-        else reply(null, () => encodeQueriedTransfers(words, token));
-      }),
-    ),
+    QueryTransfers: handler(doors.reads, report, (request, reply, caller) => {
+      const query = decodeQueryTransfers(request);
+      const read = new RowsRead(gateway, reply, query.notes);
+      const done: PageDone = (error, words, token) =>
+        read.answer(
+          error,
+          () => rowsOf(words),
+          (found) => encodeQueriedTransfers(words, token, found),
+        );
+      return read.add(caller.gateway().queryTransfers(query, done));
+    }),
   };
+}
+
+/** Answers a read of transfers. If it wants notes, those of the rows that the caller may see are read first. */
+class RowsRead implements RequestHandle {
+  readonly #gateway: NoteReader;
+  readonly #reply: Reply;
+  readonly #wantsNotes: boolean;
+  readonly #sent: RequestHandle[] = [];
+
+  constructor(gateway: NoteReader, reply: Reply, wantsNotes = false) {
+    this.#gateway = gateway;
+    this.#reply = reply;
+    this.#wantsNotes = wantsNotes;
+  }
+
+  add(sent: RequestHandle): this {
+    this.#sent.push(sent);
+    return this;
+  }
+
+  cancel(): void {
+    for (const sent of this.#sent) sent.cancel();
+  }
+
+  answer(
+    error: EvenkeelError | null,
+    rows: () => readonly Uint32Array[],
+    encode: (notes: RowNotes) => Buffer,
+  ): void {
+    const done: NotesDone = (failure, notes) =>
+      failure === null ? this.#reply(null, () => encode(notes)) : this.#reply(failure);
+    const all = error === null && this.#wantsNotes ? rows() : [];
+    if (all.some(mayShowNote)) this.add(this.#gateway.readNotes(all, done));
+    else done(error, []);
+  }
 }
 
 function then(timestamp: bigint): string {

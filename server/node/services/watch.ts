@@ -4,13 +4,16 @@ import { type DecodedWatch, decodeWatch } from '../../core/codec/read-requests.t
 import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor, type FeedPosition } from '../../core/feed/cursor.ts';
 import type { FeedEvent } from '../../core/feed/event.ts';
+import { addNotes, dropHiddenErasures } from '../../core/feed/noted-events.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
+import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
 import { Places } from '../access/places.ts';
 import { callerOf } from './gate.ts';
 import { WATCH_CAUGHT_UP_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
+type NoteReader = Pick<Gateway, 'readNotes'>;
 
 export interface EventFeed {
   readonly hasNews: boolean;
@@ -28,7 +31,7 @@ export interface Feeds {
   /** This server hears of nothing new, and another one may. */
   readonly isCutOff: boolean;
   /** `cursor` is where `after` comes from, or else empty. */
-  open(unit: number, after: FeedPosition, cursor: Uint8Array): EventFeed;
+  open(unit: number, after: FeedPosition, cursor: Uint8Array, tellsErasures?: boolean): EventFeed;
 }
 
 /**
@@ -57,13 +60,15 @@ class OneATurn {
  */
 export class WatchStreams {
   readonly #feeds: Feeds;
+  readonly #gateway: NoteReader;
   readonly #report: Report;
   readonly #streams = new Set<WatchStream>();
   readonly #places = new Places<WatchStream>(WATCH_STREAMS_MAX);
   readonly #turns = new OneATurn();
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(feeds: Feeds, report: Report) {
+  constructor(feeds: Feeds, gateway: NoteReader, report: Report) {
+    this.#gateway = gateway;
     this.#feeds = feeds;
     this.#report = report;
   }
@@ -74,6 +79,7 @@ export class WatchStreams {
       const request = decodeWatch(call.request);
       const stream = new WatchStream(call, this.#openFeed(name, request), {
         tellsCaughtUp: request.tellCaughtUp,
+        notes: request.notes ? this.#gateway : null,
         onEnd: () => this.#ended(name, stream),
         turns: this.#turns,
         report: this.#report,
@@ -91,7 +97,7 @@ export class WatchStreams {
     return this.#streams.size;
   }
 
-  #openFeed(name: string, { unit, afterTimestamp, cursor }: DecodedWatch): EventFeed {
+  #openFeed(name: string, { unit, afterTimestamp, cursor, notes }: DecodedWatch): EventFeed {
     const { units } = this.#feeds;
     if (unit > units) {
       throw new EvenkeelError('invalid_request', `unit: ${unit}, there are ${units}`);
@@ -101,7 +107,7 @@ export class WatchStreams {
         ? { account: afterTimestamp, row: afterTimestamp }
         : decodeCursor(unit, cursor);
     if (!this.#places.hasOneFor(name)) this.#makeRoomFor(name);
-    return this.#feeds.open(unit, after, cursor);
+    return this.#feeds.open(unit, after, cursor, notes);
   }
 
   /** Streams never end by themselves, so one that took all while it was alone must give some up. */
@@ -137,6 +143,8 @@ export class WatchStreams {
 
 interface StreamDeps {
   readonly tellsCaughtUp: boolean;
+  /** This is null unless the stream has asked for notes. */
+  readonly notes: NoteReader | null;
   onEnd(): void;
   readonly turns: OneATurn;
   readonly report: Report;
@@ -151,13 +159,14 @@ class WatchStream {
   readonly #feed: EventFeed;
   readonly #deps: StreamDeps;
   /**
-   * An idle stream waits for news, a scheduled one for its turn, and a sending one for its last
-   * message to leave.
+   * An idle stream waits for news, a scheduled one for its turn, and a sending one for its notes, and
+   * for its last message to leave.
    */
   #state: 'idle' | 'scheduled' | 'sending' | 'ended' = 'idle';
   /** The unit's leader is asked for the end at this time, which is never while an answer is open. */
   #askDueMs: number;
   #isEndPassed: (() => boolean) | null = null;
+  #reads: (RequestHandle | null)[] = [];
 
   constructor(call: Call, feed: EventFeed, deps: StreamDeps) {
     this.#call = call;
@@ -202,10 +211,34 @@ class WatchStream {
         return;
       }
       this.#state = 'sending';
-      this.#call.write(encodeEvents(events, isCaughtUp), () => this.#sent());
+      if (this.#deps.notes === null) this.#write(events, isCaughtUp);
+      else this.#writeWithNotes(this.#deps.notes, events, isCaughtUp);
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  #writeWithNotes(notes: NoteReader, events: readonly FeedEvent[], isCaughtUp: boolean): void {
+    const caller = callerOf(this.#call);
+    const step =
+      (next: (events: readonly FeedEvent[]) => void) =>
+      (error: EvenkeelError | null, left: readonly FeedEvent[]) => {
+        try {
+          if (error !== null) throw error;
+          next(left);
+        } catch (cause) {
+          this.#fail(cause);
+        }
+      };
+    const write = step((noted) => this.#write(noted, isCaughtUp));
+    const add = step((shown) => this.#reads.push(addNotes(notes, shown, write)));
+    this.#reads = [];
+    this.#reads.push(dropHiddenErasures(caller.gateway(), events, caller.rights().reads, add));
+  }
+
+  #write(events: readonly FeedEvent[], isCaughtUp: boolean): void {
+    if (events.length === 0 && !isCaughtUp) this.#sent();
+    else this.#call.write(encodeEvents(events, isCaughtUp), () => this.#sent());
   }
 
   /** Ends the stream if it has sent all that this server knows. */
@@ -236,6 +269,7 @@ class WatchStream {
   #end(): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    for (const read of this.#reads) read?.cancel();
     this.#deps.onEnd();
   }
 }

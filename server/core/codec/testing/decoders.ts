@@ -11,7 +11,8 @@ import type { RequestDecoder } from './fuzz.ts';
 const MESSAGES: Readonly<Record<string, readonly string[]>> = {
   decodeCreateTransfers: ['CreateTransfersRequest'],
   decodeCreateAccounts: ['CreateAccountsRequest'],
-  decodeLookup: ['LookupAccountsRequest', 'LookupTransfersRequest'],
+  decodeLookup: ['LookupAccountsRequest'],
+  decodeTransferLookup: ['LookupTransfersRequest'],
   decodeAccountTransfers: ['GetAccountTransfersRequest'],
   decodeStatements: ['GetStatementsRequest'],
   decodeAccountBalance: ['GetAccountBalanceRequest'],

@@ -33,11 +33,11 @@ export function validBytes(name: string): fc.Arbitrary<Uint8Array<ArrayBuffer>> 
 }
 
 /** Only answers have these fields. */
-const SET_BY_LEDGER = ['pendingState', 'expiresTimestamp'];
+const SET_BY_LEDGER = ['Transfer.pendingState', 'Transfer.expiresTimestamp', 'Note.erased'];
 
 function messageValue(type: protobuf.Type): fc.Arbitrary<protobuf.Message> {
   const sent = type.fieldsArray.filter(
-    ({ name }) => type.name !== 'Transfer' || !SET_BY_LEDGER.includes(name),
+    ({ name }) => !SET_BY_LEDGER.includes(`${type.name}.${name}`),
   );
   const fields = sent.map((field): [string, fc.Arbitrary<unknown>] => {
     const one = fieldValue(field.resolve());
@@ -50,6 +50,8 @@ function messageValue(type: protobuf.Type): fc.Arbitrary<protobuf.Message> {
 
 function fieldValue(field: protobuf.Field): fc.Arbitrary<unknown> {
   if (field.resolvedType instanceof protobuf.Type) return messageValue(field.resolvedType);
+  if (field.map) return fc.constant({ b: '1', a: '2' });
+  if (field.name === 'valueDay') return fc.constant('2026-01-31');
   switch (field.type) {
     case 'bytes':
       return fc.uint8Array({ minLength: 1, maxLength: 16 });

@@ -1,4 +1,5 @@
 import type { Entry } from '../../../../consensus/types.ts';
+import type { Fold } from '../../../../ledger/fold.ts';
 import {
   RECORD_WORDS,
   RESULT_WITH_BALANCES_WORDS,
@@ -29,11 +30,12 @@ import type { AppliedState } from '../../unit/applied-state.ts';
 import type { UnitEnvironment } from '../../unit/environment.ts';
 import { UnitLeader } from '../../unit/leader.ts';
 import { requestProblem } from '../../unit/request-problem.ts';
-import { joinWords } from '../../words.ts';
+import { concat, joinWords } from '../../words.ts';
 import type { GatewayContext } from '../context.ts';
 import { EventRequest } from '../event-request.ts';
 import type { EventKind } from '../routing.ts';
 import { Slab } from '../slab.ts';
+import { notesIn } from './folded-notes.ts';
 
 const TICK_MS = 10;
 const SLOTS = dealtSlots(UNITS.length);
@@ -70,6 +72,7 @@ export class BareCluster {
   proposals = 0;
   readonly #leaders: UnitLeader[];
   readonly #startNs: bigint;
+  readonly #folds: Fold[][] = UNITS.map(() => []);
   readonly #unpacker = new EntryUnpacker();
   /** Each unit's entries that are proposed and not committed. */
   readonly #uncommitted: Uint8Array[][] = UNITS.map(() => []);
@@ -87,6 +90,7 @@ export class BareCluster {
     prepare?.(this.units);
     for (const unit of this.units) {
       unit.ruleVersion = ruleVersion;
+      unit.onFold = (fold) => this.#folds[unit.unit - 1]!.push(fold);
       if (!unit.plain.initialised) unit.initialise();
     }
     this.#startNs = this.of(1).now;
@@ -121,6 +125,13 @@ export class BareCluster {
     return this.units[unit - 1]!;
   }
 
+  /** The books can look up transfers and notes. */
+  sourceOf(unit: number): Source {
+    const { forgetful: machine, books } = this.of(unit);
+    const lookUp = (ids: Uint32Array) => books.lookUp(ids);
+    return { machine, books: { lookUp, ...notesIn(this.#folds[unit - 1]!) } } as unknown as Source;
+  }
+
   account(id: bigint): AccountFields | null {
     return this.of(unitOfAccount(id)).account(id);
   }
@@ -147,6 +158,17 @@ export class BareCluster {
   /** Begins a request, which goes on while the cluster runs. */
   send(events: readonly TransferFields[], balances = false, isBundle = false): Call {
     return this.#begin('transfers', packTransfers(events), balances, isBundle);
+  }
+
+  /** Each transfer with the flag `noted` has a packed note. */
+  sendNoted(events: readonly TransferFields[], notes: readonly Uint32Array[]): Call {
+    return this.#begin(
+      'transfers',
+      concat([packTransfers(events), ...notes]),
+      false,
+      false,
+      events.length,
+    );
   }
 
   /** Runs until the request has ended, and throws its error. */
@@ -207,9 +229,14 @@ export class BareCluster {
     leader.start();
   }
 
-  #begin(kind: EventKind, records: Uint32Array, balances: boolean, isBundle = false): Call {
+  #begin(
+    kind: EventKind,
+    records: Uint32Array,
+    balances: boolean,
+    isBundle = false,
+    count = records.length / RECORD_WORDS,
+  ): Call {
     const call: Call = { results: null, error: null };
-    const count = records.length / RECORD_WORDS;
     const stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
     const subBatches = [{ kind: SubBatchKind.createTransfers, offset: 0, count, stride }];
     new EventRequest(this.context, kind, records, count, balances, (error, words) => {
@@ -249,10 +276,8 @@ export class BareCluster {
     const deliver = () =>
       this.#soon(unit, () => {
         if (request.isCancelled && this.doubledEvery === 0) return;
-        const { forgetful: machine, books } = this.of(unit);
         if (kind === RequestKind.propose) this.#leaders[unit - 1]!.take(words, answer, request);
-        else
-          answer(ReplyOutcome.done, readUnit({ machine, books } as unknown as Source, kind, words));
+        else answer(ReplyOutcome.done, readUnit(this.sourceOf(unit), kind, words));
       });
     deliver();
     if (this.doubledEvery > 0 && this.random.next32() % this.doubledEvery === 0) deliver();

@@ -280,7 +280,11 @@ export class ModelUnit implements Source {
       this.booked.length === 0 ? 0n : rowTimestampOf(this.booked.at(-1)!.row);
     return {
       unit: 1,
+      index: 1,
+      lastTimestamp: 0n,
       ruleVersion: RuleVersion.last,
+      unfoldedNotes: () => [],
+      blocksOf: () => [],
       owns: () => true,
       accountCount: ACCOUNTS,
       findAccount: (words, at) => (words[at]! >= 1 && words[at]! <= ACCOUNTS ? words[at]! - 1 : -1),
@@ -347,6 +351,9 @@ export class ModelUnit implements Source {
 
   #booksReads(): BooksReads {
     return {
+      notesAt: () => [],
+      notesWithReference: () => ({ keys: new Uint32Array(0), next: null }),
+      erasuresAfter: () => [],
       lookUp: (ids) =>
         Array.from({ length: ids.length / 4 }, (_, i) => {
           const position = this.#positionOfId(ids, i * 4);

@@ -5,13 +5,27 @@
  * such tables, and an erasure overwrites it in place with as many bytes. No B-tree has a key that
  * is made of the content. What remains then is the WAL, which `BooksWriter.emptyWal` removes.
  */
-import { WORD_BYTES } from '../../../../ledger/layout.ts';
-import { NoteWord, noteWords } from '../../../../ledger/note.ts';
+import { RECORD_KIND } from '../../../../ledger/audit-layout.ts';
+import { EventRowWord, WORD_BYTES } from '../../../../ledger/layout.ts';
+import {
+  ERASURE_REASON_WORD,
+  ErasureReason,
+  NoteWord,
+  noteWords,
+} from '../../../../ledger/note.ts';
+
+const eventByteIs = (word: number, value: number): string =>
+  `substr(row, ${word * WORD_BYTES + 1}, 1) = x'${value.toString(16).padStart(2, '0')}'`;
+
+/** A query must have this very condition to use the index event_erasure. */
+export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
+    AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
 
 /**
  * - note_row.row: the packed note and its CRC-32. An erased one has zeros for nonce and content.
  * - note_part and note_reference: the index of references (notes/references.ts).
  * - note_erasure: at most one row, with `Books.erasedIndex`.
+ * - event_erasure: the events of the erasures that users have asked for.
  *
  * A copy of books may get notes before it knows its format, so the tables may exist.
  */
@@ -36,6 +50,7 @@ export const NOTE_TABLES = `
     id INTEGER PRIMARY KEY CHECK (id = 1),
     log_index INTEGER NOT NULL
   ) STRICT;
+  CREATE INDEX IF NOT EXISTS event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
 `;
 
 /** SQL counts bytes from 1. */

@@ -1,4 +1,4 @@
-import { WORD_BYTES } from '../../../../ledger/layout.ts';
+import { EVENT_ROW_WORDS, WORD_BYTES } from '../../../../ledger/layout.ts';
 import { NoteWord, noteEnd } from '../../../../ledger/note.ts';
 import {
   NOTE_KEY_WORDS,
@@ -8,11 +8,11 @@ import {
 } from '../../../core/books/notes.ts';
 import { sameId } from '../../../core/books/row.ts';
 import { concat, u64At } from '../../../core/words.ts';
-import type { CheckedFile } from '../file/checked-file.ts';
-import { CONTENT_BYTE } from '../file/note-tables.ts';
+import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import { CONTENT_BYTE, IS_ASKED_ERASURE } from '../file/note-tables.ts';
 import { prepared } from '../file/prepared.ts';
 import { hasNotes } from '../file/schema.ts';
-import { wordsOf } from '../file/sealed.ts';
+import { unsealRow, wordsOf } from '../file/sealed.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
 import { readNotes, readNotesAt } from '../notes/rows.ts';
 import { lastSequence } from '../notes/writer.ts';
@@ -33,6 +33,9 @@ const partsBy = (edge: string, order: string): string => `SELECT number, ${edge}
   FROM note_part WHERE last_timestamp >= :from AND first_timestamp <= :to ORDER BY 2 ${order}`;
 const OLDEST_PARTS = partsBy('first_timestamp', 'ASC');
 const NEWEST_PARTS = partsBy('last_timestamp', 'DESC');
+
+const ERASURES = `SELECT row FROM event INDEXED BY event_erasure
+  WHERE sequence > ? AND ${IS_ASKED_ERASURE} ORDER BY sequence LIMIT ? + 0`;
 
 const NONE = new Uint32Array(0);
 
@@ -57,6 +60,18 @@ export class NoteReader {
 
   withReference(query: ReferenceQuery): ReferencePage {
     return this.#reading(() => this.#search(query)) ?? { keys: NONE, next: null };
+  }
+
+  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
+    const unsealed = (blob: unknown): Uint32Array => {
+      const row = unsealRow(blob as Uint8Array, EVENT_ROW_WORDS);
+      if (row === null)
+        throw new BooksDamage(this.#file.database.name, 'event', 'a row fails its CRC-32');
+      return row;
+    };
+    const read = () =>
+      prepared(this.#file.database, ERASURES).pluck().all(sequence, limit).map(unsealed);
+    return this.#reading(read) ?? [];
   }
 
   erasedIndex(): number {

@@ -152,6 +152,10 @@ export class SqliteBooks implements Books {
     return this.#reader.notes.withReference(query);
   }
 
+  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
+    return this.#reader.notes.erasuresAfter(sequence, limit);
+  }
+
   notesBetween(after: number, through: number, limit: number): Uint32Array {
     return this.#reader.notes.between(after, through, limit);
   }

@@ -15,13 +15,17 @@ import { AccountStatus, TransferStatus } from '../../../../ledger/status.ts';
 import type { EvenkeelError } from '../../../core/error.ts';
 import type {
   CrossingsQuery,
+  ErasureDone,
+  ErasureRequest,
   Gateway,
   GatewayDone,
+  NotesDone,
   PageDone,
   RequestHandle,
   StatementsDone,
   TrialBalanceDone,
 } from '../../../core/gateway/api.ts';
+import { ErasureStatus } from '../../../core/gateway/api.ts';
 import { readStatements } from '../../../core/gateway/statements.ts';
 import { BALANCE_WORDS, BalanceWord } from '../../../core/reads/account-balance.ts';
 import type {
@@ -163,6 +167,23 @@ export class FakeGateway implements Gateway {
         query.amountMin === undefined || BigInt(row[TransferWord.amount]!) >= query.amountMin,
     );
     return this.#answer(withToken(done), join(rows.slice(0, query.limit)));
+  }
+
+  /** It keeps no notes. */
+  readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
+    return this.#answer(
+      (error) =>
+        done(
+          error,
+          rows.map(() => null),
+        ),
+      new Uint32Array(0),
+    );
+  }
+
+  eraseNotes({ ids }: ErasureRequest, done: ErasureDone): RequestHandle {
+    const results = new Array(ids.length / 4).fill({ status: ErasureStatus.noNote, ledgers: [] });
+    return this.#answer((error) => done(error, results), new Uint32Array(0));
   }
 
   /** Each transfer counts as an open crossing. Those of unit 1 are decided. */

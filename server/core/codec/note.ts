@@ -1,0 +1,240 @@
+/** Translates between the message `Note` and the packed form of ledger/note.ts. */
+import { WORD_BYTES } from '../../../ledger/layout.ts';
+import {
+  contentOf,
+  isErased,
+  NOTE_CONTENT_BYTES_MAX,
+  NoteWord,
+  noteWords,
+} from '../../../ledger/note.ts';
+import { NoteSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import {
+  isNoteCharacter,
+  isValueDay,
+  NOTE_BYTES_MAX,
+  NOTE_CHARACTERS_MAX,
+  NOTE_PAIRS_MAX,
+  NoteRefusal,
+} from '../../../proto/note.ts';
+import { fieldsOf } from './messages.ts';
+import { type Reader, SET_BY_LEDGER } from './reader.ts';
+import type { Writer } from './writer.ts';
+
+/** The texts are fields 1 to 4. */
+const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
+const CHARACTERS_MAX = [reference, text, partyName, partyAccount];
+const Tag = { metadata: 0x2a, valueDay: 0x32, erased: 0x38, key: 0x0a, value: 0x12 } as const;
+const NOTE = fieldsOf(NoteSchema);
+const NOTE_WIRE_TYPES = NOTE.wireTypes.with(Tag.erased >>> 3, SET_BY_LEDGER);
+const PAIR = { names: ['', 'key', 'value'], wireTypes: [-1, 2, 2] };
+const DAY_CHARACTERS = 10;
+const [ZERO, DASH] = [0x30, 0x2d];
+const NOTE_WORDS_MAX = noteWords(NOTE_CONTENT_BYTES_MAX);
+
+/**
+ * Checks the notes of a request, and packs them one after the other, without nonce and hash. It
+ * serves one request at a time, and reuses its memory.
+ */
+export class NotePacker {
+  #words = new Uint32Array(0);
+  #bytes = new Uint8Array(0);
+  /** The notes so far take so many words. */
+  length = 0;
+  /** Start and end in the request of each text, and then of the key and the value of each pair. */
+  readonly #ranges = new Uint32Array(2 * CHARACTERS_MAX.length + 4 * NOTE_PAIRS_MAX);
+
+  /** Gives the records with the notes behind them. */
+  behind(records: Uint32Array, memory: Uint32Array): Uint32Array {
+    memory.set(records);
+    memory.set(this.#words.subarray(0, this.length), records.length);
+    return memory;
+  }
+
+  /** Reads the note that is next in a transfer. The result is false if it is empty, and so none. */
+  read(reader: Reader, transferNames: readonly string[]): boolean {
+    const ranges = this.#ranges;
+    const firstPair = 2 * CHARACTERS_MAX.length;
+    for (let at = 0; at < firstPair; at += 1) ranges[at] = 0;
+    const outerEnd = reader.enter('note', NOTE.names);
+    let end = firstPair;
+    let valueDay = 0;
+    while (reader.pos < reader.end) {
+      const tag = reader.tag();
+      const field = (tag >>> 3) - 1;
+      if ((tag & 7) === 2 && field >= 0 && field < CHARACTERS_MAX.length) {
+        this.#readText(reader, 2 * field, CHARACTERS_MAX[field]!);
+      } else if (tag === Tag.metadata) {
+        if (end === ranges.length) reader.fail(NoteRefusal.pairs);
+        this.#readPair(reader, firstPair, end);
+        end += 4;
+      } else if (tag === Tag.valueDay) valueDay = readDay(reader);
+      else reader.skipUnknown(NOTE_WIRE_TYPES);
+    }
+    let bytes = 0;
+    for (let at = 0; at < end; at += 2) bytes += ranges[at + 1]! - ranges[at]!;
+    if (bytes > NOTE_BYTES_MAX) reader.failMissing(0, NoteRefusal.bytes(bytes));
+    reader.leave(outerEnd, '', transferNames);
+    if (bytes === 0 && valueDay === 0) return false;
+    this.#pack(reader.bytes, firstPair, end, valueDay);
+    return true;
+  }
+
+  #readText(reader: Reader, range: number, charactersMax: number): void {
+    const end = reader.length();
+    this.#ranges[range] = reader.pos;
+    this.#ranges[range + 1] = end;
+    checkText(reader, end, charactersMax);
+  }
+
+  /** Reads a pair into the ranges at `at`, and moves it to its place in the order of the keys. */
+  #readPair(reader: Reader, first: number, at: number): void {
+    const ranges = this.#ranges.fill(0, at, at + 4);
+    const outerEnd = reader.enter('note.metadata', PAIR.names);
+    while (reader.pos < reader.end) {
+      const tag = reader.tag();
+      if (tag === Tag.key) this.#readText(reader, at, NOTE_BYTES_MAX);
+      else if (tag === Tag.value) this.#readText(reader, at + 2, NOTE_BYTES_MAX);
+      else reader.skipUnknown(PAIR.wireTypes);
+    }
+    if (ranges[at] === ranges[at + 1]) reader.failMissing(0, NoteRefusal.emptyKey);
+    for (; at > first; at -= 4) {
+      const order = compareKeys(reader.bytes, ranges, at - 4, at);
+      if (order === 0) reader.failMissing(0, 'two pairs have the same key; leave one out');
+      if (order < 0) break;
+      for (let i = at; i < at + 4; i += 1) {
+        const own = ranges[i]!;
+        ranges[i] = ranges[i - 4]!;
+        ranges[i - 4] = own;
+      }
+    }
+    reader.leave(outerEnd, 'note', NOTE.names);
+  }
+
+  #pack(request: Uint8Array, firstPair: number, end: number, valueDay: number): void {
+    const at = this.length;
+    if (at + NOTE_WORDS_MAX > this.#words.length) {
+      const grown = new Uint32Array(2 * (at + NOTE_WORDS_MAX));
+      grown.set(this.#words);
+      this.#words = grown;
+      this.#bytes = new Uint8Array(grown.buffer);
+    }
+    const words = this.#words;
+    const ranges = this.#ranges;
+    const start = (at + NoteWord.content) * WORD_BYTES;
+    let pos = start;
+    for (let range = 0; range < firstPair; range += 2) {
+      if (ranges[range] !== ranges[range + 1])
+        pos = this.#put(pos, 0x0a + 4 * range, request, range);
+    }
+    for (let range = firstPair; range < end; range += 4) {
+      pos = this.#putHead(
+        pos,
+        Tag.metadata,
+        fieldBytes(ranges, range) + fieldBytes(ranges, range + 2),
+      );
+      pos = this.#put(this.#put(pos, Tag.key, request, range), Tag.value, request, range + 2);
+    }
+    for (let word = at; word < at + NoteWord.content; word += 1) words[word] = 0;
+    words[at + NoteWord.valueDay] = valueDay;
+    words[at + NoteWord.contentBytes] = pos - start;
+    this.length = at + noteWords(pos - start);
+    for (; pos % WORD_BYTES !== 0; pos += 1) this.#bytes[pos] = 0;
+  }
+
+  #put(pos: number, tag: number, request: Uint8Array, range: number): number {
+    const bytes = this.#bytes;
+    const start = this.#ranges[range]!;
+    const end = this.#ranges[range + 1]!;
+    let to = this.#putHead(pos, tag, end - start);
+    for (let from = start; from < end; from += 1, to += 1) bytes[to] = request[from]!;
+    return to;
+  }
+
+  #putHead(pos: number, tag: number, length: number): number {
+    const bytes = this.#bytes;
+    bytes[pos] = tag;
+    bytes[pos + 1] = length < 0x80 ? length : length | 0x80;
+    if (length < 0x80) return pos + 2;
+    bytes[pos + 2] = length >>> 7;
+    return pos + 3;
+  }
+}
+
+function fieldBytes(ranges: Uint32Array, range: number): number {
+  const length = ranges[range + 1]! - ranges[range]!;
+  return length + (length < 0x80 ? 2 : 3);
+}
+
+function compareKeys(bytes: Uint8Array, ranges: Uint32Array, a: number, b: number): number {
+  let i = ranges[a]!;
+  let k = ranges[b]!;
+  for (; i < ranges[a + 1]! && k < ranges[b + 1]!; i += 1, k += 1) {
+    if (bytes[i] !== bytes[k]) return bytes[i]! - bytes[k]!;
+  }
+  return ranges[a + 1]! - i - (ranges[b + 1]! - k);
+}
+
+const NOT_UTF_8 = 'not UTF-8; encode it as that';
+/** The lowest code point that needs so many further bytes. */
+const CODE_MIN = [0, 0x80, 0x800, 0x1_0000];
+
+/** Reads a text of a note up to `end`, without making a string of it. */
+export function checkText(reader: Reader, end: number, charactersMax: number): void {
+  const { bytes } = reader;
+  let count = 0;
+  for (let pos = reader.pos; pos < end; count += 1) {
+    let code = bytes[pos]!;
+    pos += 1;
+    if (code >= 0x20 && code < 0x7f) continue;
+    if (code >= 0x80) {
+      const further = Math.clz32(~code << 24) - 1;
+      if (further < 1 || further > 3 || pos + further > end) reader.fail(NOT_UTF_8);
+      code &= 0x3f >>> further;
+      for (const last = pos + further; pos < last; pos += 1) {
+        if (bytes[pos]! >>> 6 !== 2) reader.fail(NOT_UTF_8);
+        code = (code << 6) | (bytes[pos]! & 0x3f);
+      }
+      if (code < CODE_MIN[further]! || code > 0x10_ffff) reader.fail(NOT_UTF_8);
+    }
+    if (!isNoteCharacter(code)) reader.fail(NoteRefusal.character(code, count + 1));
+  }
+  if (count > charactersMax) reader.fail(NoteRefusal.characters(count, charactersMax));
+  reader.pos = end;
+}
+
+/** Gives the number YYYYMMDD, or 0 for an empty text. */
+function readDay(reader: Reader): number {
+  const end = reader.length();
+  const { bytes, pos } = reader;
+  reader.pos = end;
+  if (end === pos) return 0;
+  let isDate = end - pos === DAY_CHARACTERS;
+  let date = 0;
+  for (let i = 0; isDate && i < DAY_CHARACTERS; i += 1) {
+    const digit = bytes[pos + i]! - ZERO;
+    if (i === 4 || i === 7) isDate = bytes[pos + i] === DASH;
+    else if (digit >= 0 && digit <= 9) date = date * 10 + digit;
+    else isDate = false;
+  }
+  return isDate && isValueDay(date) ? date : reader.fail(NoteRefusal.valueDay);
+}
+
+/** Writes a packed note as the field `note` of a transfer. That takes fewer bytes than `note` has. */
+export function writeNote(writer: Writer, note: Uint32Array): void {
+  // The tag of field 16 has two bytes.
+  writer.bytes[writer.pos] = 0x82;
+  writer.pos += 1;
+  const start = writer.open(0x01);
+  if (isErased(note, 0)) writer.uint32(Tag.erased, 1);
+  else {
+    writer.bytes.set(contentOf(note, 0), writer.pos);
+    writer.pos += note[NoteWord.contentBytes]!;
+  }
+  if (note[NoteWord.valueDay] !== 0) {
+    const day = `${note[NoteWord.valueDay]}`.padStart(8, '0');
+    writer.uint32(Tag.valueDay, DAY_CHARACTERS);
+    const written = `${day.slice(0, 4)}-${day.slice(4, 6)}-${day.slice(6)}`;
+    writer.pos += writer.bytes.write(written, writer.pos, 'latin1');
+  }
+  writer.close(start);
+}

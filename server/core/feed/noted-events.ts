@@ -1,0 +1,71 @@
+import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { isNoted, NoteWord } from '../../../ledger/note.ts';
+import { CODE_MAX } from '../access/grant.ts';
+import type { Scope } from '../access/scope.ts';
+import type { EvenkeelError } from '../error.ts';
+import type { Gateway, RequestHandle } from '../gateway/api.ts';
+import { idKey } from '../reads/unit-view.ts';
+import { concat } from '../words.ts';
+import type { FeedEvent } from './event.ts';
+
+type Done = (error: EvenkeelError | null, events: readonly FeedEvent[]) => void;
+
+/**
+ * Adds the notes of the events' transfers as they are now. A post or void without a note gets that of
+ * its pending transfer. The result is null if `done` has been called at once.
+ */
+export function addNotes(
+  gateway: Pick<Gateway, 'readNotes'>,
+  events: readonly FeedEvent[],
+  done: Done,
+): RequestHandle | null {
+  const rows = events
+    .flatMap(({ transfer, pending }) => [transfer, pending])
+    .filter((row): row is Uint32Array => row !== null && isNoted(row, 0));
+  if (rows.length === 0) {
+    done(null, events);
+    return null;
+  }
+  return gateway.readNotes(rows, (error, notes) => {
+    const noteOf = new Map<Uint32Array | null, Uint32Array | null>(
+      rows.map((row, i) => [row, notes[i]!]),
+    );
+    const withNotes = (event: FeedEvent): FeedEvent => {
+      const pendingNote = noteOf.get(event.pending) ?? null;
+      const note = event.transfer === null ? null : (noteOf.get(event.transfer) ?? pendingNote);
+      return { ...event, note, pendingNote };
+    };
+    done(error, error === null ? events.map(withNotes) : []);
+  });
+}
+
+/**
+ * An erasure names no account. So where a reader has only some codes of its ledger, the transfer is
+ * looked up through that reader's own gateway. The result is as for `addNotes`.
+ */
+export function dropHiddenErasures(
+  gateway: Pick<Gateway, 'lookupTransfers'>,
+  events: readonly FeedEvent[],
+  scope: Scope,
+  done: Done,
+): RequestHandle | null {
+  const doubtful = events.filter(({ erasure }) => {
+    const ledger = erasure?.[NoteWord.ledger];
+    // No grant that names codes has the code 0.
+    return ledger !== undefined && !(scope.has(ledger, 0) && scope.has(ledger, CODE_MAX));
+  });
+  if (doubtful.length === 0) {
+    done(null, events);
+    return null;
+  }
+  const ids = concat(doubtful.map(({ erasure }) => erasure!.subarray(0, 4)));
+  return gateway.lookupTransfers(ids, doubtful.length, (error, rows) => {
+    const shown = new Set<string>();
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) shown.add(idKey(rows, at));
+    const hidden = new Set(doubtful.filter(({ erasure }) => !shown.has(idKey(erasure!, 0))));
+    done(
+      error,
+      events.filter((event) => !hidden.has(event)),
+    );
+  });
+}

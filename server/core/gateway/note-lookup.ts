@@ -1,0 +1,172 @@
+/**
+ * Finds the notes of transfers. A note lies in the unit in which its transfer began, which the
+ * transfer's accounts tell unless it was a member of a chain. So that unit is asked first, and all
+ * others for what it lacks. A note is never left out: the read fails if its unit does not answer.
+ */
+import { Leg, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { isImported, legOf, resolves, startsAtCredit } from '../../../ledger/leg.ts';
+import { isErased, isNoted, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { creditHome, debitHome } from '../../../ledger/spread.ts';
+import { copy } from '../../../ledger/u128.ts';
+import { copyWords } from '../../../ledger/words.ts';
+import { NOTE_KEY_WORDS } from '../books/notes.ts';
+import { sameId } from '../books/row.ts';
+import { EvenkeelError } from '../error.ts';
+import { NOTE_KEYS_MAX } from '../limits.ts';
+import { RequestKind } from '../peers/messages.ts';
+import { hasKey } from '../reads/notes.ts';
+import { concat } from '../words.ts';
+import type { NotesDone, RequestHandle } from './api.ts';
+import type { ReadContext } from './context.ts';
+import { WaitingRead } from './waiting-read.ts';
+
+export interface StoredNote {
+  readonly unit: number;
+  /** The packed note, of which only the head is left if it is erased. */
+  readonly note: Uint32Array;
+}
+
+type Found = (error: EvenkeelError | null, notes: readonly StoredNote[]) => void;
+
+/** False if the transfer has no note, and no pending transfer that could have one. */
+export function mayShowNote(row: Uint32Array): boolean {
+  return isNoted(row, 0) || resolves(row);
+}
+
+/**
+ * `records` are one or more transfers with the flag `noted` and their timestamps. `done` gets a note
+ * for each, later.
+ */
+export function findNotes(
+  context: ReadContext,
+  records: readonly Uint32Array[],
+  done: Found,
+): RequestHandle {
+  const waiting = waitForNotes(context, done);
+  search(context, waiting, records, done);
+  return waiting;
+}
+
+/** Gives for each row its own note, or else that of the pending transfer that it resolves. */
+export function readNotes(
+  context: ReadContext,
+  rows: readonly Uint32Array[],
+  done: NotesDone,
+): RequestHandle {
+  const waiting = waitForNotes(context, done);
+  withHolds(context, waiting, rows, (owners) => {
+    const noted = owners.filter((owner) => isNoted(owner, 0));
+    const answer: Found = (error, found) => {
+      let next = 0;
+      done(
+        error,
+        error !== null ? [] : owners.map((one) => (isNoted(one, 0) ? found[next++]!.note : null)),
+      );
+    };
+    if (noted.length > 0) search(context, waiting, noted, answer);
+    else {
+      context.later(0, () => answer(null, []));
+      waiting.cancel();
+    }
+  });
+  return waiting;
+}
+
+function waitForNotes(context: ReadContext, done: (error: EvenkeelError, none: []) => void) {
+  const what = () => "a unit that stores a note (see 'evenkeel status')";
+  return new WaitingRead(context, what, (error) => done(error, []));
+}
+
+/** Replaces posts and voids without a note by their pending transfers, which the row's unit has too. */
+function withHolds(
+  context: ReadContext,
+  waiting: WaitingRead,
+  rows: readonly Uint32Array[],
+  done: (owners: readonly Uint32Array[]) => void,
+): void {
+  const { pendingId } = TransferWord;
+  const owners = [...rows];
+  const posts = [...rows.keys()].filter((i) => resolves(rows[i]!) && !isNoted(rows[i]!, 0));
+  const byUnit = Map.groupBy(posts, (i) => {
+    const row = rows[i]!;
+    return context.unitOf(row, (legOf(row) === Leg.far ? creditHome : debitHome)(row, 0));
+  });
+  let unanswered = byUnit.size;
+  for (const [unit, own] of byUnit) {
+    const ids = concat(own.map((i) => rows[i]!.subarray(pendingId, pendingId + 4)));
+    const answered = (_outcome: number, holds: Uint32Array) => {
+      let at = 0;
+      for (const i of own) {
+        if (!sameId(holds, at, rows[i]!, pendingId)) continue;
+        owners[i] = holds.subarray(at, at + TRANSFER_ROW_WORDS);
+        at += TRANSFER_ROW_WORDS;
+      }
+      unanswered -= 1;
+      if (unanswered === 0) done(owners);
+    };
+    waiting.keep(context.router.request(unit, RequestKind.lookupTransfers, ids, answered));
+  }
+  if (byUnit.size === 0) done(owners);
+}
+
+function search(
+  context: ReadContext,
+  waiting: WaitingRead,
+  records: readonly Uint32Array[],
+  done: Found,
+): void {
+  const found: StoredNote[] = [];
+  const likely = records.map((record) => {
+    const isAtCredit = startsAtCredit(record) && !resolves(record);
+    return context.unitOf(record, (isAtCredit ? creditHome : debitHome)(record, 0));
+  });
+  // An import that was refused leaves an erased note, and may be booked elsewhere with the same time.
+  const isOpen = (i: number) =>
+    found[i] === undefined || (isErased(found[i].note, 0) && isImported(records[i]!));
+  let open = [...records.keys()];
+  let [unanswered, hasAskedAll] = [0, false];
+  const askAll = (isFor: (unit: number, i: number) => boolean) => {
+    for (const unit of context.units()) {
+      const own = open.filter((i) => isFor(unit, i));
+      for (let from = 0; from < own.length; from += NOTE_KEYS_MAX) {
+        ask(unit, own.slice(from, from + NOTE_KEYS_MAX));
+      }
+    }
+  };
+  const ask = (unit: number, positions: readonly number[]) => {
+    const keys = keysOf(positions.map((i) => records[i]!));
+    const answered = (_outcome: number, notes: Uint32Array) => {
+      for (let k = 0, at = 0; k < positions.length && at < notes.length; k += 1) {
+        if (!hasKey(notes, at, keys, k * NOTE_KEY_WORDS)) continue;
+        const note = notes.subarray(at, noteEnd(notes, at));
+        if (isOpen(positions[k]!)) found[positions[k]!] = { unit, note };
+        at += note.length;
+      }
+      unanswered -= 1;
+      goOn();
+    };
+    unanswered += 1;
+    waiting.keep(context.router.request(unit, RequestKind.notes, keys, answered));
+  };
+  const goOn = () => {
+    open = open.filter(isOpen);
+    if (open.length > 0 && unanswered === 0 && !hasAskedAll) {
+      hasAskedAll = true;
+      askAll((unit, i) => unit !== likely[i]);
+    }
+    if (open.length > 0 && unanswered > 0) return;
+    waiting.cancel();
+    if (open.every((i) => found[i] !== undefined)) done(null, found);
+    else done(new EvenkeelError('note_missing', 'no unit has the note of a transfer'), []);
+  };
+  askAll((unit, i) => unit === likely[i]);
+}
+
+function keysOf(records: readonly Uint32Array[]): Uint32Array {
+  const keys = new Uint32Array(records.length * NOTE_KEY_WORDS);
+  records.forEach((record, i) => {
+    copy(record, TransferWord.id, keys, i * NOTE_KEY_WORDS + NoteWord.id);
+    copyWords(record, TransferWord.timestamp, keys, i * NOTE_KEY_WORDS + NoteWord.timestamp, 2);
+  });
+  return keys;
+}

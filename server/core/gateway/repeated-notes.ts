@@ -1,0 +1,49 @@
+import { RECORD_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.ts';
+import { contentOf, isErased, NoteWord } from '../../../ledger/note.ts';
+import { TransferStatus } from '../../../ledger/status.ts';
+import { copyWords } from '../../../ledger/words.ts';
+import type { EvenkeelError } from '../error.ts';
+import type { RequestHandle } from './api.ts';
+import type { ReadContext } from './context.ts';
+import { findNotes } from './note-lookup.ts';
+import type { RequestNotes } from './noted-records.ts';
+
+/**
+ * Apply can't read stored notes, so it answers `exists` whatever they say. This compares them, and
+ * corrects the results. It gives null, and does not call `done`, if there is nothing to compare.
+ */
+export function compareRepeatedNotes(
+  context: ReadContext,
+  records: Uint32Array,
+  notes: RequestNotes,
+  results: Uint32Array,
+  stride: number,
+  done: (error: EvenkeelError | null) => void,
+): RequestHandle | null {
+  const events: number[] = [];
+  for (let event = 0; event * stride < results.length; event += 1) {
+    const exists = results[event * stride + ResultWord.status] === TransferStatus.exists;
+    if (exists && notes.wordsOf(event) > 0) events.push(event);
+  }
+  if (events.length === 0) return null;
+  const booked = events.map((event) => {
+    const record = records.slice(event * RECORD_WORDS, (event + 1) * RECORD_WORDS);
+    copyWords(results, event * stride + ResultWord.timestamp, record, TransferWord.timestamp, 2);
+    return record;
+  });
+  return findNotes(context, booked, (error, stored) => {
+    stored.forEach(({ note }, i) => {
+      if (isSame(note, notes.noteOf(events[i]!))) return;
+      results[events[i]! * stride + ResultWord.status] = TransferStatus.exists_with_different_note;
+    });
+    done(error);
+  });
+}
+
+function isSame(stored: Uint32Array, given: Uint32Array): boolean {
+  if (isErased(stored, 0)) return true;
+  return (
+    stored[NoteWord.valueDay] === given[NoteWord.valueDay] &&
+    Buffer.compare(contentOf(stored, 0), contentOf(given, 0)) === 0
+  );
+}

@@ -1,0 +1,92 @@
+/** Reads a unit's notes: those of the books, corrected by the notes and erasures in memory. */
+import { WORD_BYTES } from '../../../ledger/layout.ts';
+import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
+import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.ts';
+import { sameId } from '../books/row.ts';
+import { concat, u64At } from '../words.ts';
+import type { Source } from './source.ts';
+
+/** True if the note or key at `a` has the id and the timestamp of that at `b`. */
+export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: number): boolean {
+  const { timestamp } = NoteWord;
+  return (
+    sameId(words, a, others, b) &&
+    words[a + timestamp] === others[b + timestamp] &&
+    words[a + timestamp + 1] === others[b + timestamp + 1]
+  );
+}
+
+/** The packed notes found, in the order of the keys. */
+export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
+  return concat(notesAt(source, keys).filter((note) => note !== null));
+}
+
+function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {
+  const found = books.notesAt(keys);
+  applyNotes(machine.unfoldedNotes(), keys, found);
+  return found;
+}
+
+/** Brings the notes `found` for the keys up to date with later notes and erasures, oldest first. */
+export function applyNotes(
+  later: readonly Uint32Array[],
+  keys: Uint32Array,
+  found: (Uint32Array | null)[],
+): void {
+  // Maps are fastest with small integers.
+  const hashOf = (words: Uint32Array, at: number) => words[at + NoteWord.timestamp]! & 0x3fff_ffff;
+  const wanted = Map.groupBy(found.keys(), (i) => hashOf(keys, i * NOTE_KEY_WORDS));
+  for (const notes of later) {
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      const positions = wanted.get(hashOf(notes, at));
+      if (positions === undefined) continue;
+      for (const i of positions) {
+        if (!hasKey(notes, at, keys, i * NOTE_KEY_WORDS)) continue;
+        found[i] =
+          notes[at + NoteWord.form] === NoteForm.erasure
+            ? (found[i]?.slice(0, NOTE_HEAD_WORDS).with(NoteWord.form, NoteForm.erased) ?? null)
+            : notes.subarray(at, noteEnd(notes, at));
+      }
+    }
+  }
+}
+
+/** Gives the notes that have the reference now, and `next` as in a ReferencePage. */
+export function notesWithReference(
+  source: Source,
+  query: ReferenceQuery,
+): { readonly notes: readonly Uint32Array[]; readonly next: bigint | null } {
+  const inBooks = source.books.notesWithReference(query);
+  const candidates = concat([inBooks.keys, ...unfoldedCandidates(source, query)]);
+  const { keys, next } = pageOfKeys(candidates, query, inBooks.next);
+  const notes = notesAt(source, keys).filter((note, i): note is Uint32Array => {
+    // For a moment a note may be both in the books and in memory.
+    if (i > 0 && hasKey(keys, i * NOTE_KEY_WORDS, keys, (i - 1) * NOTE_KEY_WORDS)) return false;
+    return note !== null && Buffer.compare(referenceOf(note, 0), query.reference) === 0;
+  });
+  return { notes, next };
+}
+
+/** Comparing the whole words of the field needs no object for each of the many notes. */
+function unfoldedCandidates({ machine }: Source, query: ReferenceQuery): Uint32Array[] {
+  const { reference, fromTimestamp, toTimestamp } = query;
+  const { length } = reference;
+  const field = Uint8Array.of(
+    0x0a,
+    ...(length < 0x80 ? [length] : [length | 0x80, 1]),
+    ...reference,
+  );
+  const first = new Uint32Array(field.buffer, 0, Math.floor(field.length / WORD_BYTES));
+  const keys: Uint32Array[] = [];
+  for (const notes of machine.unfoldedNotes()) {
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      let same = 0;
+      while (same < first.length && notes[at + NoteWord.content + same] === first[same]) same += 1;
+      if (same < first.length || Buffer.compare(referenceOf(notes, at), reference) !== 0) continue;
+      const timestamp = u64At(notes, at + NoteWord.timestamp);
+      if (timestamp < fromTimestamp || timestamp > toTimestamp) continue;
+      keys.push(notes.subarray(at, at + NOTE_KEY_WORDS));
+    }
+  }
+  return keys;
+}

@@ -1,0 +1,137 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { ErasureStatus, EventKind, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
+import { GuardedCluster, numberOf, ROOT, u128 } from './testing/cluster.ts';
+
+const { method } = Ledger;
+const [EUR, USD] = [978, 840];
+const { ERASED, ALREADY_ERASED, NOT_FOUND } = ErasureStatus;
+
+// Each step builds on those before it. Transfers 1 and 4 are between accounts of code 1, transfer 2
+// between those of code 2, and transfer 3 in another ledger.
+describe('notes under rights', () => {
+  let cluster: GuardedCluster;
+  const ids = [1, 2, 3, 4].map(u128);
+  const erase = async (name: string, ...numbers: number[]) => {
+    const { results } = await (await cluster.as(name)).call(method.eraseNotes, {
+      ids: numbers.map(u128),
+    });
+    return results.map(({ status }) => status);
+  };
+  const texts = async (name: string) => {
+    const { transfers } = await (await cluster.as(name)).call(method.lookupTransfers, {
+      ids,
+      notes: true,
+    });
+    return transfers.map(({ note }) => (note!.erased ? 'erased' : note!.text));
+  };
+  const approve = async (name: string) =>
+    (await cluster.as(name)).call(Access.method.approve, { number: 1 });
+
+  beforeAll(async () => {
+    cluster = await GuardedCluster.start(1, { administrators: [ROOT, 'cert:second'] });
+    await cluster.grant('cert:bank', 'writer');
+    const bank = await cluster.as('cert:bank');
+    const pairs = [
+      [EUR, 1],
+      [EUR, 2],
+      [USD, 1],
+      [EUR, 1],
+    ] as const;
+    const accounts = pairs.flatMap(([ledger, code], i) =>
+      [10, 20].map((id) => ({ id: u128(id + i), ledger, code })),
+    );
+    await bank.call(method.createAccounts, { accounts });
+    const transfers = pairs.map(([ledger], i) => ({
+      id: ids[i]!,
+      debitAccountId: u128(10 + i),
+      creditAccountId: u128(20 + i),
+      ledger,
+      code: 1,
+      note: { reference: 'R', text: `secret ${i + 1}` },
+    }));
+    await bank.call(method.createTransfers, { transfers });
+    await cluster.grant('cert:all', 'reader');
+    await cluster.grant('cert:cards', 'reader', { ledgers: [EUR], codes: [{ first: 1, last: 1 }] });
+    for (const name of ['cert:eve', 'cert:emil'])
+      await cluster.grant(name, 'compliance', { ledgers: [EUR] });
+    await cluster.grant('cert:ursula', 'compliance', { ledgers: [USD] });
+  });
+  afterAll(() => cluster.remove());
+
+  it('shows a note, and finds a reference, only with its transfer', async () => {
+    expect(await texts('cert:cards')).toEqual(['secret 1', 'secret 4']);
+    const ifReference = { case: 'reference', value: 'R' } as const;
+    const page = await (await cluster.as('cert:cards')).call(method.queryTransfers, {
+      ifReference,
+      notes: true,
+    });
+    expect(page.transfers.map(({ transfer }) => transfer!.note!.text).sort()).toEqual([
+      'secret 1',
+      'secret 4',
+    ]);
+  });
+
+  it("erases only in the caller's ledgers", async () => {
+    expect(await erase('cert:eve', 1, 2, 3)).toEqual([ERASED, ERASED, NOT_FOUND]);
+    expect(await erase('cert:eve', 1)).toEqual([ALREADY_ERASED]);
+    expect(await texts('cert:all')).toEqual(['erased', 'erased', 'secret 3', 'secret 4']);
+  });
+
+  it('tells a stream only of erasures whose transfers it may see', async () => {
+    const erasedFor = async (name: string, notes: boolean) => {
+      const user = await cluster.as(name);
+      const streams = [1, 2].map(async (unit) => {
+        const { send, call, answers } = user.open(method.watchEvents);
+        send({ unit, notes, tellCaughtUp: true });
+        call.end();
+        await vi.waitUntil(() => answers.some(({ caughtUp }) => caughtUp), {
+          timeout: 5_000,
+          interval: 5,
+        });
+        call.cancel();
+        return answers
+          .flatMap(({ events }) => events)
+          .filter(({ kind }) => kind === EventKind.NOTE_ERASED);
+      });
+      return (await Promise.all(streams))
+        .flat()
+        .map(({ transferId }) => numberOf(transferId))
+        .sort((a, b) => a - b);
+    };
+    expect(await erasedFor('cert:all', true)).toEqual([1, 1, 2]);
+    expect(await erasedFor('cert:cards', true)).toEqual([1, 1]);
+    expect(await erasedFor('cert:all', false)).toEqual([]);
+  });
+
+  it('waits under four eyes for a second person who has the role in that ledger', async () => {
+    await (await cluster.as(ROOT)).call(Access.method.enableRights, { fourEyes: true });
+    await expect(erase('cert:eve', 3, 4)).rejects.toThrow('approval_needed: request 1 waits');
+    await expect(approve('cert:eve')).rejects.toThrow('own_request');
+    await expect(approve('cert:ursula')).rejects.toThrow('may not decide on request 1');
+    expect((await texts('cert:all'))[3]).toBe('secret 4');
+    expect((await approve('cert:emil')).text).toBe(
+      'erase in ledger 978 the notes of transfers 0x4',
+    );
+    expect((await texts('cert:all')).slice(2)).toEqual(['secret 3', 'erased']);
+    const { waiting } = await (await cluster.as('cert:emil')).call(Access.method.listGrants, {});
+    expect(waiting).toEqual([]);
+  });
+
+  it('logs who erased which notes, and none of their texts', async () => {
+    await cluster.stop(1);
+    const folder = join(cluster.path('data-1'), ACCESS_LOG_FOLDER);
+    const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) =>
+      one.isFile(),
+    );
+    const log = files
+      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
+      .join('');
+    expect(log).toMatch(/cert:eve.*Ledger\/EraseNotes.*erased the notes of 0x1, 0x2/);
+    expect(log).toMatch(/cert:emil.*Access\/Approve.*erased the notes of 0x4/);
+    expect(log).not.toContain('secret');
+  });
+});

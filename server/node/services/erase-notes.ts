@@ -1,0 +1,78 @@
+import { u128Words } from '../../../ledger/books/settle-cut.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { u128Of } from '../../core/codec/values.ts';
+import type { ErasureResult } from '../../core/gateway/api.ts';
+import { ERASED_IDS_MAX } from '../../core/limits.ts';
+import type { NoteErasureOperation } from '../../core/registry/access-change.ts';
+import type { Caller } from '../access/caller.ts';
+import { asyncHandlers } from './method-handler.ts';
+import type { ServiceDeps } from './register.ts';
+
+/** So many ids fit into a line of the access log. */
+const IDS_PER_LINE = 48;
+
+export function eraseNotesHandler(deps: ServiceDeps) {
+  const { authority, administration } = deps.access;
+  return asyncHandlers(deps.onDefect)(Ledger.method.eraseNotes, async ({ ids }, caller, left) => {
+    if (ids.length < 1 || ids.length > ERASED_IDS_MAX) {
+      throw invalid(
+        `ids: ${ids.length}, must be 1 .. ${ERASED_IDS_MAX}; send more in further calls`,
+      );
+    }
+    const given = ids.map((id, i) => `0x${u128Of(id, `ids[${i}]`).toString(16)}`);
+    if (authority.state.isInForce) await authority.catchUp();
+    const { complies } = caller.rights();
+    const isAllowed = (ledger: number) => complies.touches(ledger);
+    const isDryRun = authority.state.fourEyes;
+    const results = await erase(deps, caller, given, isAllowed, isDryRun, left);
+    const transfers = withNotes(given, results);
+    if (isDryRun && transfers.length > 0) {
+      const ledgers = [...new Set(results.flatMap(({ ledgers }) => ledgers))].sort((a, b) => a - b);
+      // Four eyes are never switched off, so this rejects with `approval_needed`.
+      await administration.assertMayDoAlone(caller, { change: 'eraseNotes', transfers, ledgers });
+    }
+    return { results: results.map(({ status }) => ({ status })) };
+  });
+}
+
+/** Carries out an erasure that a second person has approved. */
+export function eraseApproved(
+  deps: ServiceDeps,
+  caller: Caller,
+  { transfers, ledgers }: NoteErasureOperation,
+  left: AbortSignal,
+): Promise<unknown> {
+  return erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, left);
+}
+
+async function erase(
+  { gateway }: ServiceDeps,
+  caller: Caller,
+  transfers: readonly string[],
+  isAllowed: (ledger: number) => boolean,
+  isDryRun: boolean,
+  left: AbortSignal,
+): Promise<readonly ErasureResult[]> {
+  const ids = Uint32Array.from(transfers.flatMap((id) => u128Words(BigInt(id))));
+  const results = await new Promise<readonly ErasureResult[]>((resolve, reject) => {
+    left.throwIfAborted();
+    const handle = gateway.eraseNotes({ ids, isAllowed, isDryRun }, (error, all) =>
+      error === null ? resolve(all) : reject(error),
+    );
+    left.addEventListener('abort', () => handle.cancel());
+  });
+  const noted = withNotes(transfers, results);
+  const what = isDryRun ? 'asked to erase the notes of' : 'erased the notes of';
+  for (let from = 0; from < noted.length; from += IDS_PER_LINE) {
+    await caller.writeLine(
+      `${what} ${noted.slice(from, from + IDS_PER_LINE).join(', ')}`,
+      isDryRun ? 'begun' : 'ok',
+    );
+  }
+  return results;
+}
+
+function withNotes(ids: readonly string[], results: readonly ErasureResult[]): string[] {
+  return [...new Set(ids.filter((_, i) => results[i]!.ledgers.length > 0))];
+}
