@@ -30,7 +30,8 @@ export function courseOf(
   let uncharged = 0n;
   const principals = daysFrom(first, last).map((day) => {
     const today = byDay.get(day) ?? [];
-    const isDue = dueDatesOn(day).includes(pricing.dueDate);
+    // The correction itself charges on the last day, and so pays out negative interest in both courses.
+    const isDue = day === last || dueDatesOn(day).includes(pricing.dueDate);
     if (isDue || today.some(({ kind }) => kind === 'repayment')) {
       const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
       owed.interest += charge.amount;
