@@ -1,5 +1,15 @@
 import { expect, it } from 'vitest';
-import { chargeFee, correct, draw, type Loan, openLoan, repay } from '../bank/index.ts';
+import {
+  chargeFee,
+  correct,
+  draw,
+  type Loan,
+  openLoan,
+  repay,
+  reverseRepayment,
+  setLimit,
+  standingOf,
+} from '../bank/index.ts';
 import { id } from '../client/index.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { FIRST, startBanks, TERMS } from './bank-setup.ts';
@@ -19,6 +29,7 @@ const PRODUCTS = [
   { ...TERMS, ...terms, product: i + 1, from: '2024-02-03', rate: '17.3%' },
 ]);
 const NEGATIVE = { ...TERMS, product: 4, rate: '-7.5%' };
+const LIMIT = 10n ** 9n;
 const SEND = { draw, repayment: repay, fee: chargeFee };
 
 interface Deed<Kind = keyof typeof SEND> {
@@ -27,7 +38,10 @@ interface Deed<Kind = keyof typeof SEND> {
   readonly amount: bigint;
 }
 
-/** Both loans have the `common` deeds. One has the others in time, and one by corrections on `correctedOn`. */
+/**
+ * Both loans have the `common` deeds. One has the `late` ones in time, and the other by corrections on
+ * `correctedOn`. Only that one has the `bounced` repayments, which are reversed under a low limit.
+ */
 function storyOf(random: Random) {
   const deed = <Kind>(day: number, kinds: readonly Kind[]): Deed<Kind> => ({
     day,
@@ -43,13 +57,39 @@ function storyOf(random: Random) {
     const correctedOn = random.pick(DAYS.slice(at + 1));
     return { ...deed(DAYS[at]!, ['draw', 'repayment'] as const), correctedOn };
   });
-  return { common, late: late.sort((a, b) => a.correctedOn - b.correctedOn) };
+  const bounced = Array.from({ length: random.below(3) }, () => {
+    const at = random.below(DAYS.length);
+    const [reversedOn, limit] = [random.pick(DAYS.slice(at)), BigInt(random.below(3_000_00))];
+    const isBackdated = random.oneIn(3);
+    const bookedOn = isBackdated ? reversedOn : DAYS[at]!;
+    return {
+      ...deed(DAYS[at]!, ['repayment']),
+      id: id(),
+      isBackdated,
+      bookedOn,
+      reversedOn,
+      limit,
+    };
+  });
+  return { common, bounced, late: late.sort((a, b) => a.correctedOn - b.correctedOn) };
 }
 
 const send = (loan: Loan, { kind, amount }: Deed) =>
   SEND[kind](loan, { id: id(), amount, paysIn: true } as const);
 
-it(`a loan with corrections ends as its twin that had all in time (seed ${seed})`, async () => {
+/** Whatever is done under a limit, the credit that is left is the limit less the principal. */
+async function under(loan: Loan, limit: bigint, act: () => Promise<unknown>): Promise<void> {
+  await setLimit(loan, { id: id(), limit });
+  await act();
+  const { principal, overLimit } = await standingOf(loan);
+  const left = limit - principal;
+  expect([(await loan.balances()).undrawn, overLimit]).toEqual(
+    left < 0n ? [0n, -left] : [left, 0n],
+  );
+  await setLimit(loan, { id: id(), limit: LIMIT });
+}
+
+it(`a loan with corrections and reversals ends as its twin that had all in time (seed ${seed})`, async () => {
   const random = new Random(seed);
   const { institution, close, work, wrong } = await newBank([...PRODUCTS, NEGATIVE]);
   const pairs = await Promise.all(
@@ -58,7 +98,7 @@ it(`a loan with corrections ends as its twin that had all in time (seed ${seed})
       const asked = { product: 1 + random.below(4), dueDate: 1 + random.below(31), margin: 0 };
       const open = async (unit: number) => {
         const party = await client.partyIn(unit);
-        return (await openLoan(institution, { ...asked, party, limit: 10n ** 9n })).loan;
+        return (await openLoan(institution, { ...asked, party, limit: LIMIT })).loan;
       };
       return { ...story, inTime: await open(1), corrected: await open(2) };
     }),
@@ -70,7 +110,7 @@ it(`a loan with corrections ends as its twin that had all in time (seed ${seed})
       expect(await wrong()).toEqual([]);
     }
     await Promise.all(
-      pairs.map(async ({ common, late, inTime, corrected }) => {
+      pairs.map(async ({ common, late, bounced, inTime, corrected }) => {
         for (const { day, kind, amount } of late.filter((one) => one.correctedOn === today)) {
           const paysIn = kind === 'repayment';
           await correct(corrected, { id: id(), day: FIRST + day, kind, amount, paysIn });
@@ -78,6 +118,19 @@ it(`a loan with corrections ends as its twin that had all in time (seed ${seed})
         for (const deed of [...common, ...late].filter(({ day }) => day === today))
           await send(inTime, deed);
         for (const deed of common.filter(({ day }) => day === today)) await send(corrected, deed);
+        for (const { id: repaymentId, amount, day, limit, ...when } of bounced) {
+          const order = { id: repaymentId, amount, paysIn: true };
+          if (when.bookedOn === today)
+            await under(corrected, limit, () =>
+              when.isBackdated
+                ? correct(corrected, { ...order, kind: 'repayment', day: FIRST + day })
+                : repay(corrected, order),
+            );
+          if (when.reversedOn === today)
+            await under(corrected, limit, () =>
+              reverseRepayment(corrected, { id: id(), repaymentId }),
+            );
+        }
       }),
     );
   }

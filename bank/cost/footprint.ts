@@ -8,9 +8,10 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
   const { institution, contract } = loan;
   const { client, ledger } = institution;
   const names = Object.keys(BorrowerCode) as (keyof typeof BorrowerCode)[];
-  const own = names.map((name) => loan.account(name));
-  const [principal] = await client.lookupAccounts([loan.account('principal')]);
-  const from = principal!.timestamp;
+  const ids = [...names, 'overLimit' as const].map((name) => loan.account(name));
+  const accounts = await client.lookupAccounts(ids);
+  const own = accounts.map(({ id }) => id);
+  const from = accounts.find(({ id }) => id === loan.account('principal'))!.timestamp;
   const [today, { ledgers }, diary, totals, ...transfers] = await Promise.all([
     institution.today(),
     client.trialBalance(),

@@ -1,6 +1,7 @@
 import { chain, formatAmount, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
 import { creditAfter, readCredit } from './credit.ts';
 import { isWithinLimits, type Loan } from './loan.ts';
@@ -81,7 +82,9 @@ async function send(
   const transfers = hasContent(note)
     ? withNote(loan, plain, note, businessDay(institution, (await institution.present()).today))
     : plain;
-  const results = await institution.client.createTransfers(chain(transfers));
+  const results = await institution.client
+    .createTransfers(chain(transfers))
+    .catch(tooOldFor('note'));
   const { status, timestamp } = results[0]!;
   if (status.startsWith('exists')) return bookedBefore(loan, plain[0]!, note);
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;

@@ -3,6 +3,7 @@ import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
@@ -146,7 +147,8 @@ async function send(
   const valueDay = day ?? businessDay(loan.institution, present.today);
   const transfers = withNote(loan, plain, note, valueDay);
   // At the head of the chain, somebody else's charge would be taken for the whole chain.
-  const results = await sendInTurn(loan, turn, transfers.toSpliced(1, 0, ...charging));
+  const all = transfers.toSpliced(1, 0, ...charging);
+  const results = await sendInTurn(loan, turn, all).catch(tooOldFor('note'));
   if (results === null) return null;
   const { status, timestamp } = results[0]!;
   if (status.startsWith('exists')) return bookedBefore(loan, head, note);

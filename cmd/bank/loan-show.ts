@@ -35,6 +35,7 @@ export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<
     amounts.uncharged < 0n
       ? 'the next charge credits it'
       : `of the closed days from ${formatDay(chargedThrough + 1)} on`;
+  const overNote = amounts.overLimit > 0n ? `exceeded by ${money(amounts.overLimit)}` : '';
   const orLast = facts.dueDay > 28 ? ', or on its last' : '';
   console.log(
     [
@@ -46,6 +47,7 @@ export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<
           money(minor),
           `account ${formatId(loan.account(name))}`,
         ]),
+        ['  limit', money(amounts.limit), overNote],
         ['  interest not charged', money(amounts.uncharged), unchargedNote],
         ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
       ]),

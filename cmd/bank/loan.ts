@@ -1,23 +1,27 @@
 import { type Command, Option } from 'commander';
 import {
-  chargeFee,
-  correct,
-  type Day,
+  bookCorrection,
+  bookDraw,
+  bookFee,
+  bookRepayment,
   dayOfOpening,
-  dayOfOrder,
-  draw,
   formatDay,
   Loan,
+  type OrderNote,
   openLoan,
   parseDay,
   parseRate,
-  repay,
+  type Receipt,
+  reverseRepayment,
+  setLimit,
 } from '../../bank/index.ts';
 import { accountId, ClientError, id } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
+import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
+import { parseBorrower, partyOf } from './borrower-arg.ts';
 import {
   type InstitutionFlags,
   institutionOf,
@@ -35,7 +39,7 @@ interface OpenFlags extends InstitutionFlags {
   readonly dueDay: string;
 }
 
-interface OrderFlags extends InstitutionFlags {
+interface OrderFlags extends InstitutionFlags, NoteFlags {
   readonly id?: string;
   readonly payIn?: true;
 }
@@ -46,9 +50,14 @@ interface CorrectFlags extends OrderFlags {
   readonly day: string;
 }
 
-type Order = Parameters<typeof repay>[1];
-/** A repayment tells how much of each debt it has paid. */
-type Booking = (loan: Loan, order: Order) => Promise<Record<string, bigint>> | Promise<void>;
+/** A repayment also tells how much of each debt it has paid. */
+type Outcome = Receipt & { readonly paid?: Record<string, bigint> };
+type Send = (loan: Loan, order: Parameters<typeof bookRepayment>[1]) => Promise<Outcome>;
+type Booking = (
+  loan: Loan,
+  id: bigint,
+  note: OrderNote | undefined,
+) => Promise<Outcome & { readonly amount: bigint }>;
 
 const PAY_IN = "pay the amount in from the institution's cash first";
 
@@ -70,14 +79,14 @@ export function register(program: Command): void {
         '1',
       ),
   ).action(open);
-  const order = (name: string, what: string, booking: Booking) =>
+  const order = (name: string, what: string, send: Send) =>
     withOrder(loan.command(`${name} <borrower> <amount>`)).action(
       (borrower: string, amount: string, flags: OrderFlags) =>
-        book(what, { borrower, amount }, flags, booking),
+        book(what, borrower, flags, ofAmount(amount, flags, send)),
     );
-  order('draw', 'draw', draw);
-  order('repay', 'repayment', repay).option('--pay-in', PAY_IN);
-  order('fee', 'fee', chargeFee);
+  order('draw', 'draw', bookDraw);
+  order('repay', 'repayment', bookRepayment).option('--pay-in', PAY_IN);
+  order('fee', 'fee', bookFee);
   withInstitution(loan.command('show <borrower>')).action(
     (borrower: string, flags: InstitutionFlags) =>
       withLoan(borrower, flags, (found) => showLoan(found, flags)),
@@ -91,7 +100,9 @@ export function register(program: Command): void {
       .option('--repay <amount>', 'the amount that was repaid')
       .requiredOption('--day <date>', 'the business day from which it counts')
       .option('--pay-in', `with --repay: ${PAY_IN}`),
-  ).action(bookCorrection);
+  ).action(correct);
+  withOrder(loan.command('reverse <borrower> <repayment>')).action(reverse);
+  withId(loan.command('limit <borrower> <amount>')).action(changeLimit);
   withInstitution(withPrices(loan.command('cost <borrower>'))).action(
     (borrower: string, flags: CostFlags) => {
       const prices = pricesOf(flags);
@@ -101,6 +112,10 @@ export function register(program: Command): void {
 }
 
 function withOrder(command: Command): Command {
+  return withId(withNote(command));
+}
+
+function withId(command: Command): Command {
   return withInstitution(
     command.option(
       '--id <id>',
@@ -118,10 +133,11 @@ function withLoan(
   flags: InstitutionFlags,
   use: (loan: Loan) => Promise<void>,
 ): Promise<void> {
-  const party = parseParty(borrower);
-  return withClient(flags, async (client) =>
-    use(await Loan.load(await institutionOf(client, flags), party)),
-  );
+  const arg = parseBorrower(borrower);
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    await use(await Loan.load(institution, await partyOf(institution, arg)));
+  });
 }
 
 function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
@@ -158,53 +174,58 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   });
 }
 
-function bookCorrection(borrower: string, flags: CorrectFlags): Promise<void> {
+function correct(borrower: string, flags: CorrectFlags): Promise<void> {
   const amount = flags.draw ?? flags.repay;
   if (amount === undefined)
     throw new MisuseError('correct takes --draw or --repay, with an amount');
   const kind = flags.draw === undefined ? 'repayment' : 'draw';
   const day = parseDay('--day', flags.day);
-  return book('correction', { borrower, amount, day }, flags, (loan, order) =>
-    correct(loan, { ...order, kind, day }),
+  const send: Send = (loan, order) => bookCorrection(loan, { ...order, kind, day });
+  return book('correction', borrower, flags, ofAmount(amount, flags, send));
+}
+
+function reverse(borrower: string, repayment: string, flags: OrderFlags): Promise<void> {
+  const repaymentId = parseId('repayment', repayment);
+  return book('reversal', borrower, flags, (loan, id, note) =>
+    reverseRepayment(loan, { id, repaymentId, note }),
   );
 }
 
-function book(
-  what: string,
-  args: { readonly borrower: string; readonly amount: string; readonly day?: Day },
-  flags: OrderFlags,
-  booking: Booking,
-): Promise<void> {
+function changeLimit(borrower: string, amount: string, flags: OrderFlags): Promise<void> {
+  const send: Send = (loan, { id, amount: limit }) => setLimit(loan, { id, limit });
+  return book('limit', borrower, flags, ofAmount(amount, flags, send));
+}
+
+function ofAmount(text: string, { payIn }: OrderFlags, send: Send): Booking {
+  return async (loan, id, note) => {
+    const amount = parseAmount(text, loan.institution.ledger);
+    return { ...(await send(loan, { id, amount, note, paysIn: payIn === true })), amount };
+  };
+}
+
+function book(what: string, borrower: string, flags: OrderFlags, booking: Booking): Promise<void> {
   const orderId = flags.id === undefined ? id() : parseId('--id', flags.id);
-  return withLoan(args.borrower, flags, async (loan) => {
+  const note = noteOf(flags);
+  return withLoan(borrower, flags, async (loan) => {
     const { institution, party } = loan;
-    const amount = parseAmount(args.amount, institution.ledger);
-    const order = { id: orderId, amount, paysIn: flags.payIn === true };
     const failed = (error: unknown): never => {
       // Reads follow the booking, so any failure of the client may come after it.
       if (!(error instanceof ClientError)) throw error;
       const hint = `repeat this command with --id ${formatId(orderId)}`;
       throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
     };
-    const paid = await booking(loan, order).catch(failed);
-    const day = formatDay(args.day ?? (await dayOfOrder(loan, orderId).catch(failed)));
+    const { isNew, amount, paid, ...receipt } = await booking(loan, orderId, note).catch(failed);
+    const day = formatDay(receipt.day);
     if (flags.json) {
-      console.log(
-        toJson({
-          id: orderId,
-          ...namesOf(institution),
-          borrower: party,
-          amount,
-          day,
-          paid,
-          ok: true,
-        }),
-      );
+      const status = isNew ? 'created' : 'exists';
+      const facts = { ...namesOf(institution), borrower: party, amount, day, paid, status };
+      console.log(toJson({ id: orderId, ...facts, ok: true }));
       return;
     }
     const lines = Object.entries(paid ?? {}).map(
       ([debt, part]) => `${moneyText(institution, part)} of ${debt} paid`,
     );
+    if (!isNew) lines.push('an earlier try booked it, and nothing was booked now');
     const head = `${what} ${formatId(orderId)}: booked, ${moneyText(institution, amount)}; counts for ${day}`;
     console.log([head, ...lines].join('\n  '));
   });

@@ -159,6 +159,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'repay a loan',
     "Charge the interest of all closed days, then pay the borrower's debts from the current account.",
     'loan repay 7 250 --pay-in',
+    'loan repay 7 250 --id 1001 --reference INV-2026-17',
   ],
   'loan fee': ['charge a fee', 'Add a fee to what the borrower owes.', 'loan fee 7 15'],
   'loan show': [
@@ -170,6 +171,16 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'book a backdated draw or repayment',
     'Book a draw or a repayment that counts for interest from an earlier business day.',
     'loan correct 7 --repay 250 --day 2026-01-15',
+  ],
+  'loan reverse': [
+    'reverse a repayment that bounced',
+    'Correct a loan as if the repayment with this id had never come, and send its money back to where it came from.',
+    'loan reverse 7 1001 --reference RETURN-17',
+  ],
+  'loan limit': [
+    "change a loan's limit",
+    'Set how much principal the borrower may owe. A limit below what is drawn leaves no credit, and takes nothing back.',
+    'loan limit 7 8000',
   ],
   'loan cost': [
     'estimate what a loan costs to run',
