@@ -1,6 +1,8 @@
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { daysFrom } from '../bank/basics/dates.ts';
 import {
+  bookDraw,
+  bookRepayment,
   chargeFee,
   checkDay,
   closeDay,
@@ -245,4 +247,18 @@ it("opens a loan of today's new product while earlier dates are not closed", asy
   goTo(4, 9);
   await closeEnded();
   expect([(await standingOf(loan)).uncharged, await wrong()]).toEqual([2_00n, []]);
+});
+
+it('dates a note by the clock, and knows its retry after midnight', async () => {
+  const { friday, goTo, lend } = await bankBeforeSummerTime();
+  const loan = await lend(1_000_00n);
+  const [before, after] = [id(), id()].map((one) => ({ id: one, amount: 1n, note: { text: 'a' } }));
+  await bookRepayment(loan, before!);
+  goTo(1, 2);
+  expect(await bookRepayment(loan, before!)).toMatchObject({ isNew: false, day: friday });
+  expect(await bookDraw(loan, after!)).toEqual({ isNew: true, day: friday + 1 });
+  const rows = await Array.fromAsync(client.statement(loan.account('current'), { notes: true }));
+  expect(rows.flatMap(({ note }) => note?.valueDay ?? [])).toEqual(
+    [friday, friday + 1].map(formatDay),
+  );
 });

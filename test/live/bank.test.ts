@@ -77,7 +77,18 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   expect(cost).toMatchObject({ closedDays: 3, accounts: 5, transfers: 20, clusterLoans: 1 });
   for (const figure of Object.values(cost!.measured as object)) expect(figure).toBeGreaterThan(0);
 
+  const repayment = 'loan repay 7 50 --pay-in --id 98 --reference R-1';
+  expect(await ok(repayment)).toMatchObject([{ status: 'created' }]);
+  expect(await ok('loan limit 7 400')).toMatchObject([{ amount: '40000', day: '2024-01-04' }]);
+  expect(await ok('loan reverse 7 98')).toMatchObject([{ amount: '5000', day: '2024-01-04' }]);
+  expect(await Promise.all([ok(repayment), ok('loan show 7')])).toMatchObject([
+    [{ status: 'exists' }],
+    [{ limit: '40000', undrawn: '0', principal: '100010', overLimit: '60010' }],
+  ]);
+
   const refusals = {
+    'loan reverse 7 98': '1 already_reversed',
+    'loan repay 7 50 --pay-in --id 98 --reference R-2': '1 id_used',
     'day close 2024-01-09': '1 day_not_next',
     'day close 2024-02-30': '2 bad_input',
     'loan draw 7 9000': '1 over_limit',
