@@ -1,10 +1,17 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { BorrowerCode, borrowerAccountId, OwnCode, ownAccountId } from '../bank/basics/chart.ts';
+import {
+  BorrowerCode,
+  borrowerAccountId,
+  NameCode,
+  OwnCode,
+  ownAccountId,
+} from '../bank/basics/chart.ts';
 import { DAY_MS } from '../bank/basics/dates.ts';
 import { ATTEMPTS_MAX, derivedId } from '../bank/basics/derived-id.ts';
 import { closedEntry, timeZoneEntries, transferOf, workedEntry } from '../bank/diary/entries.ts';
 import {
   checkDay,
+  claimName,
   closeDay,
   correct,
   dayOfOrder,
@@ -17,9 +24,11 @@ import {
   openLoan,
   parseCharter,
   repay,
+  resolveNames,
   workDays,
 } from '../bank/index.ts';
 import { accountsOf, grantOf } from '../bank/loans/open.ts';
+import { claimId, keyOf } from '../bank/names/claims.ts';
 import {
   AccountFlag,
   ClientError,
@@ -32,6 +41,7 @@ import {
 import { closeDays } from '../cmd/bank/day-close.ts';
 import { forEach, institutionsOf } from '../cmd/bank/institutions.ts';
 import { exitWith } from '../cmd/exit-with.ts';
+import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
 import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
 import { issueClient } from '../server/node/tls/issue.ts';
@@ -353,4 +363,32 @@ describe('a runner of several institutions', () => {
     const errors = await runOn((await asOwn(own)).client, [ledgers - 1, ledgers]);
     expect([errors.includes(other.ledger.currency), await isDone(own)]).toEqual([true, true]);
   });
+});
+
+it('finds a name only in the ledgers that the caller may read', async () => {
+  const name = 'SHARED';
+  const ledger = 30_001;
+  await operator.createLedger({ number: ledger, currency: 'named', scale: 2 });
+  const own = await clientOf('named', ['reader', 'writer'], { ledgers: [ledger] });
+  await own.createAccounts([{ id: 30_001n, ledger, code: 1 }]);
+  const other = pairs[0]!.debitAccountId;
+  await claimName(operator, { name, accountId: other });
+  // A writer of another ledger has the id that the claim would get.
+  const spread = (code: number) => ownAccountId(EUR, code);
+  const taking = {
+    debitAccountId: spread(NameCode.names),
+    creditAccountId: spread(NameCode.namesContra),
+  };
+  await cards.transfer({
+    ...taking,
+    id: claimId(ledger, keyOf(name)),
+    amount: 0n,
+    ledger: EUR,
+    code: 1,
+  });
+  expect(await refusal(claimName(own, { name, accountId: other }))).toBe('account_unknown');
+  expect(await claimName(own, { name, accountId: 30_001n })).toMatchObject({ isNew: true });
+  expect(await resolveNames(own, [name])).toEqual([[{ name, ledger, accountId: 30_001n }]]);
+  expect((await resolveNames(operator, [name]))[0]).toHaveLength(2);
+  expect(await accountIdOf(cards, parseAccount('debit', '123456'), EUR)).toBe(123_456n);
 });

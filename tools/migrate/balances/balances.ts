@@ -1,4 +1,4 @@
-import type { Ledger } from '../../../client/index.ts';
+import { currencyOf, type Ledger } from '../../../client/index.ts';
 import type { Day } from '../compare/days.ts';
 import type { OldBalance } from '../compare/worksheet.ts';
 import { openBytes } from '../csv/bytes.ts';
@@ -291,7 +291,8 @@ class Reader {
   #isOfOtherCurrency(place: Place): boolean {
     const { currency, number } = this.#form.ledger;
     const cell = this.#cell(place, 'currency');
-    return cell !== '' && cell.toUpperCase() !== currency.toUpperCase() && Number(cell) !== number;
+    const own = [currency.toUpperCase(), currencyOf(this.#form.ledger)];
+    return cell !== '' && !own.includes(cell.toUpperCase()) && Number(cell) !== number;
   }
 
   /** A column that the files don't have is empty. */
