@@ -7,7 +7,7 @@ const SUITES = {
   cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
-  languages: '{other-languages,python-client}',
+  languages: '{openapi,other-languages,python-client}',
   benches: '{bench*,peers}',
 };
 

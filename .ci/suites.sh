@@ -23,7 +23,7 @@ debian() {
 
 # conda PACKAGE PROGRAM...: installs a package of conda-forge, and puts these programs on the PATH.
 conda() {
-  local package=$1 prefix=$CONDA_FOLDER/${1/=/-} program
+  local package=$1 prefix=$CONDA_FOLDER/${1/=/-}
   shift
   # The marker is written last, so an interrupted install starts again.
   if [[ ! -e $prefix/installed ]]; then
@@ -34,6 +34,25 @@ conda() {
       { echo "could not install $package"; return; }
     touch "$prefix/installed"
   fi
+  link_programs "$prefix" "$@"
+}
+
+# pypi REQUIREMENT PROGRAM...: the same for a package of PyPI, in a virtual environment of its own.
+pypi() {
+  local package=$1 prefix=$CONDA_FOLDER/${1/==/-}
+  shift
+  if [[ ! -e $prefix/installed ]]; then
+    echo "installing $package"
+    { python3 -m venv --clear "$prefix" && timeout $INSTALL_SECONDS_MAX "$prefix/bin/pip" install -q "$package"; } </dev/null ||
+      { echo "could not install $package"; return; }
+    touch "$prefix/installed"
+  fi
+  link_programs "$prefix" "$@"
+}
+
+link_programs() {
+  local prefix=$1 program
+  shift
   mkdir -p "$CONDA_FOLDER/bin"
   for program in "$@"; do ln -sf "$prefix/bin/$program" "$CONDA_FOLDER/bin/"; done
   [[ $PATH == "$CONDA_FOLDER/bin:"* ]] || PATH=$CONDA_FOLDER/bin:$PATH

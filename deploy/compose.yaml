@@ -2,6 +2,7 @@
 #
 #   evenkeel init deploy/cluster --server a=evenkeel-a --server b=evenkeel-b --server c=evenkeel-c
 #
+# With --http, other containers of the network reach the JSON API at https://evenkeel-a:7421.
 # docs/operate/deploy.md has the other steps.
 name: evenkeel
 

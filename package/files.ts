@@ -49,5 +49,9 @@ export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
 export const CONSOLE_MAIN = code('server/console/main');
 export const CONSOLE_STYLE = new URL('server/console/style.css', ROOT);
 
+/** The OpenAPI document takes its descriptions from the comments of these files. */
+export const LEDGER_PROTO = new URL('proto/evenkeel/v1/ledger.proto', ROOT);
+export const BANK_PROTO = new URL('proto/evenkeel/v1/bank.proto', ROOT);
+
 /** `bench calibrate` writes this file anew. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);

@@ -48,12 +48,13 @@ test('the commit rule, administrators, console, tokens and tuning come back', ()
     limits: { diskReserveBytes: 1 },
   };
   const { configs, survives, dropped } = found(
-    settingsOf({ ...kept, consoleListen: '10.0.0.1:7426' }),
+    settingsOf({ ...kept, consoleListen: '10.0.0.1:7426', httpListen: '10.0.0.1:7421' }),
   );
   expect([survives, dropped]).toEqual(['city', []]);
   for (const config of configs) expect(config).toMatchObject(kept);
   const consoles = configs.map(({ consoleListen }) => consoleListen);
   expect(consoles).toEqual(['10.9.0.1:8426', '10.9.0.2:7426', '10.9.0.3:7426']);
+  expect(configs[0]!.httpListen).toBe('10.9.0.1:8421');
 
   const state = new RegistryState();
   const entries = registryEntries(ABOUT, checkConfig(configs[0], 'test'), survives);

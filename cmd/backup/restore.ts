@@ -103,10 +103,13 @@ function layoutOf(flags: Flags): Omit<LayoutFlags, 'units'> | null {
   const { server, administrator, configDir, dataDir } = flags;
   if (server.length === 0) {
     const hasTokens = Object.keys(tokenSettingsOf(flags, '')).length > 0;
-    if ((administrator ?? configDir ?? dataDir ?? flags.console) === undefined && !hasTokens)
+    if (
+      (administrator ?? configDir ?? dataDir ?? flags.console ?? flags.http) === undefined &&
+      !hasTokens
+    )
       return null;
     throw new MisuseError(
-      '--administrator, --config-dir, --data-dir, --console and the flags of tokens go with --server',
+      '--administrator, --config-dir, --data-dir, --console, --http and the flags of tokens go with --server',
     );
   }
   const layout = {

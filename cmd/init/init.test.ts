@@ -136,7 +136,7 @@ it('gives each server a console and the settings of tokens, also one that joins'
   writeFileSync(join(root, 'jwks'), keys);
   const flags = `${TOKENS} --token-keys-file ${join(root, 'jwks')} --token-name-claim upn`;
   const names = '--administrator token:bob --administrator ann';
-  await init('bank', `--server a=10.0.0.1 --console ${flags} ${names}`);
+  await init('bank', `--server a=10.0.0.1 --console --http ${flags} ${names}`);
   await init('bank', '--join a=10.0.0.2:8401');
   const access = {
     administrators: ['token:bob', 'cert:ann'],
@@ -147,6 +147,8 @@ it('gives each server a console and the settings of tokens, also one that joins'
   };
   expect(config('bank/a-1')).toMatchObject({ consoleListen: '10.0.0.1:7426', access });
   expect(config('bank/a-2')).toMatchObject({ consoleListen: '10.0.0.2:8426', access });
+  expect(config('bank/a-1')).toMatchObject({ httpListen: '10.0.0.1:7421' });
+  expect(config('bank/a-2')).toMatchObject({ httpListen: '10.0.0.2:8421' });
   expect([read('bank/a-1/token-keys.json'), read('bank/a-2/token-keys.json')]).toEqual([
     keys,
     keys,
@@ -169,6 +171,7 @@ it('lets a server that joins have a console and a provider that the others lack'
       allowIdTokens: true,
     },
   });
+  expect(config('bank/a-2')).not.toHaveProperty('httpListen');
   expect(read('bank/a-2/token-keys-ca.crt')).toBe(read('bank/certs/ca.crt'));
 });
 
@@ -180,6 +183,7 @@ it.each([
   ['--administrator token:bob', 'one with a certificate'],
   ['--administrator ann --administrator token:bob', 'token:bob needs'],
   ['--console --server a=localhost:7426', 'two servers would listen at localhost:7426'],
+  ['--http --server a=localhost:7421', 'two servers would listen at localhost:7421'],
 ])('refuses %s, and writes nothing', async (flags, why) => {
   writeFileSync(join(root, 'secret'), '{"keys":[{"kty":"oct","k":"AA"}]}');
   const act = init('new', `--server a=localhost ${flags.replace('ROOT', root)}`);

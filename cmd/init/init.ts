@@ -114,11 +114,12 @@ function init(folder: string, flags: Flags): void {
     unit === null
       ? `evenkeel server ${config}`
       : `cp ${join(flags.configDir, UNIT_FILE)} /etc/systemd/system && systemctl enable --now evenkeel`;
-  const consoles = configs.flatMap(({ consoleListen }) =>
-    consoleListen === undefined ? [] : [`\nconsole: https://${consoleListen}/`],
-  );
+  const urls = configs.flatMap(({ consoleListen, httpListen }) => [
+    ...(consoleListen === undefined ? [] : [`\nconsole: https://${consoleListen}/`]),
+    ...(httpListen === undefined ? [] : [`\nhttp: https://${httpListen}`]),
+  ]);
   console.log(`cluster ${clusterId}
-${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${consoles.join('')}
+${table([['server', 'zone', 'gRPC', 'files'], ...rows])}${urls.join('')}
 ${survives}
 
 1. Copy each server's files to ${flags.configDir} on its machine. Give them and ${flags.dataDir}

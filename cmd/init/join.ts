@@ -130,7 +130,8 @@ function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): Confi
     server: id,
     join: true,
     metricsListen,
-    ...consoleOf(model, place.consoleListen, address, flags),
+    ...listenOf('consoleListen', model, flags.console && place.consoleListen, address),
+    ...listenOf('httpListen', model, flags.http && place.httpListen, address),
     access: accessOf(model, flags),
     zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
     servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
@@ -143,16 +144,17 @@ function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): Confi
   return config;
 }
 
-function consoleOf(
-  { consoleListen: former, server, servers }: ConfigInput,
-  usual: string,
+/** Without its flag, the new server has this port if the model has it. */
+function listenOf(
+  field: 'consoleListen' | 'httpListen',
+  { [field]: former, server, servers }: ConfigInput,
+  asked: string | undefined,
   address: string,
-  flags: JoinFlags,
-): Pick<ConfigInput, 'consoleListen'> {
-  if (flags.console) return { consoleListen: usual };
+): Pick<ConfigInput, typeof field> {
+  if (asked !== undefined) return { [field]: asked };
   if (former === undefined) return {};
   const formerAddress = servers.find(({ id }) => id === server)!.address;
-  return { consoleListen: movedConsole(former, formerAddress, address) };
+  return { [field]: movedConsole(former, formerAddress, address) };
 }
 
 /** Any flag of tokens replaces all settings of the first identity provider. */

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
-import { CONSOLE_PORT_OFFSET } from '../../tools/init/configs.ts';
+import { CONSOLE_PORT_OFFSET, HTTP_PORT_OFFSET } from '../../tools/init/configs.ts';
 import { addAdministrator } from '../access/administrators.ts';
 
 /** Adds the options of `ServiceFlags`. */
 export function withServices(command: Command): Command {
   return command
     .option('--console', `serve the console, ${CONSOLE_PORT_OFFSET} above each server's PORT`)
+    .option('--http', `serve the HTTP/JSON API, ${HTTP_PORT_OFFSET} above each server's PORT`)
     .option('--token-issuer <iss>', 'accept tokens from this identity provider')
     .option('--token-audience <aud>', 'the audience that tokens must have')
     .option('--token-keys-url <url>', "the URL of the provider's JWK set (its jwks_uri)")

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { certsFolderOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
-import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
+import { consoleUrlOf, httpUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
@@ -9,13 +9,13 @@ import { writeWhole } from '../../server/node/files/whole-file.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { table } from '../../tools/terminal/show.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
-/** The ports of peers, control sockets, consoles and metrics lie above the first. */
+/** The ports of peers, control sockets, HTTP, consoles and metrics lie above the first. */
 const FIRST_PORT_MAX = 65_500;
 
 interface Flags {
@@ -25,6 +25,20 @@ interface Flags {
   readonly drill?: true;
   readonly tls: boolean;
   readonly administrator?: readonly string[];
+  readonly json?: true;
+}
+
+/** What `up` prints once the cluster serves. */
+interface Running {
+  readonly servers: readonly {
+    readonly id: number;
+    readonly zone: string;
+    readonly address: string;
+    readonly http: string;
+    readonly console: string;
+  }[];
+  readonly data: string;
+  readonly administrators: readonly { readonly name: string; readonly clientFile: string }[];
 }
 
 /** Adds `up`, which runs three zones on this machine until Ctrl-C. */
@@ -57,6 +71,7 @@ export function register(program: Command): void {
         'use plaintext between servers, so that servers without certificates can join',
       ).conflicts('administrator'),
     )
+    .option('--json', 'print the addresses as one line of JSON')
     .action(up);
 }
 
@@ -71,6 +86,7 @@ async function up(flags: Flags): Promise<void> {
     zones: 3,
     firstPort,
     consoles: true,
+    http: true,
     drill: flags.drill === true,
     tls: flags.tls,
     administrators: flags.administrator ?? [],
@@ -85,26 +101,41 @@ async function up(flags: Flags): Promise<void> {
   try {
     const started = cluster.start({ majoritySuffices: true }).then(() => true);
     if (!(await Promise.race([started, ended.promise.then(() => false)]))) return;
-    const rows = cluster.servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
-    console.log(table([['server', 'zone', 'gRPC'], ...rows]));
-    const [first, ...others] = cluster.servers.map(({ plan }) => consoleUrlOf(plan));
-    console.log(`console: ${first} (also ${others.join(' and ')})`);
-    console.log(
-      "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
-    );
-    console.log(`data in ${flags.data}; Ctrl-C stops all three`);
-    if (firstPort !== DEFAULT_PORT) {
-      console.log(`for other commands: export EVENKEEL_SERVERS=${cluster.addresses.join()}`);
-    }
-    for (const name of flags.administrator ?? []) {
-      const certs = certsFolderOf(flags.data);
+    const certs = certsFolderOf(flags.data);
+    const administrators = (flags.administrator ?? []).map((name) => {
       writeWhole(certs, `${name}.json`, { servers: cluster.addresses, tls: tlsFilesIn('.', name) });
-      console.log(`to be cert:${name}: export EVENKEEL_CLIENT=${join(certs, `${name}.json`)}`);
-    }
+      return { name: `cert:${name}`, clientFile: join(certs, `${name}.json`) };
+    });
+    const servers = cluster.servers.map(({ id, zone, address, plan }) => ({
+      ...{ id, zone, address },
+      ...{ http: httpUrlOf(plan), console: consoleUrlOf(plan) },
+    }));
+    const running = { http: servers[0]!.http, servers, data: flags.data, administrators };
+    console.log(flags.json ? toJson(running) : textOf(running, firstPort));
     await ended.promise;
   } finally {
     await cluster.stop();
   }
+}
+
+function textOf({ servers, data, administrators }: Running, firstPort: number): string {
+  const rows = servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
+  const also = (use: 'console' | 'http') => `(also ${servers[1]![use]} and ${servers[2]![use]})`;
+  const addresses = servers.map(({ address }) => address).join();
+  return [
+    table([['server', 'zone', 'gRPC'], ...rows]),
+    `console: ${servers[0]!.console} ${also('console')}`,
+    `http: ${servers[0]!.http}`,
+    `      ${also('http')}`,
+    "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
+    `data in ${data}; Ctrl-C stops all three`,
+    ...(firstPort === DEFAULT_PORT
+      ? []
+      : [`for other commands: export EVENKEEL_SERVERS=${addresses}`]),
+    ...administrators.map(
+      ({ name, clientFile }) => `to be ${name}: export EVENKEEL_CLIENT=${clientFile}`,
+    ),
+  ].join('\n');
 }
 
 function tellOfSecondCluster(error: unknown): never {

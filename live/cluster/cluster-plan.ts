@@ -23,8 +23,11 @@ import {
 } from './cluster-folder.ts';
 import { freePorts, isFree } from './free-ports.ts';
 
-/** The first server listens this far above the first port, and each next one a port higher. */
-const PORT_OFFSETS = { client: 0, peer: 10, control: 20, console: 25, metrics: 30 };
+/**
+ * The first server listens this far above the first port, and each next one a port higher. HTTP takes
+ * the ports of the control sockets where there are none: any others might be those of a second cluster.
+ */
+const PORT_OFFSETS = { client: 0, peer: 10, control: 20, http: 20, console: 25, metrics: 30 };
 
 export const ZONES = [
   { name: 'hz1', city: 'hangzhou', leaderWeight: 1 },
@@ -60,6 +63,8 @@ export interface LocalClusterPlanOptions {
   readonly tls?: boolean;
   /** Whether each server serves a console to browsers. @default false */
   readonly consoles?: boolean;
+  /** Whether each server serves the HTTP/JSON API. @default false */
+  readonly http?: boolean;
   /** Whether servers on free ports serve metrics, as those on fixed ports do. @default false */
   readonly metrics?: boolean;
   /** These common names get certificates and administer. A new cluster then has rights in force. */
@@ -106,7 +111,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     const folder = serverFolderOf(root, zone, i + 1);
     assertNotPromoted(join(folder, 'data'), cluster.clusterId, configFileOf(folder));
   }
-  const ports = await portsFor(zoneOfServers.length, firstPort);
+  const ports = await portsFor(zoneOfServers.length, firstPort, drill);
   const rows = zoneOfServers.map((zone, i) => ({
     id: i + 1,
     zone,
@@ -119,6 +124,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     const controlPort = ports.control[i]!;
     const metricsPort = firstPort !== undefined || options.metrics ? ports.metrics[i] : undefined;
     const consolePort = options.consoles ? ports.console[i] : undefined;
+    const httpPort = options.http ? ports.http[i] : undefined;
     const config: ConfigInput = {
       clusterId: cluster.clusterId,
       server: id,
@@ -136,6 +142,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       audit: { secretFile: secretFileOf(root), ...options.overrides?.audit },
       ...(metricsPort === undefined ? {} : { metricsListen: `127.0.0.1:${metricsPort}` }),
       ...(consolePort === undefined ? {} : { consoleListen: `127.0.0.1:${consolePort}` }),
+      ...(httpPort === undefined ? {} : { httpListen: `127.0.0.1:${httpPort}` }),
       ...(drill ? { drill: true, controlPort } : {}),
     };
     checkConfig(config, `server ${id} (${zone})`);
@@ -144,6 +151,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       { use: 'peers', port: ports.peer[i]! },
       ...(metricsPort === undefined ? [] : [{ use: 'metrics', port: metricsPort }]),
       ...(consolePort === undefined ? [] : [{ use: 'the console', port: consolePort }]),
+      ...(httpPort === undefined ? [] : [{ use: 'HTTP', port: httpPort }]),
       ...(drill ? [{ use: 'control', port: controlPort }] : []),
     ];
     return { id, zone, folder, address, ports: used, controlPort, config };
@@ -163,6 +171,11 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
 /** Gives what a browser opens for the console of a server that has one. */
 export function consoleUrlOf({ config }: ServerPlan): string {
   return `http://${config.consoleListen}/`;
+}
+
+/** Gives the base URL of the HTTP/JSON API of a server that has one. */
+export function httpUrlOf({ config }: ServerPlan): string {
+  return `http://${config.httpListen}`;
 }
 
 /** A configuration can't name the zones that join later, so a rule for all links comes first. */
@@ -199,10 +212,17 @@ interface Ports {
   readonly peer: readonly number[];
   readonly control: readonly number[];
   readonly console: readonly number[];
+  readonly http: readonly number[];
   readonly metrics: readonly number[];
 }
 
-async function portsFor(count: number, firstPort: number | undefined): Promise<Ports> {
+async function portsFor(
+  count: number,
+  firstPort: number | undefined,
+  drill: boolean,
+): Promise<Ports> {
+  const free = await freePorts(6 * count);
+  const group = (i: number) => free.slice(i * count, (i + 1) * count);
   if (firstPort !== undefined) {
     const from = (offset: number) =>
       Array.from({ length: count }, (_, i) => firstPort + offset + i);
@@ -211,22 +231,22 @@ async function portsFor(count: number, firstPort: number | undefined): Promise<P
       client: from(client),
       peer: from(peer),
       control: from(control),
-      console: await orFree(from(PORT_OFFSETS.console)),
+      console: await orFree(from(PORT_OFFSETS.console), group(0)),
+      http: drill ? group(1) : await orFree(from(PORT_OFFSETS.http), group(1)),
       metrics: from(metrics),
     };
   }
-  const free = await freePorts(5 * count);
   return {
-    client: free.slice(0, count),
-    peer: free.slice(count, 2 * count),
-    control: free.slice(2 * count, 3 * count),
-    console: free.slice(3 * count, 4 * count),
-    metrics: free.slice(4 * count),
+    client: group(0),
+    peer: group(1),
+    control: group(2),
+    console: group(3),
+    metrics: group(4),
+    http: group(5),
   };
 }
 
-/** A console's address is printed and no program relies on it, so a taken port stops no cluster. */
-async function orFree(wanted: readonly number[]): Promise<number[]> {
-  const others = await freePorts(wanted.length);
+/** The addresses of consoles and of HTTP are printed, so a taken port stops no cluster. */
+function orFree(wanted: readonly number[], others: readonly number[]): Promise<number[]> {
   return Promise.all(wanted.map(async (port, i) => ((await isFree(port)) ? port : others[i]!)));
 }

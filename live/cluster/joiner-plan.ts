@@ -23,7 +23,7 @@ export async function planJoiners(
 ): Promise<ServerPlan[]> {
   const root = dirname(newest.folder);
   const certs = certsFolderOf(root);
-  const { metricsListen: _, consoleListen, tls, ...shared } = newest.config;
+  const { metricsListen: _, httpListen: __, consoleListen, tls, ...shared } = newest.config;
   const free = await freePorts(4 * newZones.length);
   const rows = newZones.map(({ name }, i) => ({
     id: newest.id + 1 + i,

@@ -17,6 +17,7 @@ const WAIT_MS_MAX = 90_000;
 const USERS = [7401, 7402, 7403];
 const PEERS = [7411, 7412, 7413];
 const CONSOLES = [7426, 7427, 7428];
+const HTTP = [7421, 7422, 7423];
 const ADDRESSES = USERS.map((port) => `127.0.0.1:${port}`);
 const LEDGER = 978;
 
@@ -28,7 +29,8 @@ let paid = 0n;
 let taken: number | undefined;
 beforeEach(async ({ skip }) => {
   taken = undefined;
-  for (const port of [...USERS, ...PEERS, ...CONSOLES]) if (!(await isFree(port))) taken ??= port;
+  for (const port of [...USERS, ...PEERS, ...HTTP, ...CONSOLES])
+    if (!(await isFree(port))) taken ??= port;
   skip(taken !== undefined, `port ${taken} is in use on this machine`);
 });
 
@@ -72,9 +74,10 @@ describe('evenkeel up', () => {
       ['3', 'sh1', ADDRESSES[2]],
     ]);
     expect(command.stdout).toContain(dataDir);
-    const consoles = command.stdout.match(/http:\S+\//g) ?? [];
+    const consoles = command.stdout.match(/http:\S+\d\//g) ?? [];
     expect(consoles).toEqual(CONSOLES.map((port) => `http://127.0.0.1:${port}/`));
     for (const url of consoles) expect((await fetch(url)).status).toBe(200);
+    expect(command.stdout).toContain(`\nhttp: http://127.0.0.1:${HTTP[0]}\n`);
     const accounts = [alice, bob].map((account) => ({ id: account, ledger: LEDGER, code: 1 }));
     await connect(onTestFinished, ADDRESSES).createAccounts(accounts);
     for (const address of ADDRESSES) await pay(connect(onTestFinished, [address]), 100n);
@@ -85,14 +88,26 @@ describe('evenkeel up', () => {
     expect(command.members()).toEqual([]);
   });
 
-  test("takes another port for a console if another program has the console's own", async () => {
-    const other = createServer().listen(CONSOLES[0], '127.0.0.1');
-    onTestFinished(() => void other.close());
-    await once(other, 'listening');
+  test('takes another port for a console or for HTTP if another program has the usual one', async () => {
+    for (const port of [CONSOLES[0], HTTP[0]]) {
+      const other = createServer().listen(port, '127.0.0.1');
+      onTestFinished(() => void other.close());
+      await once(other, 'listening');
+    }
     const command = await up();
     const first = new URL(/console: (\S+)/.exec(command.stdout)![1]!);
     expect(Number(first.port)).not.toBe(CONSOLES[0]);
     expect(await (await fetch(first)).text()).toContain('<title>Evenkeel</title>');
+    const url = /^http: (\S+)$/m.exec(command.stdout)![1]!;
+    expect(new URL(url).port).not.toBe(`${HTTP[0]}`);
+    const headers = { 'content-type': 'application/json' };
+    const body = JSON.stringify({ ids: [`${bob}`] });
+    const answer = await fetch(`${url}/v1/Ledger/LookupAccounts`, {
+      method: 'POST',
+      headers,
+      body,
+    });
+    expect(await answer.json()).toMatchObject({ accounts: [{ creditsPosted: `${paid}` }] });
     command.signalGroup('SIGINT');
     expect((await command.ended).code).toBe(0);
   });

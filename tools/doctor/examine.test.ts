@@ -126,11 +126,14 @@ it("warns if the identity provider's keys can't be fetched", async () => {
   expect(report).toMatch(/^warn tokens: .*ECONNREFUSED/m);
 });
 
-it('finds that another program has the port of the console', async () => {
+it('finds that another program has the port of the console, or that of HTTP', async () => {
   const flags = { consoleListen: address(5) };
   expect(await doctor(flags)).toMatch(/^ok ports: /m);
   await listenAt(ports[5]!);
   expect(await doctor(flags)).toMatch(/^fail ports: the port of consoleListen is in use/m);
+  expect(await doctor({ httpListen: address(5) })).toMatch(
+    /^fail ports: the port of httpListen is/m,
+  );
 });
 
 it.each<[RegExp, Flags]>([

@@ -32,7 +32,7 @@ export function settingFindings(config: ServerConfig): Finding[] {
 
 /** Says what others can do at this server's ports, and where those who should get in can't. */
 export function exposureFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
-  const { listen, peerListen, metricsListen, consoleListen, tls, access } = config;
+  const { listen, peerListen, metricsListen, consoleListen, httpListen, tls, access } = config;
   const row = config.servers.find(({ id }) => id === config.server)!;
   const findings = warnings(config, 'exposure');
   for (const [field, own, published] of [
@@ -55,7 +55,7 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
     const text = 'every client with a certificate may read, book and administer';
     findings.push(warn('exposure', text, 'put rights in force (docs/operate/security.md)'));
   }
-  const open = [listen, peerListen, metricsListen, consoleListen].filter(
+  const open = [listen, peerListen, metricsListen, consoleListen, httpListen].filter(
     (one) => one !== undefined && !isLoopback(one),
   );
   const text =

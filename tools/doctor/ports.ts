@@ -36,14 +36,15 @@ export async function portFindings(config: ServerConfig, own: Visit): Promise<Fi
     ...used('listen', users),
     ...used('peerListen', peers),
     ...(probed === null ? [] : used('metricsListen', probed)),
-    ...((await isConsoleTaken(config)) ? used('consoleListen', null) : []),
+    ...((await isTaken(config.consoleListen)) ? used('consoleListen', null) : []),
+    ...((await isTaken(config.httpListen)) ? used('httpListen', null) : []),
   ];
   return orOk(findings, 'ports', 'this server does not run, and its ports are free');
 }
 
-async function isConsoleTaken({ consoleListen }: ServerConfig): Promise<boolean> {
-  if (consoleListen === undefined) return false;
-  const answer = await askReadiness(consoleListen);
+async function isTaken(address: string | undefined): Promise<boolean> {
+  if (address === undefined) return false;
+  const answer = await askReadiness(address);
   return typeof answer === 'string' || answer.kind !== 'closed';
 }
 
@@ -62,7 +63,8 @@ function unready(text: string): Finding {
 /** Listens at any free port of each host: the server's own might be wanted by a start just now. */
 async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
   const findings: Finding[] = [];
-  for (const field of ['listen', 'peerListen', 'metricsListen', 'consoleListen'] as const) {
+  const fields = ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const;
+  for (const field of fields) {
     const address = config[field];
     if (address === undefined) continue;
     const { host } = hostAndPort(address);

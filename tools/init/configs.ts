@@ -12,6 +12,7 @@ export const SECRET_FILE = 'audit-secret.txt';
 export const SERVER_PAIR = 'server';
 
 const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
+export const HTTP_PORT_OFFSET = 20;
 export const CONSOLE_PORT_OFFSET = 25;
 const METRICS_PORT_OFFSET = 30;
 const PEER_PORT_OFFSET = 100;
@@ -19,6 +20,7 @@ const PEER_PORT_OFFSET = 100;
 /** These flags say what servers offer besides gRPC with certificates. */
 export interface ServiceFlags extends TokenFlags {
   readonly console?: true;
+  readonly http?: true;
 }
 
 export interface LayoutFlags extends ServiceFlags {
@@ -38,11 +40,12 @@ interface Place {
   readonly peerAddress: string;
   readonly metricsListen: string;
   readonly consoleListen: string;
+  readonly httpListen: string;
 }
 
 /** Gives the configuration of each server, checked as that server will check it. */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
-  const places = checkPlaces(flags.server, flags.console);
+  const places = checkPlaces(flags.server, flags);
   if (!flags.administrator.some(isIssued))
     throw new MisuseError('--administrator: name one with a certificate too, for client.json');
   if (flags.copies === '5' && places.length < 5)
@@ -66,11 +69,12 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
       ...tokenSettingsOf(flags, flags.configDir),
     },
   };
-  const configs = places.map(({ metricsListen, consoleListen }, i) => ({
+  const configs = places.map(({ metricsListen, consoleListen, httpListen }, i) => ({
     clusterId,
     server: i + 1,
     metricsListen,
     ...(flags.console && { consoleListen }),
+    ...(flags.http && { httpListen }),
     ...shared,
   }));
   try {
@@ -105,17 +109,19 @@ export function parsePlace(text: string, flag = '--server'): Place {
     peerAddress: `${host}:${port + PEER_PORT_OFFSET}`,
     metricsListen: `${host}:${port + METRICS_PORT_OFFSET}`,
     consoleListen: `${host}:${port + CONSOLE_PORT_OFFSET}`,
+    httpListen: `${host}:${port + HTTP_PORT_OFFSET}`,
   };
 }
 
 /** Reads values of `--server`, which need not make a whole cluster yet. */
-export function checkPlaces(texts: readonly string[], hasConsoles = false): Place[] {
+export function checkPlaces(texts: readonly string[], flags: ServiceFlags = {}): Place[] {
   const places = texts.map((text) => parsePlace(text));
   const all = places.flatMap((place) => [
     place.address,
     place.peerAddress,
     place.metricsListen,
-    ...(hasConsoles ? [place.consoleListen] : []),
+    ...(flags.console ? [place.consoleListen] : []),
+    ...(flags.http ? [place.httpListen] : []),
   ]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);

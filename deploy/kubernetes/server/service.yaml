@@ -8,5 +8,6 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - { name: grpc, port: 7401, targetPort: grpc }
+    - { name: http, port: 7421, targetPort: http }
     - { name: metrics, port: 7431, targetPort: metrics }
     - { name: peers, port: 7501, targetPort: peers }

@@ -45,12 +45,15 @@ spec:
             - { name: EVENKEEL_LISTEN, value: "0.0.0.0:7401" }
             - { name: EVENKEEL_METRICS_LISTEN, value: "0.0.0.0:7431" }
             - { name: EVENKEEL_PEER_LISTEN, value: "0.0.0.0:7501" }
+            # The HTTP/JSON API is off without this line, which `init --http` needs too.
+            # - { name: EVENKEEL_HTTP_LISTEN, value: "0.0.0.0:7421" }
             # `loan cost` prices these cores, and would otherwise price the whole node.
             - name: CPU_REQUEST
               valueFrom:
                 resourceFieldRef: { resource: requests.cpu }
           ports:
             - { name: grpc, containerPort: 7401 }
+            - { name: http, containerPort: 7421 }
             - { name: metrics, containerPort: 7431 }
             - { name: peers, containerPort: 7501 }
           startupProbe:

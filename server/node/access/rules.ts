@@ -112,6 +112,9 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
 /** Scrapes of the port for metrics are judged by this rule. */
 export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
 
+/** The OpenAPI document says what gRPC's reflection does. */
+export const OPENAPI_RULE: Rule = { call: 'GET /openapi.json', who: ['named'] };
+
 /** A console polls these three. They show what `/metrics`, GetTopology and GetCheckpoint do. */
 export const FIGURES_RULE: Rule = { call: 'Console/GetFigures', who: ['named'] };
 export const HISTORY_RULE: Rule = { ...FIGURES_RULE, call: 'Console/GetHistory' };

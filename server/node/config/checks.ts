@@ -32,12 +32,12 @@ export function isLoopback(address: string): boolean {
 
 /** Gives every address in the configuration with its field. */
 export function addressesOf(config: ConfigFields): { field: string; address: string }[] {
-  const own = (['listen', 'peerListen', 'metricsListen', 'consoleListen'] as const).flatMap(
-    (field) => {
-      const address = config[field];
-      return address === undefined ? [] : [{ field, address }];
-    },
-  );
+  const own = (
+    ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const
+  ).flatMap((field) => {
+    const address = config[field];
+    return address === undefined ? [] : [{ field, address }];
+  });
   const others = config.servers.flatMap(({ address, peerAddress }, i) => [
     { field: `servers.${i}.address`, address },
     { field: `servers.${i}.peerAddress`, address: peerAddress },

@@ -318,6 +318,10 @@ export const configSchema = z.strictObject({
     description:
       'The host:port for the [console](../operate/console.md), which is off without it. Browsers need the same credentials and roles as other clients.',
   }),
+  httpListen: address().exactOptional().meta({
+    description:
+      'The host:port for the [HTTP/JSON API](../develop/http.md), which is off without it. It has the same TLS, rights and limits as `listen`.',
+  }),
   drill: z.boolean().default(false).meta({
     description:
       'Opens the control socket for drills, through which any user of this machine can break the links between servers. Not for production.',

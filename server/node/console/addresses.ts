@@ -22,7 +22,7 @@ export function consoleAddressOf({ consoleListen, server, servers }: Config): st
 }
 
 /**
- * Gives the `consoleListen` of a server at `to` that is set up like one at `from`. It keeps its
+ * Gives the `consoleListen` or `httpListen` of a server at `to` that is set up like one at `from`. It keeps its
  * distance from the port for users, and stays on loopback, or on all addresses, if it was there.
  */
 export function movedConsole(consoleListen: string, from: string, to: string): string {
@@ -41,13 +41,10 @@ export function isPlainAddress(address: string): boolean {
  * name can point it here, and their page would then count as the console's own. With TLS the
  * browser holds the name against the certificate.
  */
-export function isOwnHost(header: string, config: Config): boolean {
+export function isOwnHost(header: string, config: Config, listen = config.consoleListen!): boolean {
   const name = URL.parse(`http://${header}`)?.hostname.replace(/^\[(.*)\]$/, '$1');
   if (name === undefined) return false;
-  const own = [
-    config.consoleListen!,
-    config.servers.find(({ id }) => id === config.server)!.address,
-  ];
+  const own = [listen, config.servers.find(({ id }) => id === config.server)!.address];
   const names = ['localhost', ...own.map((address) => hostAndPort(address).host.toLowerCase())];
   return isIP(name) !== 0 || names.includes(name);
 }

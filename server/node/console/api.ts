@@ -3,23 +3,13 @@ import { status } from '@grpc/grpc-js';
 import type { Answer } from '../net/http-port.ts';
 import type { Line } from '../net/line.ts';
 import type { Gate } from '../services/gate.ts';
-import type { CallStatus } from '../services/status.ts';
+import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import type { ConsoleCall } from './calls.ts';
 import { REQUEST_BYTES_MAX } from './limits.ts';
 
 /** No form of another site can send this type, and no script without asking first. */
 const PROTOBUF = 'application/protobuf';
 const JSON_TYPE = 'application/json';
-
-const HTTP_STATUSES: Partial<Record<status, number>> = {
-  [status.INVALID_ARGUMENT]: 400,
-  [status.UNAUTHENTICATED]: 401,
-  [status.PERMISSION_DENIED]: 403,
-  [status.NOT_FOUND]: 404,
-  [status.FAILED_PRECONDITION]: 409,
-  [status.RESOURCE_EXHAUSTED]: 429,
-  [status.UNAVAILABLE]: 503,
-};
 
 /** After these only another connection can help: with another certificate, or within a limit. */
 const CLOSING = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
@@ -61,7 +51,7 @@ export class Api {
       line,
       rule,
       authorization,
-      request: Buffer.concat(chunks),
+      request: async () => Buffer.concat(chunks),
       left: leaving.signal,
     };
     const outcome = await this.#gate.serve(whole, call.handler);

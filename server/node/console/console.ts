@@ -1,8 +1,7 @@
 import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
 import type { ServerConfig } from '../config/config.ts';
 import { type Answer, serveHttp } from '../net/http-port.ts';
-import { type Line, lineOf, type Member } from '../net/line.ts';
+import type { Line, Member } from '../net/line.ts';
 import type { Gate } from '../services/gate.ts';
 import type { AskTopology } from '../services/room.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
@@ -95,8 +94,6 @@ class Site {
   readonly #directory: Directory;
   readonly #api: Api;
   readonly #files = new PageFiles();
-  /** A socket shows its certificate only once. */
-  readonly #lines = new WeakMap<Socket, Line>();
 
   constructor(deps: ConsoleDeps, directory: Directory, api: Api) {
     this.#deps = deps;
@@ -105,7 +102,8 @@ class Site {
   }
 
   async answer(request: IncomingMessage): Promise<Answer> {
-    const line = this.#lineOf(request.socket);
+    const { tls, members, gate } = this.#deps;
+    const line = gate.otherLineOf(request.socket, tls === null ? null : { tls, members });
     const { host = '' } = request.headers;
     if (!line.isEncrypted && !isOwnHost(host, this.#deps.config)) {
       return text(
@@ -154,17 +152,6 @@ class Site {
     const headers = { 'content-type': file.type, 'cache-control': 'no-cache', etag: file.etag };
     const isKnown = request.headers['if-none-match'] === file.etag;
     return isKnown ? { status: 304, body: '', headers } : { status: 200, body: file.text, headers };
-  }
-
-  #lineOf(socket: Socket): Line {
-    const known = this.#lines.get(socket);
-    if (known !== undefined) return known;
-    const { tls, members, gate } = this.#deps;
-    const line = lineOf(socket, tls === null ? null : { tls, members });
-    this.#lines.set(socket, line);
-    gate.otherLines.add(line);
-    socket.once('close', () => gate.otherLines.delete(line));
-    return line;
   }
 }
 

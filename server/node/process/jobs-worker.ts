@@ -6,4 +6,5 @@ import { workInBackground } from '../priority.ts';
 workInBackground();
 serveJobs({
   bank: async () => (await import('../bank/job.ts')).answerBank,
+  http: async () => (await import('../http/translate.ts')).translate,
 });

@@ -36,6 +36,7 @@ import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
 import { FlushThread } from '../files/flush-thread.ts';
 import { assertNotPromoted } from '../files/promoted-folder.ts';
+import { type JsonPort, serveJson } from '../http/port.ts';
 import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
 import type { Figures } from '../metrics/metrics.ts';
 import { scrape } from '../metrics/scrape.ts';
@@ -43,6 +44,7 @@ import { bind, checkFree } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
+import type { Lineage } from '../services/cluster-check.ts';
 import { Front } from '../services/front.ts';
 import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
@@ -105,6 +107,7 @@ export class ServerProcess {
   #control: { close(): void } | null = null;
   #metrics: { close(): void } | null = null;
   #console: { close(): void } | null = null;
+  #http: JsonPort | null = null;
   #address = '';
   #stopping = false;
   /** The server is superseded. It tells its peers, and then exits with this error. */
@@ -138,6 +141,7 @@ export class ServerProcess {
     await checkFree(config.listen);
     if (config.metricsListen !== undefined) await checkFree(config.metricsListen);
     if (config.consoleListen !== undefined) await checkFree(config.consoleListen);
+    if (config.httpListen !== undefined) await checkFree(config.httpListen);
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
     const folder = openDataFolder(config.dataDir, identity, founders);
@@ -167,6 +171,7 @@ export class ServerProcess {
       await endOpeningProbes();
       await starting.#openMetrics(log);
       await starting.#openConsole(log);
+      await starting.#openHttp(log);
     } catch (error) {
       await endOpeningProbes();
       await starting.stop();
@@ -254,10 +259,7 @@ export class ServerProcess {
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
     this.#gate = new Gate(this.#front, this.#access);
-    this.#clientServer = createUserServer(this.#gate, {
-      clusterId: config.clusterId,
-      formers: () => (this.#core.registry.topology === null ? null : this.#core.registry.formers),
-    });
+    this.#clientServer = createUserServer(this.#gate, this.#lineage());
     this.#services = registerServices(this.#clientServer, {
       access: this.#access,
       gateway: this.#core.gateway,
@@ -329,7 +331,8 @@ export class ServerProcess {
     this.#clientServer.tryShutdown(() => {
       answered = true;
     });
-    await within(ANSWER_MS_MAX, () => answered);
+    await within(ANSWER_MS_MAX, () => (this.#http?.drain() ?? true) && answered);
+    this.#http?.close();
     clearInterval(this.#cutOffTimer);
     this.links.close();
     this.#clientServer.forceShutdown();
@@ -366,6 +369,7 @@ export class ServerProcess {
     this.#superseded = ending;
     this.#turns.stop();
     this.#clientServer.forceShutdown();
+    this.#http?.close();
     void ending.then((error) => this.#fatal(error));
   }
 
@@ -425,6 +429,29 @@ export class ServerProcess {
       onDefect: (error) =>
         log('error', 'the console failed with an internal error', { error: String(error) }),
     });
+  }
+
+  async #openHttp(log: LogLine): Promise<void> {
+    const { httpListen } = this.#config;
+    if (httpListen === undefined) return;
+    const tls = this.#tls;
+    this.#http = await serveJson(httpListen, {
+      config: this.#config,
+      lineRules: tls === null ? null : { tls, members: () => this.#peers.members },
+      gate: this.#gate,
+      lineage: this.#lineage(),
+      services: this.#services,
+      onDefect: (error) =>
+        log('error', 'an HTTP request failed with an internal error', { error: String(error) }),
+    });
+    if (this.#superseded !== null) this.#http.close();
+  }
+
+  #lineage(): Lineage {
+    return {
+      clusterId: this.#config.clusterId,
+      formers: () => (this.#core.registry.topology === null ? null : this.#core.registry.formers),
+    };
   }
 
   #figures(topology = this.#topology()): Figures {

@@ -16,14 +16,12 @@ export interface Lineage {
  * Refuses calls that are meant for another cluster, before anything of them is read. A caller that
  * names a former cluster, or asks, is told this one. The usual call costs one comparison.
  */
-export function clusterCheck(front: Front, { clusterId, formers }: Lineage): ServerInterceptor {
+export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor {
   return (_method, call) => {
-    const meant = front.arriving.headers[ClusterHeader.cluster];
-    if (meant === undefined || meant === clusterId) return call as ServerInterceptingCall;
-    const all = formers();
-    const at = all?.findIndex((former) => former.clusterId === meant) ?? -1;
-    if (at < 0 && meant !== ANY_CLUSTER) {
-      const refusal = toCallStatus(all === null ? notKnownYet() : otherCluster(clusterId, meant));
+    const verdict = judgeCluster(lineage, front.arriving.headers[ClusterHeader.cluster]);
+    if (verdict === null) return call as ServerInterceptingCall;
+    if (verdict instanceof EvenkeelError) {
+      const refusal = toCallStatus(verdict);
       const refusing: ServerInterceptingCall = new ServerInterceptingCall(call, {
         start: (begin) =>
           begin({
@@ -35,12 +33,7 @@ export function clusterCheck(front: Front, { clusterId, formers }: Lineage): Ser
       return refusing;
     }
     const told = new Metadata();
-    told.set(ClusterHeader.cluster, clusterId);
-    if (all !== null && all.length > 0) told.set(ClusterHeader.promotions, `${all.length}`);
-    if (at >= 0) {
-      const times = all!.slice(at).map(({ resendFrom }) => BigInt(resendFrom));
-      told.set(ClusterHeader.resendFrom, `${times.reduce((a, b) => (a < b ? a : b))}`);
-    }
+    for (const [name, value] of Object.entries(verdict)) told.set(name, value);
     const withTold = (metadata: Metadata | null | undefined): Metadata => {
       const merged = told.clone();
       if (metadata) merged.merge(metadata);
@@ -52,6 +45,26 @@ export function clusterCheck(front: Front, { clusterId, formers }: Lineage): Ser
       sendStatus: (status, send) => send({ ...status, metadata: withTold(status.metadata) }),
     });
   };
+}
+
+/** Gives the refusal of a call for the cluster `meant`, the headers to answer with, or null. */
+export function judgeCluster(
+  { clusterId, formers }: Lineage,
+  meant: string | string[] | undefined,
+): EvenkeelError | Readonly<Record<string, string>> | null {
+  if (meant === undefined || meant === clusterId) return null;
+  const all = formers();
+  const at = all?.findIndex((former) => former.clusterId === meant) ?? -1;
+  if (at < 0 && meant !== ANY_CLUSTER) {
+    return all === null ? notKnownYet() : otherCluster(clusterId, meant);
+  }
+  const told: Record<string, string> = { [ClusterHeader.cluster]: clusterId };
+  if (all !== null && all.length > 0) told[ClusterHeader.promotions] = `${all.length}`;
+  if (at >= 0) {
+    const times = all!.slice(at).map(({ resendFrom }) => BigInt(resendFrom));
+    told[ClusterHeader.resendFrom] = `${times.reduce((a, b) => (a < b ? a : b))}`;
+  }
+  return told;
 }
 
 function notKnownYet(): EvenkeelError {

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
 import {
   type handleUnaryCall,
   Metadata,
@@ -14,7 +15,7 @@ import { Caller } from '../access/caller.ts';
 import { RECHECK_MS } from '../access/limits.ts';
 import { ConnectionLimits, Places } from '../access/places.ts';
 import { type Rule, ruleOf } from '../access/rules.ts';
-import type { Line } from '../net/line.ts';
+import { type Line, type LineRules, lineOf } from '../net/line.ts';
 import type { Front } from './front.ts';
 import { CALLS_MAX } from './limits.ts';
 import { Passage, type Room } from './passage.ts';
@@ -42,12 +43,13 @@ export function headersFor(caller: Caller): Metadata {
   return metadata;
 }
 
-/** A unary call that has come whole, by another port than gRPC's. */
+/** A unary call that has come by another port than gRPC's. */
 export interface WholeCall {
   readonly line: Line;
   readonly rule: Rule;
   readonly authorization: string | undefined;
-  readonly request: Buffer;
+  /** Gives the request, or why there is none. It is asked once the caller has been let in. */
+  readonly request: () => Promise<Buffer | CallStatus>;
   /** The port aborts this when the caller waits no longer. */
   readonly left: AbortSignal;
 }
@@ -58,8 +60,10 @@ export interface WholeCall {
  */
 export class Gate {
   readonly front: Front;
-  /** Other ports keep their open connections here, so that these count against a grant's limit. */
-  readonly otherLines = new Set<Line>();
+  /** The open connections of other ports count against a grant's limit too. */
+  readonly #otherLines = new Set<Line>();
+  /** A socket shows its certificate only once. */
+  readonly #lines = new WeakMap<Socket, Line>();
   readonly #access: AccessParts;
   readonly #room: Room;
 
@@ -69,7 +73,7 @@ export class Gate {
     // The front shares calls among connections. Names are known only here.
     this.#room = {
       calls: new Places(CALLS_MAX),
-      connections: new ConnectionLimits((line) => front.isOpen(line) || this.otherLines.has(line)),
+      connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
     };
   }
 
@@ -81,28 +85,42 @@ export class Gate {
     return gatedCall(method, call, open, welcome);
   };
 
+  /** Gives the line of a connection to another port. `rules` is null on a server without TLS. */
+  otherLineOf(socket: Socket, rules: LineRules | null): Line {
+    const known = this.#lines.get(socket);
+    if (known !== undefined) return known;
+    const line = lineOf(socket, rules);
+    this.#lines.set(socket, line);
+    this.#otherLines.add(line);
+    socket.once('close', () => this.#otherLines.delete(line));
+    return line;
+  }
+
   /** Has `handler` answer the call if its caller may make it. Gives the response, or why not. */
   serve(call: WholeCall, handler: handleUnaryCall<Buffer, Buffer>): Promise<Buffer | CallStatus> {
-    const { request, left } = call;
     const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
     const metadata = new Metadata();
     // Unary handlers use no more of a call than this.
     const getDeadline = () => Number.POSITIVE_INFINITY;
-    const handled = Object.assign(new EventEmitter(), { request, metadata, getDeadline });
+    const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
     const end = (outcome: Buffer | CallStatus) => {
       if (Buffer.isBuffer(outcome)) passage.end(status.OK, '');
       else passage.end(outcome.code, outcome.details);
       handled.emit('cancelled');
       resolve(outcome);
     };
-    const passage = this.#open(call.line, call.rule, (error) => end(toCallStatus(error)));
+    const refuse = (error: unknown) => end(toCallStatus(error));
+    const passage = this.#open(call.line, call.rule, refuse);
     callers.set(metadata, passage.caller);
-    left.addEventListener('abort', () => end(LEFT));
-    const handle = () =>
-      handler(handled as unknown as ServerUnaryCall<Buffer, Buffer>, (error, response) =>
-        end((error as CallStatus | null) ?? response!),
+    call.left.addEventListener('abort', () => end(LEFT));
+    const handle = (request: Buffer) =>
+      handler(
+        Object.assign(handled, { request }) as unknown as ServerUnaryCall<Buffer, Buffer>,
+        (error, response) => end((error as CallStatus | null) ?? response!),
       );
-    passage.enter(call.authorization, () => passage.begin(request, handle));
+    const begin = (request: Buffer | CallStatus) =>
+      Buffer.isBuffer(request) ? passage.begin(request, () => handle(request)) : end(request);
+    passage.enter(call.authorization, () => void call.request().then(begin).catch(refuse));
     return promise;
   }
 

@@ -9,7 +9,21 @@ export interface CallStatus {
   readonly code: status;
   readonly details: string;
   readonly metadata?: Metadata;
+  /** The error's own stable code. gRPC does not send it, but HTTP does. */
+  readonly errorCode?: string;
 }
+
+/** Ports that speak HTTP/1.1 answer with these, and with 500 for any other status. */
+export const HTTP_STATUSES: Readonly<Partial<Record<status, number>>> = {
+  [status.INVALID_ARGUMENT]: 400,
+  [status.UNAUTHENTICATED]: 401,
+  [status.PERMISSION_DENIED]: 403,
+  [status.NOT_FOUND]: 404,
+  [status.ALREADY_EXISTS]: 409,
+  [status.FAILED_PRECONDITION]: 409,
+  [status.RESOURCE_EXHAUSTED]: 429,
+  [status.UNAVAILABLE]: 503,
+};
 
 /** gRPC's own retry policies understand this trailer. */
 const RETRY_LATER = new Metadata();
@@ -20,6 +34,7 @@ export function toCallStatus(error: unknown): CallStatus {
   if (!(error instanceof EvenkeelError))
     return { code: status.INTERNAL, details: 'internal error' };
   let callStatus = statusOf(error);
+  if (callStatus.code !== status.INTERNAL) callStatus = { ...callStatus, errorCode: error.code };
   if (error instanceof ElsewhereError) {
     callStatus = withTrailer(callStatus, Trailer.servers, formatServers(error.addresses));
   }

@@ -21,6 +21,10 @@ export interface Carried {
 
 type Setting = readonly [path: string, value: unknown];
 
+/** These ports move with a server's address. */
+const PORTS = ['consoleListen', 'httpListen'] as const;
+const isPort = (path: string): boolean => PORTS.some((port) => port === path);
+
 const ADMINISTRATORS = 'access.administrators';
 const UNRECORDED: Dropped = {
   what: 'settings',
@@ -87,9 +91,9 @@ export function carryToLocal(
   const rights = fourEyes || settings?.rightsInForce === true ? [{ what: 'rights', text }] : [];
   if (settings === null) return { survives: 'zone', dropped: [UNRECORDED, ...rights] };
   const { survives, dropped } = carryLayout({ zones: [...zones] }, settings);
-  // `up` has consoles and plaintext on loopback by itself.
+  // `up` has these ports and plaintext on loopback by itself.
   const paths = Object.keys(settings.config).filter(
-    (path) => path !== 'consoleListen' && path !== 'tls.plaintext',
+    (path) => !isPort(path) && path !== 'tls.plaintext',
   );
   const config = paths.map((what) => ({ what, text: "'up' writes its own configurations" }));
   return { survives, dropped: [...dropped, ...rights, ...config] };
@@ -104,7 +108,7 @@ function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]
     const what = isTokens ? 'tokens' : path.startsWith('consensus.') ? 'consensus' : path;
     groups.set(what, [...(groups.get(what) ?? []), [path, value]]);
   }
-  if (given.consoleListen !== undefined) groups.delete('consoleListen');
+  for (const port of PORTS) if (given[port] !== undefined) groups.delete(port);
   if (settings.copies !== (given.copies ?? 3)) groups.set('copies', [['copies', settings.copies]]);
   const lacking = administratorsOf(settings).filter(
     (name) => !given.access!.administrators!.includes(name),
@@ -145,7 +149,7 @@ function valueFor(
   { address }: CutSettings,
 ): unknown {
   if (path === ADMINISTRATORS) return [...config.access!.administrators!, value];
-  if (path !== 'consoleListen') return value;
+  if (!isPort(path)) return value;
   const own = config.servers.find(({ id }) => id === config.server)!;
   return movedConsole(String(value), address, own.address);
 }

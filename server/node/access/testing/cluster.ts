@@ -24,6 +24,7 @@ interface Settings {
   readonly administrators?: string[];
   readonly plaintext?: 'off' | 'loopback' | 'all';
   readonly metricsListen?: string;
+  readonly httpListen?: string;
   /** Each server has a console at the port with its place in this list. */
   readonly consolePorts?: readonly number[];
 }

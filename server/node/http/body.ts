@@ -1,0 +1,81 @@
+import type { IncomingMessage } from 'node:http';
+import { EvenkeelError } from '../../core/error.ts';
+import { PIECE_BYTES } from '../services/limits.ts';
+import {
+  BODY_BYTES_MAX,
+  BODY_MS_MAX,
+  DISCARDED_BYTES_MAX,
+  HELD_BYTES_MAX,
+  SMALL_BODY_BYTES,
+} from './limits.ts';
+
+/** Reads the bodies of requests, and bounds the memory that they take together. */
+export class Bodies {
+  #heldBytes = 0;
+
+  /** A body counts as held until `use` has settled. */
+  async read<T>(request: IncomingMessage, use: (body: Buffer) => Promise<T>): Promise<T> {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    let held = 0;
+    try {
+      await each(request, (chunk) => {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        held += chunk.length + PIECE_BYTES;
+        this.#heldBytes += chunk.length + PIECE_BYTES;
+        if (bytes > BODY_BYTES_MAX) return tooLarge();
+        return held > SMALL_BODY_BYTES && this.#heldBytes > HELD_BYTES_MAX ? tooMany() : null;
+      });
+      return await use(Buffer.concat(chunks.splice(0)));
+    } finally {
+      this.#heldBytes -= held;
+    }
+  }
+}
+
+/** Reads what is left of a refused request, and tells whether it has ended. */
+export async function discard(request: IncomingMessage): Promise<boolean> {
+  let bytes = 0;
+  await each(request, ({ length }) => {
+    bytes += length;
+    return bytes > DISCARDED_BYTES_MAX ? tooLarge() : null;
+  }).catch(() => {});
+  return request.complete;
+}
+
+/** Gives each chunk to `take`, until that returns a refusal. */
+function each(request: IncomingMessage, take: (chunk: Buffer) => Error | null): Promise<void> {
+  if (request.readableEnded) return Promise.resolve();
+  if (request.destroyed) return Promise.reject(incomplete());
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const breakOff = () => reject(incomplete());
+  const onData = (chunk: Buffer) => {
+    const refusal = take(chunk);
+    if (refusal !== null) reject(refusal);
+  };
+  const timer = setTimeout(breakOff, BODY_MS_MAX);
+  request.on('data', onData).once('end', resolve).once('close', breakOff);
+  return promise.finally(() => {
+    clearTimeout(timer);
+    request.off('data', onData).off('end', resolve).off('close', breakOff);
+  });
+}
+
+export function refused(code: string, message: string): EvenkeelError {
+  return new EvenkeelError(code, message, { nothingDone: true });
+}
+
+function tooLarge(): EvenkeelError {
+  return refused('message_too_large', 'the body: more than 1 MiB; split the request');
+}
+
+function tooMany(): EvenkeelError {
+  const text = 'overloaded: this server holds too many large requests; send this one again';
+  return refused('overloaded', text);
+}
+
+function incomplete(): EvenkeelError {
+  const text = `the body: not complete within ${BODY_MS_MAX / 1_000} s; send the request again`;
+  return refused('request_incomplete', text);
+}

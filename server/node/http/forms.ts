@@ -1,0 +1,89 @@
+// How the fields of the .proto files look in JSON. Requests, responses and the OpenAPI document all
+// follow this file. It is not protobuf's own JSON, in which the amount "1250" is base64.
+import {
+  type DescEnumValue,
+  type DescField,
+  type DescMessage,
+  ScalarType,
+} from '@bufbuild/protobuf';
+
+/**
+ * `id`, `u128` and the 64-bit forms are strings of digits, because most readers round a JSON number.
+ * A request may also have an `id` in hex, as commands print large ones. `token` is opaque text.
+ */
+export type Form = 'id' | 'u128' | 'token' | 'text' | 'bool' | Integer;
+export type Integer = 'uint32' | 'int32' | 'uint64' | 'int64' | 'fixed64';
+
+const FORMS: Readonly<Partial<Record<ScalarType, Form>>> = {
+  [ScalarType.STRING]: 'text',
+  [ScalarType.BOOL]: 'bool',
+  [ScalarType.UINT32]: 'uint32',
+  [ScalarType.INT32]: 'int32',
+  [ScalarType.UINT64]: 'uint64',
+  [ScalarType.INT64]: 'int64',
+  [ScalarType.FIXED64]: 'fixed64',
+};
+
+const ID = /(^|_)ids?$|^borrower$/;
+
+/** Only SubmitTransfers uses these fields, and HTTP has no streams. */
+const STREAM_ONLY = [
+  'CreateTransfersRequest.any_order',
+  'CreateTransfersRequest.bundle',
+  'CreateTransfersResponse.message',
+  'CreateTransfersResponse.messages',
+];
+/** Only the ledger sets these. A request may have them, so that a transfer can be sent as it was read. */
+const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp'];
+
+/** The statuses that a result's `ok` stands for. */
+export const SUCCESSES: readonly string[] = ['ok', 'created', 'exists'];
+
+/** Gives the form of a field's value, or of each of its values. It must be no message or enum. */
+export function formOf(field: DescField): Form {
+  if (field.scalar === ScalarType.BYTES) {
+    if (/(token|cursor)$/.test(field.name)) return 'token';
+    return ID.test(field.name) ? 'id' : 'u128';
+  }
+  const form = field.scalar && FORMS[field.scalar];
+  if (form === undefined) throw new Error(`${nameOf(field)} has no form in JSON`);
+  return form;
+}
+
+/** The service Bank has its ids and amounts as text. Requests write them as those of Ledger. */
+export function numberFormOf(field: DescField): 'id' | 'u128' | null {
+  if (field.scalar !== ScalarType.STRING || !field.parent.name.endsWith('Request')) return null;
+  if (ID.test(field.name)) return 'id';
+  return field.name === 'amount' || field.name === 'limit' ? 'u128' : null;
+}
+
+export function fieldsOf({ fields }: DescMessage): DescField[] {
+  return fields.filter((field) => !STREAM_ONLY.includes(nameOf(field)));
+}
+
+export function isIgnored(field: DescField): boolean {
+  return IGNORED.includes(nameOf(field));
+}
+
+/** Gives the field `status` of a message that is a result, which may be a refusal. */
+export function statusOf({ fields }: DescMessage): DescField | undefined {
+  return fields.find(
+    (field) =>
+      field.name === 'status' && field.enum?.values.some((one) => wordOf(one) === 'exists'),
+  );
+}
+
+/** An enum's value is written in lower case and without its prefix, such as `exceeds_credits`. */
+export function wordOf({ localName }: DescEnumValue): string {
+  return localName.toLowerCase();
+}
+
+/** Keeps what `make` gives for each message, so that the work is not repeated for every row. */
+export function perMessage<T>(make: (message: DescMessage) => T): (message: DescMessage) => T {
+  const made = new Map<DescMessage, T>();
+  return (message) => made.get(message) ?? made.set(message, make(message)).get(message)!;
+}
+
+function nameOf({ parent, name }: DescField): string {
+  return `${parent.name}.${name}`;
+}

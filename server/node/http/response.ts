@@ -1,0 +1,112 @@
+import type { DescField, DescMessage } from '@bufbuild/protobuf';
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { type Form, fieldsOf, formOf, perMessage, SUCCESSES, statusOf, wordOf } from './forms.ts';
+
+type Value = string | number | boolean | object;
+
+const DEFAULTS: Readonly<Record<Form, Value>> = {
+  ...{ id: '0', u128: '0', uint64: '0', int64: '0', fixed64: '0' },
+  ...{ token: '', text: '', bool: false, uint32: 0, int32: 0 },
+};
+
+const layoutOf = perMessage((message) => ({
+  byNumber: new Map(fieldsOf(message).map((field) => [field.number, field])),
+  status: statusOf(message),
+}));
+
+/** Translates a response from protobuf to JSON. */
+export function responseOf(schema: DescMessage, bytes: Uint8Array): string {
+  return JSON.stringify(messageOf(schema, bytes));
+}
+
+/** Tells whether a response has this field also at its default value. A note has only what was given. */
+export function isAlwaysSent(field: DescField): boolean {
+  return field.presence === FeatureSet_FieldPresence.IMPLICIT && field.parent.name !== 'Note';
+}
+
+function messageOf(schema: DescMessage, bytes: Uint8Array): object {
+  const { byNumber, status } = layoutOf(schema);
+  const json: Record<string, Value | undefined> = {};
+  for (const field of byNumber.values()) {
+    json[field.jsonName] = isAlwaysSent(field) ? defaultOf(field) : undefined;
+  }
+  const reader = new BinaryReader(bytes);
+  while (reader.pos < reader.len) {
+    const [number, wireType] = reader.tag();
+    const field = byNumber.get(number);
+    if (field === undefined) reader.skip(wireType, number);
+    else json[field.jsonName] = withValue(json[field.jsonName], field, reader, wireType);
+  }
+  if (status !== undefined) json.ok = SUCCESSES.includes(json[status.jsonName] as string);
+  return json;
+}
+
+/** Reads a field's next value, and adds it to the earlier ones if it is a list or a map. */
+function withValue(
+  earlier: Value | undefined,
+  field: DescField,
+  reader: BinaryReader,
+  wireType: WireType,
+): Value {
+  if (field.fieldKind !== 'list' && field.fieldKind !== 'map') return valueFrom(field, reader);
+  const all = earlier ?? defaultOf(field);
+  if (Array.isArray(all)) all.push(...valuesOf(field, reader, wireType));
+  else {
+    const [key, value] = entryOf(field, new BinaryReader(reader.bytes()));
+    (all as Record<string, Value>)[key] = value;
+  }
+  return all;
+}
+
+/** The numbers of a list may be packed into one field. */
+function valuesOf(field: DescField, reader: BinaryReader, wireType: WireType): Value[] {
+  const isLong =
+    field.message !== undefined ||
+    (field.enum === undefined && ['id', 'u128', 'token', 'text'].includes(formOf(field)));
+  if (isLong || wireType !== WireType.LengthDelimited) return [valueFrom(field, reader)];
+  const packed = new BinaryReader(reader.bytes());
+  const values: Value[] = [];
+  while (packed.pos < packed.len) values.push(valueFrom(field, packed));
+  return values;
+}
+
+function entryOf(field: DescField, reader: BinaryReader): [string, Value] {
+  const entry: [string, Value] = ['', field.message ? {} : plainDefaultOf(field)];
+  while (reader.pos < reader.len) {
+    if (reader.tag()[0] === 1) entry[0] = bufferFrom(reader).toString();
+    else entry[1] = valueFrom(field, reader);
+  }
+  return entry;
+}
+
+function valueFrom(field: DescField, reader: BinaryReader): Value {
+  if (field.message !== undefined) return messageOf(field.message, reader.bytes());
+  if (field.enum !== undefined) {
+    const number = reader.int32();
+    const value = field.enum.value[number];
+    // A server of a newer release may have decided the result.
+    return value === undefined ? `status_${number >>> 0}` : wordOf(value);
+  }
+  const form = formOf(field);
+  if (form === 'text') return bufferFrom(reader).toString();
+  if (form === 'token') return bufferFrom(reader).toString('base64');
+  if (form === 'bool' || form === 'uint32' || form === 'int32') return reader[form]();
+  if (form !== 'id' && form !== 'u128') return `${reader[form]()}`;
+  return `${BigInt(`0x0${bufferFrom(reader).toString('hex')}`)}`;
+}
+
+function defaultOf(field: DescField): Value {
+  if (field.fieldKind === 'list') return [];
+  // A key is the user's text, and may be `__proto__`.
+  return field.fieldKind === 'map' ? (Object.create(null) as object) : plainDefaultOf(field);
+}
+
+function plainDefaultOf(field: DescField): Value {
+  return field.enum === undefined ? DEFAULTS[formOf(field)] : wordOf(field.enum.value[0]!);
+}
+
+function bufferFrom(reader: BinaryReader): Buffer {
+  const { buffer, byteOffset, byteLength } = reader.bytes();
+  return Buffer.from(buffer, byteOffset, byteLength);
+}

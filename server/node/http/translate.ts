@@ -1,0 +1,35 @@
+// All JSON of the HTTP port is parsed and written here, in the worker thread.
+import { CALLS } from './calls.ts';
+import { requestOf } from './request.ts';
+import { responseOf } from './response.ts';
+
+/** The body of an error. */
+export interface Problem {
+  readonly code: string;
+  readonly message: string;
+  readonly nothingDone: boolean;
+}
+
+export type Translation =
+  | { readonly kind: 'request' | 'response'; readonly path: string; readonly bytes: Uint8Array }
+  | { readonly kind: 'problem'; readonly problem: Problem }
+  | { readonly kind: 'openapi' };
+
+/** Gives protobuf for a request, and JSON for all else. Rejects with `invalid_request`. */
+export async function translate(job: Translation): Promise<Uint8Array> {
+  switch (job.kind) {
+    case 'request':
+      return requestOf(CALLS.get(job.path)!.input, job.bytes);
+    case 'response':
+      return bytesOf(responseOf(CALLS.get(job.path)!.output, job.bytes));
+    case 'problem':
+      // The refusal of a post without an amount tells gRPC's callers how to send 0.
+      return bytesOf(JSON.stringify(job.problem).replace('0 as one zero byte', '\\"0\\"'));
+    case 'openapi':
+      return bytesOf(JSON.stringify((await import('./openapi.ts')).openApiDocument(), null, 1));
+  }
+}
+
+function bytesOf(json: string): Uint8Array {
+  return new TextEncoder().encode(`${json}\n`);
+}
