@@ -180,6 +180,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
       expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
       expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
       expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
+      expect(joinRows([...is.blocks])).toEqual(joinRows([...was.blocks]));
       expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
       const all = { source: { kind: 'all' }, ...EVER } as const;
       expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { AccountFlag, RuleVersion } from '../layout.ts';
-import { AccountStatus as S } from '../status.ts';
-import { accountOf } from '../testing/records.ts';
+import { AccountFlag, RuleVersion, TransferFlag } from '../layout.ts';
+import { AccountStatus as S, TransferStatus } from '../status.ts';
+import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn } from '../testing/slots.ts';
 import { Units } from '../testing/units.ts';
 
@@ -22,4 +22,14 @@ it('whether an account was closed from the start counts by the rules that know o
   expect(ask(common, ...others)).toEqual([S.exists, S.exists]);
   const differ = S.exists_with_different_flags;
   expect(ask(closedFirst, ...others, open, closed)).toEqual([differ, differ, S.exists, S.exists]);
+});
+
+it('the blocking flags are reserved by the rules that have no blocks', () => {
+  const unit = new Units(0, RuleVersion.blocks - 1).of(1);
+  const flags = TransferFlag.pending | TransferFlag.blockingDebit;
+  const events = [transferOf({ debit: accountIn(1, 0), credit: accountIn(1, 1), flags })];
+  const ask = () => unit.statuses({ kind: 'transfers', events, balances: false });
+  expect(ask()).toEqual([TransferStatus.reserved_flag]);
+  unit.ruleVersion = RuleVersion.blocks;
+  expect(ask()).toEqual([TransferStatus.block_must_be_pending_and_zero]);
 });

@@ -12,7 +12,7 @@ const CLEARING = 2n ** 128n - 2n ** 64n + ((1n << 32n) | (2n << 16n) | 1n);
 /** These spoil every kind of event. */
 const ANY: readonly Spoiler[] = [
   () => ({ timestamp: 1n }),
-  ({ random }, { flags }) => ({ flags: flags | (1 << (9 + random.below(7))) }),
+  ({ random }, { flags }) => ({ flags: flags | (1 << (10 + random.below(6))) }),
   () => ({ id: 0n }),
   () => ({ id: U128_MAX }),
   (_, { flags }) => ({ flags: flags ^ Flag.imported }),

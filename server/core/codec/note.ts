@@ -50,6 +50,11 @@ export class NotePacker {
     return memory;
   }
 
+  /** True if the text of the note that was read last is more than spaces. */
+  hasText({ bytes }: Reader): boolean {
+    return bytes.subarray(this.#ranges[2], this.#ranges[3]).some((byte) => byte !== 0x20);
+  }
+
   /** Reads the note that is next in a transfer. The result is false if it is empty, and so none. */
   read(reader: Reader, transferNames: readonly string[]): boolean {
     const ranges = this.#ranges;

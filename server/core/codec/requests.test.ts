@@ -53,8 +53,8 @@ function pack(events: readonly RecordFields[]): Uint32Array {
   return words;
 }
 
-/** note.test.ts has the flag `noted`, which only a note sets. */
-const unnoted = recordFields.map((fields) => ({ ...fields, flags: fields.flags & ~0x200 }));
+/** Only a note sets the flag `noted`, and a block needs one. */
+const unnoted = recordFields.map((fields) => ({ ...fields, flags: fields.flags & ~0xe00 }));
 const events = fc.array(unnoted, { minLength: 1, maxLength: 4 });
 
 function refusal(decode: () => unknown): string {

@@ -21,6 +21,7 @@
  *
  * Messages between servers are encoded elsewhere, in server/node/peers/.
  */
+import { BLOCKING } from '../../../ledger/block.ts';
 import {
   AccountWord,
   EVENTS_PER_REQUEST_MAX,
@@ -275,6 +276,10 @@ function readTransfer(reader: Reader, records: Uint32Array, base: number): void 
   }
   if (!hasAmount && (flags & TransferFlag.postPendingTransfer) !== 0) {
     reader.failMissing(TransferTag.amount >>> 3, POST_WITHOUT_AMOUNT);
+  }
+  const isBlock = (flags & BLOCKING) !== 0 && (flags & TransferFlag.pending) !== 0;
+  if (isBlock && !(hasNote && packer.hasText(reader))) {
+    reader.failMissing(TransferTag.note >>> 3, 'a block needs its reason; give it as the text');
   }
   if (hasNote) flags |= TransferFlag.noted;
   else if ((flags & TransferFlag.noted) !== 0)

@@ -1,3 +1,4 @@
+import { firstBlocking, isBlocking } from '../../../ledger/block.ts';
 import { doubtedMember, doubtedStatus, doubtOf, isDoubt, isSearch } from '../../../ledger/doubt.ts';
 import {
   HintWord,
@@ -39,6 +40,7 @@ export class Attempts {
   readonly #records: Uint32Array;
   readonly #count: number;
   readonly notes: RequestNotes | null;
+  readonly #hasBlocks: boolean;
   /** These are by the first event of a chain, or by a single event. Few requests have any. */
   #attempts: Map<number, Attempt> | null = null;
   /** Each event has a u128 here once a unit has told any guess. */
@@ -62,6 +64,7 @@ export class Attempts {
     this.#records = records;
     this.#count = count;
     this.notes = kind === 'transfers' ? RequestNotes.of(records, count) : null;
+    this.#hasBlocks = kind === 'transfers' && firstBlocking(records, count) >= 0;
   }
 
   beginRound(order: RequestOrder | null): void {
@@ -152,10 +155,13 @@ export class Attempts {
     const words = this.#context.slab.take(notes + (this.notes?.wordsOfAll(events) ?? 0));
     const kind =
       this.#kind === 'accounts' ? SubBatchKind.createAccounts : SubBatchKind.createTransfers;
+    // The flag `notes` makes the leader adopt the rules of blocks first, also for a lift without a note.
+    const blocks =
+      this.#hasBlocks && events.some((event) => isBlocking(this.#records, event * RECORD_WORDS));
     const added =
       (hasHints ? SubBatchFlag.hints : 0) |
       (hasGuesses ? SubBatchFlag.amounts : 0) |
-      (words.length > notes ? SubBatchFlag.notes : 0);
+      (words.length > notes || blocks ? SubBatchFlag.notes : 0);
     words[SubBatchWord.kindAndFlags] = ((flags | added) << 16) | kind;
     words[SubBatchWord.count] = count;
     words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;

@@ -25,7 +25,9 @@
  * Callers pass records that codec/ has checked, leave each admission ticket when its request has
  * ended, and call `runDue` in every turn.
  */
+
 import { invariant } from '../../../consensus/invariant.ts';
+import { firstBlocking } from '../../../ledger/block.ts';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';
 import { isNoted } from '../../../ledger/note.ts';
@@ -247,11 +249,13 @@ export class UnitGateway implements Gateway {
         answer(error, NO_WORDS);
       });
     };
-    return this.#start(
-      ids.byteLength,
-      (error) => done(error, pages),
-      (finish) => this.#readConsistently(ids, finish, read),
-    );
+    const check = (finish: GatewayDone) => {
+      const begin = () => this.#readConsistently(ids, finish, read) ?? { cancel: () => {} };
+      if (queries[0]?.blocks !== true) return begin();
+      const refuse = (error: EvenkeelError) => finish(error, NO_WORDS);
+      return this.#noteRules.beginIfAdopted('query.blocks', 'blocks', begin, refuse);
+    };
+    return this.#start(ids.byteLength, (error) => done(error, pages), check);
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
@@ -260,7 +264,10 @@ export class UnitGateway implements Gateway {
       if (unit !== undefined) this.#assertAnswersAlone(unit);
       const page = { filter: packAccountTransfers(query), token, unit };
       const isSpread = unit === undefined && isSpreadId(query.accountId, 0);
-      return new (isSpread ? SpreadPage : AccountPage)(this.#context, page, finish);
+      const begin = () => new (isSpread ? SpreadPage : AccountPage)(this.#context, page, finish);
+      if (query.blocks !== true) return begin();
+      const refuse = (error: EvenkeelError) => finish(error, NO_WORDS, NO_TOKEN);
+      return this.#noteRules.beginIfAdopted('blocks', 'blocks', begin, refuse);
     });
   }
 
@@ -469,8 +476,18 @@ export class UnitGateway implements Gateway {
       const unknown = (knows: KnowsLedger) => unknownLedger(kind, records, count, knows);
       const refuse = (error: EvenkeelError) => finish(error, NO_WORDS);
       const beginIfKnown = () => this.#ledgerCheck.beginIfKnown(unknown, begin, refuse);
-      if (kind === 'accounts' || !hasNotes(records, count)) return beginIfKnown();
-      saltNotes(records, count, this.#randomWords);
+      if (kind === 'accounts') return beginIfKnown();
+      if (hasNotes(records, count)) saltNotes(records, count, this.#randomWords);
+      const block = firstBlocking(records, count);
+      if (block >= 0) {
+        return this.#noteRules.beginIfAdopted(
+          `transfers[${block}].flags`,
+          'blocks',
+          beginIfKnown,
+          refuse,
+        );
+      }
+      if (!hasNotes(records, count)) return beginIfKnown();
       let first = 0;
       while (first < count - 1 && !isNoted(records, first * RECORD_WORDS)) first += 1;
       return this.#noteRules.beginIfAdopted(

@@ -34,8 +34,9 @@ const sweep = (debit: bigint, credit: bigint) =>
   pay(debit, credit, U128_MAX, { flags: Flag.balancingDebit });
 const close = (debit: bigint, credit: bigint) =>
   pay(debit, credit, 0n, { flags: Flag.pending | Flag.closingDebit });
-const block = (debit: bigint) =>
-  pay(debit, spreadId(0), 0n, { flags: Flag.pending | Flag.blockingDebit });
+const block = (debit: bigint, side: number = Flag.blockingDebit) =>
+  pay(debit, spreadId(0), 0n, { flags: Flag.pending | side });
+const lift = (of: TransferFields) => end(of, Flag.void | (of.flags & ~Flag.pending));
 const end = ({ id, debit, credit }: TransferFields, flags: number) =>
   pay(debit, credit, flags === Flag.post ? U128_MAX : 0n, { pendingId: id, flags });
 const chain = (...events: TransferFields[]) =>
@@ -366,6 +367,64 @@ describe('the events of a request', () => {
     const results = book(...Array.from({ length: 300 }, (_, i) => pay(a, [b, d, e][i % 3]!, 1n)));
     expect(results).toEqual([...Array(100).fill('created'), ...Array(200).fill('exceeds_credits')]);
     expect(cluster.proposals - before).toBeLessThanOrEqual(4);
+  });
+});
+
+describe('a block', () => {
+  const pause = (cluster: BareCluster) => {
+    for (let i = 0; i < 50; i += 1) cluster.step();
+  };
+
+  it('waits for a transfer that has passed its account', () => {
+    const { cluster, stall, book } = setUp();
+    const payment = stall(pay(a, b, 10n));
+    const order = cluster.send([block(a)]);
+    pause(cluster);
+    expect(order.results).toBeNull();
+    cluster.down.clear();
+    expect(names([...cluster.finish(payment), ...cluster.finish(order)])).toEqual([
+      'created',
+      'created',
+    ]);
+    expect(book(pay(a, b, 1n), pay(b, a, 1n))).toEqual(['debit_account_blocked', 'created']);
+  });
+
+  it('that an open chain may set or lift decides nothing yet', () => {
+    const { cluster, stall } = setUp();
+    const order = block(a);
+    for (const [change, status] of [
+      [order, 'debit_account_blocked'],
+      [lift(order), 'created'],
+    ] as const) {
+      const open = stall(...chain(change, pay(c, b, 1n)));
+      const payment = cluster.send([pay(a, c, 1n)]);
+      pause(cluster);
+      cluster.down.clear();
+      cluster.finish(open);
+      expect(names(cluster.finish(payment))).toEqual([status]);
+    }
+  });
+
+  it('keeps its place among the events of a request', () => {
+    const { book } = setUp();
+    const order = block(a, Flag.blockingCredit);
+    const salary = () => pay(b, a, 1n);
+    expect(book(salary(), order, salary(), lift(order), salary())).toEqual([
+      'created',
+      'created',
+      'credit_account_blocked',
+      'created',
+      'created',
+    ]);
+    const again = block(a, Flag.blockingCredit);
+    book(again);
+    expect(book(salary(), lift(again))).toEqual(['credit_account_blocked', 'created']);
+  });
+
+  it('of the far account comes before a lack of funds', () => {
+    const { book } = setUp();
+    book(block(b, Flag.blockingCredit));
+    expect(book(pay(a, b, 1_000n))).toEqual(['credit_account_blocked']);
   });
 });
 

@@ -255,6 +255,13 @@ describe('during an upgrade', () => {
     expect(cluster.units.map(({ plain }) => plain.ruleVersion)).toEqual([23, 22, 22]);
   });
 
+  it('a unit adopts the rules before it proposes a lift without a note', () => {
+    const cluster = opened(RuleVersion.blocks - 1);
+    const flags = TransferFlag.voidPendingTransfer | TransferFlag.blockingDebit;
+    const lift = { id: 1n, credit: A2, pendingId: 2n, flags };
+    expect(book(cluster, lift)).toEqual([S.pending_transfer_not_found]);
+  });
+
   const ask = (cluster: BareCluster, older?: number) => {
     const rules = new NoteRules(cluster.context, {
       doAllKnow: () => false,

@@ -11,12 +11,14 @@ import {
   transferOf,
 } from '../../../../ledger/model/fields.ts';
 import { ComparedUnit } from '../../../../ledger/testing/compared-unit.ts';
+import { CopyReader } from '../copy/reader.ts';
+import { CopyWriter } from '../copy/writer.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { BooksReader } from '../read/reader.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
-test('books give the blocks that stand, and verify finds a lost or a surplus entry', () => {
+test('books and their copy give the blocks that stand, and verify finds a wrong entry', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-blocks-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = booksFile(folder, 1);
@@ -38,8 +40,8 @@ test('books give the blocks that stand, and verify finds a lost or a surplus ent
   unit.fold();
   writer.close();
 
-  const standing = () => {
-    const reader = new BooksReader(file);
+  const standing = (path = file) => {
+    const reader = new BooksReader(path);
     try {
       return reader.image().blocks.map((row) => row[0]);
     } finally {
@@ -52,6 +54,21 @@ test('books give the blocks that stand, and verify finds a lost or a surplus ent
   };
   expect(standing()).toEqual([2]);
   expect(differsAfter('SELECT 1')).toBeUndefined();
+
+  const copy = join(folder, 'copy.sqlite');
+  const from = new CopyReader(file, null, null);
+  const to = await CopyWriter.begin({
+    kind: 'build',
+    file: copy,
+    unit: 1,
+    clusterId: 'c',
+    own: null,
+  });
+  for (const chunk of from.chunks()) to.add(chunk);
+  to.finish(from.offer.state);
+  expect(standing(copy)).toEqual([2]);
+  expect(verifyBooks(copy, () => {}).difference).toBeNull();
+
   const hold = 'SELECT max(timestamp) FROM pending_row';
   expect(differsAfter(`INSERT INTO blocking_row ${hold}`)).toBe('blocking_row');
   expect(standing).toThrow('which is no block');
