@@ -3,7 +3,7 @@ import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { layoutOf } from './peers/workload.ts';
-import { loadAtRate, loadFully, openLoad } from './runner/load.ts';
+import { type Load, loadAtRate, loadFully, openLoad } from './runner/load.ts';
 import { type Latency, latencyOf, round } from './runner/timings.ts';
 import { NO_TIMED_SEALS, settleAndSeal } from './settle.ts';
 import { diskBytes, serversCpuSeconds } from './usage.ts';
@@ -17,6 +17,7 @@ export interface BenchOptions extends OnClusterOptions {
   readonly seconds: number;
   readonly audit: boolean;
   readonly bundles: boolean;
+  readonly notes: boolean;
   /** The latency is measured at this rate, or else at 70 % of the highest. */
   readonly latencyPerSecond: number | null;
 }
@@ -45,7 +46,14 @@ export interface BenchReport {
    * and signed; 0 without an audit log.
    */
   readonly audit_behind_ms: number;
+  /** With `--notes` the highest rate is measured once more, with a note on each transfer. */
+  readonly noted?: Figures;
 }
+
+type Figures = Pick<
+  BenchReport,
+  'transfers_per_second' | 'cpu_seconds_per_million' | 'bytes_on_disk_per_transfer'
+>;
 
 const WARM_UP_SECONDS = 3;
 const LATENCY_LOAD = 0.7;
@@ -64,16 +72,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   const { crossings } = layoutOf(units, accounts, options.crossings);
   const load = await openLoad(clientsOf(cluster, { bundles }), { accounts, batch, crossings });
   const views = new Views(cluster);
-  progress(`warming up for ${WARM_UP_SECONDS} s`);
-  await loadFully(load, WARM_UP_SECONDS);
-  await views.untilLevel(SETTLE_MS_MAX);
-  await cluster.seal(SETTLE_MS_MAX);
-
-  progress(`maximum load, for ${seconds} s`);
-  const before = usage(cluster);
-  const { answered, perSecond } = await loadFully(load, seconds);
-  const { cpuSeconds, auditMs } = await settleAndSeal(cluster, views, seconds);
-  const after = { ...usage(cluster), cpu: cpuSeconds };
+  const { perSecond, auditMs, figures } = await measureMaximum(options, cluster, views, load);
 
   const latencyPerSecond = options.latencyPerSecond ?? Math.round(perSecond * LATENCY_LOAD);
   // Requests that are not answered as fast as they fall due would fill the memory.
@@ -85,6 +84,9 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);
   const { tookMs } = await loadAtRate(load, latencyPerSecond, seconds);
   await views.untilLevel(SETTLE_MS_MAX);
+  const noted = options.notes
+    ? await measureMaximum(options, cluster, views, { ...load, notes: true })
+    : null;
   return {
     zones,
     batch,
@@ -93,13 +95,37 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
     crossings,
     audit: options.audit ? 'on' : 'off',
     bundles,
-    transfers_per_second: Math.round(perSecond),
+    transfers_per_second: figures.transfers_per_second,
     latency_at_per_second: latencyPerSecond,
     latency_ms: latencyOf(tookMs),
-    cpu_seconds_per_million: round(((after.cpu - before.cpu) / answered) * 1e6),
-    bytes_on_disk_per_transfer: Math.round((after.disk - before.disk) / zones / answered),
+    cpu_seconds_per_million: figures.cpu_seconds_per_million,
+    bytes_on_disk_per_transfer: figures.bytes_on_disk_per_transfer,
     audit_behind_ms: options.audit ? Math.round(auditMs) : 0,
+    ...(noted && { noted: noted.figures }),
   };
+}
+
+async function measureMaximum(
+  { zones, seconds, progress }: BenchOptions,
+  cluster: LocalCluster,
+  views: Views,
+  load: Load,
+): Promise<{ perSecond: number; auditMs: number; figures: Figures }> {
+  progress(`warming up for ${WARM_UP_SECONDS} s`);
+  await loadFully(load, WARM_UP_SECONDS);
+  await views.untilLevel(SETTLE_MS_MAX);
+  await cluster.seal(SETTLE_MS_MAX);
+
+  progress(`maximum load${load.notes === true ? ' with notes' : ''}, for ${seconds} s`);
+  const before = usage(cluster);
+  const { answered, perSecond } = await loadFully(load, seconds);
+  const { cpuSeconds, auditMs } = await settleAndSeal(cluster, views, seconds);
+  const figures = {
+    transfers_per_second: Math.round(perSecond),
+    cpu_seconds_per_million: round(((cpuSeconds - before.cpu) / answered) * 1e6),
+    bytes_on_disk_per_transfer: Math.round((usage(cluster).disk - before.disk) / zones / answered),
+  };
+  return { perSecond, auditMs, figures };
 }
 
 function usage(cluster: LocalCluster): { cpu: number; disk: number } {

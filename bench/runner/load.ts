@@ -2,7 +2,7 @@ import type { CallOptions, EvenkeelClient, NewTransfer } from '../../client/inde
 import { refuseNone } from '../accounts.ts';
 import { openBooks } from '../peers/books.ts';
 import { sessionOf, transferOf } from '../peers/systems/evenkeel.ts';
-import { drawMany, layoutOf, type Payments, paymentsOn } from '../peers/workload.ts';
+import { drawMany, layoutOf, type Payments, paymentsOn, type Shape } from '../peers/workload.ts';
 import { afterSeconds, closedLoop, sendAtRate, type Throughput } from './loops.ts';
 import type { Timings } from './timings.ts';
 
@@ -12,6 +12,8 @@ export interface Load {
   readonly payments: Payments;
   /** How many transfers a request has; 1 stands for single-transfer messages on streams. */
   readonly batch: number;
+  /** Each transfer has a note of 100 bytes with a reference of its own. */
+  readonly notes?: boolean;
 }
 
 interface LoadOptions extends Partial<Pick<Load, 'batch'>> {
@@ -45,9 +47,18 @@ export async function knownLoad(
   return { clients, payments: paymentsOn(topology, layout), batch };
 }
 
-export function drawTransfer({ payments }: Load): NewTransfer {
-  return payments.between(transferOf);
+export function drawTransfer({ payments, notes }: Load): NewTransfer {
+  return payments.between(notes === true ? notedTransferOf : transferOf);
 }
+
+let references = 1_000_000_000;
+const TEXT =
+  'Rent for January, flat 12, second floor, with heating, water and parking space'.padEnd(86, '.');
+
+const notedTransferOf: Shape<NewTransfer> = (id, debit, credit, amount, userData64) => {
+  const note = { reference: `INV-${references++}`, text: TEXT };
+  return Object.assign(transferOf(id, debit, credit, amount, userData64), { note });
+};
 
 /** Books as much as the servers take. */
 export function loadFully(
@@ -76,12 +87,16 @@ export function loadAtRate(load: Load, perSecond: number, seconds: number): Prom
 
 /** Books one request through the client whose turn it is, and returns its number of transfers. */
 export async function book(load: Load, turn: number, options?: CallOptions): Promise<number> {
-  const { clients, payments, batch } = load;
+  const { clients, payments, batch, notes } = load;
   const client = clients[turn % clients.length]!;
   if (batch === 1) {
     refuseNone([await client.transfer(drawTransfer(load), options)]);
   } else {
-    const transfers = drawMany(payments.between, transferOf, batch);
+    const transfers = drawMany(
+      payments.between,
+      notes === true ? notedTransferOf : transferOf,
+      batch,
+    );
     refuseNone(await client.createTransfers(transfers, options));
   }
   return batch;

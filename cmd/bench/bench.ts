@@ -13,7 +13,7 @@ import { disbursements } from './disbursements.ts';
 import { exportBooks } from './export.ts';
 import { register as failover } from './failover.ts';
 import { feed } from './feed.ts';
-import { BUNDLES, CROSSINGS, flag, LOAD, MANY_UNITS, whole } from './flags.ts';
+import { BUNDLES, CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
 import { growth } from './growth.ts';
 import { institutions } from './institutions.ts';
 import { machine } from './machine.ts';
@@ -49,6 +49,7 @@ const transfers = preset({
       parseOnOff,
     ),
     bundles: BUNDLES,
+    notes: toggle('--notes', 'also measure transfers with a note of 100 bytes and a reference'),
   },
   run: (options) => {
     const { latencyPerSecond, seconds, batch } = options;
@@ -109,6 +110,7 @@ function parseOnOff(name: string, text: string): boolean {
 
 function describe(report: BenchReport): string {
   const { p50, p99, p999 } = report.latency_ms;
+  const { noted } = report;
   return [
     `${count(report.transfers_per_second)} durable transfers/s`,
     `  ${report.zones} zones, ${report.units} units, ${report.batch} a request${report.bundles || report.batch > 1 ? '' : ' without client batching'}, ${report.accounts} accounts, ${report.crossings * 100} % between units, audit: ${report.audit}`,
@@ -120,5 +122,11 @@ function describe(report: BenchReport): string {
           `  the audit log was sealed and signed ${report.audit_behind_ms} ms after the books held all`,
         ]
       : []),
+    ...(noted === undefined
+      ? []
+      : [
+          `${count(noted.transfers_per_second)} a second with notes, ${Math.round((100 * noted.transfers_per_second) / report.transfers_per_second)} % of the plain rate`,
+          `  ${noted.cpu_seconds_per_million} CPU seconds a million, ${noted.bytes_on_disk_per_transfer} bytes on disk a transfer and replica`,
+        ]),
   ].join('\n');
 }
