@@ -14,7 +14,7 @@ export async function startCluster(
   defer: Defer,
   dataDir: string,
   overrides?: LocalClusterOptions['overrides'],
-  more?: Partial<Pick<LocalClusterOptions, 'command' | 'serversPerZone' | 'drill'>>,
+  more?: Partial<Pick<LocalClusterOptions, 'command' | 'serversPerZone' | 'drill' | 'metrics'>>,
 ): Promise<LocalCluster> {
   const cluster = await LocalCluster.create({
     dataDir,

@@ -1,0 +1,102 @@
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { drawTransfer, loadCount, openLoad } from '../../bench/runner/load.ts';
+import { booksFilesOf } from '../../live/checks/books-files.ts';
+import { Views } from '../../live/checks/views.ts';
+import type { LocalServer } from '../../live/cluster/local-server.ts';
+import { until } from '../../live/until.ts';
+import { verifyBooks } from '../../server/node/books/verify/verify.ts';
+import { CompressedSegment } from '../../server/node/files/compressed-segment.ts';
+import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { tempFolder } from './support/defer.ts';
+
+const BUDGET_MS = 180_000;
+const ERASED_MS_MAX = 90_000;
+const [KILLED, AWAY] = [2, 3];
+const NOTES = 16;
+
+/** Lists the files that have the text, as they are or decompressed. */
+function filesWith(text: string, { folder }: LocalServer): string[] {
+  const found: string[] = [];
+  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const path = join(entry.parentPath, entry.name);
+    try {
+      const fd = openSync(path, 'r');
+      const segment = fstatSync(fd).size > 0 ? CompressedSegment.of(fd) : null;
+      const bytes =
+        segment === null ? readFileSync(fd) : Buffer.from(segment.read(0, segment.plainBytes));
+      closeSync(fd);
+      if (bytes.includes(text))
+        found.push(`${relative(folder, path)}${segment ? ' compressed' : ''}`);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return found;
+}
+
+async function untilErased(server: LocalServer): Promise<void> {
+  await until(`no pending erasure on server ${server.plan.id}`, ERASED_MS_MAX, async () => {
+    const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
+    return /^evenkeel_erasures_pending 0$/m.test(await answer.text());
+  });
+  expect(filesWith('Erika', server)).toEqual([]);
+}
+
+test(
+  'an erased note is in no file of any server, though one was away and another is killed',
+  async () => {
+    const limits = { segmentBytes: 4 << 20 };
+    const dataDir = tempFolder(onTestFinished);
+    const cluster = await startCluster(onTestFinished, dataDir, { limits }, { metrics: true });
+    const client = connect(onTestFinished, cluster.addresses);
+    const views = new Views(cluster);
+    const load = await openLoad([client], { accounts: 100, batch: 1 });
+    const noted = (name: string) =>
+      Array.from({ length: NOTES }, (_, i) => ({
+        ...drawTransfer(load),
+        note: { reference: `${name}-${i}`, text: `Rent of ${name}`, metadata: { tenant: name } },
+      }));
+    const [erased, kept] = [noted('Erika'), noted('Konrad')];
+    const results = await client.createTransfers([...erased, ...kept]);
+    expect(results.filter(({ ok }) => !ok)).toEqual([]);
+    await until('a compressed segment with the text', ERASED_MS_MAX, async () => {
+      for (let i = 0; i < 40; i += 1) await loadCount(load, 1);
+      return filesWith('Erika', cluster.server(1)).some((name) => name.endsWith('compressed'));
+    });
+    await views.untilLevel(ERASED_MS_MAX);
+
+    cluster.kill(AWAY, 'SIGKILL', { hold: true });
+    const answers = await client.eraseNotes(erased.map(({ id }) => id));
+    expect(answers.map(({ status }) => status)).toEqual(erased.map(() => 'erased'));
+    await until('the erasure in the books', ERASED_MS_MAX, async () => {
+      const answer = await fetch(
+        `http://${cluster.server(KILLED).plan.config.metricsListen}/metrics`,
+      );
+      return /^evenkeel_erasures_pending [1-9]/m.test(await answer.text());
+    });
+    await cluster.restart(KILLED);
+    // A read needs both servers, so the restarted one has applied the erasure again afterwards.
+    await client.lookupTransfers(erased.map(({ id }) => id));
+    for (const id of [1, KILLED]) await untilErased(cluster.server(id));
+    expect(filesWith('Erika', cluster.server(AWAY))).not.toEqual([]);
+
+    await cluster.restart(AWAY);
+    await views.untilLevel(ERASED_MS_MAX);
+    await untilErased(cluster.server(AWAY));
+    const ids = [erased[0]!.id, kept[0]!.id];
+    const [gone, there] = await client.lookupTransfers(ids, { notes: true });
+    expect([gone!.note, there!.note]).toMatchObject([{ erased: true }, kept[0]!.note]);
+    await cluster.stop();
+    for (const server of cluster.servers) {
+      expect(filesWith('Erika', server)).toEqual([]);
+      expect(filesWith('Konrad', server)).not.toEqual([]);
+      for (const file of booksFilesOf(server, UNITS)) {
+        expect(verifyBooks(file, () => {}).difference).toBe(null);
+      }
+    }
+  },
+  BUDGET_MS,
+);
