@@ -56,7 +56,7 @@ export const NOTE_CONTENT_BYTES_MAX = 1_152;
 
 /**
  * An erasure begins as a note does, with id, timestamp and ledger. This is both an item of
- * `eraseNotes`, whose reason is 0, and the body of the audit record.
+ * `eraseNotes`, and the body of the audit record.
  */
 export const ERASURE_WORDS = 8;
 export const ERASURE_REASON_WORD = 7;
@@ -66,6 +66,11 @@ export const ErasureReason = {
   asked: 0,
   /** The transfer began here, and another unit has refused it or made it give way. */
   notBooked: 1,
+  /**
+   * A user has asked to erase notes of other units. Earlier attempts at their transfers may have
+   * brought the texts into this unit's log. The erasure names no transfer: its other words are 0.
+   */
+  elsewhere: 2,
 } as const;
 
 export const NOTED = TransferFlag.noted << 16;

@@ -58,6 +58,8 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(books.erasedIndex).toBe(2);
       const scrubbed = await new Promise((resolve) => books.scrub((...told) => resolve(told)));
       expect(scrubbed).toEqual([null, true]);
+      await put([erasureOf(madeNote(0, 0n, ''), ErasureReason.elsewhere)]);
+      expect(books.erasedIndex).toBe(4);
     });
 
     test('a reference is found page by page in either direction, whatever the order of times', async () => {

@@ -74,11 +74,12 @@ export function erasuresIn(events: Uint32Array): Uint32Array {
   return concat(erasures);
 }
 
-/** True if one of these EVENT rows is an erasure that a user has asked for. */
+/** True if one of these EVENT rows is an erasure that a user has asked for, here or elsewhere. */
 export function hasAskedErasure(events: Uint32Array): boolean {
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
     if (events[at + EventRowWord.kind] !== RECORD_KIND.erasure) continue;
-    if (events[at + EventRowWord.body + ERASURE_REASON_WORD] === ErasureReason.asked) return true;
+    if (events[at + EventRowWord.body + ERASURE_REASON_WORD] !== ErasureReason.notBooked)
+      return true;
   }
   return false;
 }

@@ -1,7 +1,14 @@
 import { eraseNotesSubBatch } from '../../../ledger/entry-builder.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { hasOwnId } from '../../../ledger/leg.ts';
-import { ERASURE_WORDS, isErased, isNoted, NoteWord } from '../../../ledger/note.ts';
+import {
+  ERASURE_REASON_WORD,
+  ERASURE_WORDS,
+  ErasureReason,
+  isErased,
+  isNoted,
+  NoteWord,
+} from '../../../ledger/note.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
 import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
@@ -18,10 +25,13 @@ import { findSides } from './lookups.ts';
 import { findNotes, type StoredNote } from './note-lookup.ts';
 import { WaitingRead } from './waiting-read.ts';
 
+const ELSEWHERE = new Uint32Array(ERASURE_WORDS).with(ERASURE_REASON_WORD, ErasureReason.elsewhere);
+
 /**
  * Asks all units for the transfers, finds their notes, and has the units that store these erase them.
  * A note that is erased already is erased again: a retry of its transfer may have put the text into
- * the log since, and each erasure makes the replicas clean their logs.
+ * the log since, and each erasure makes the replicas clean their logs. All other units do so too,
+ * since an earlier attempt at a transfer may have gone to any of them.
  */
 export class NoteErasure implements RequestHandle {
   readonly #context: GatewayContext;
@@ -68,17 +78,18 @@ export class NoteErasure implements RequestHandle {
 
   #erase(stored: ReadonlyMap<Uint32Array, StoredNote>, results: readonly ErasureResult[]): void {
     const byUnit = Map.groupBy(stored, ([, { unit }]) => unit);
-    let unanswered = byUnit.size;
-    for (const [unit, own] of byUnit) {
+    const units = this.#context.units();
+    let unanswered = units.length;
+    for (const unit of units) {
       // Both sides of a transfer lead to the same note, and an id may be given twice.
       const items = new Map<string, Uint32Array>();
-      for (const [row, { note }] of own) {
+      for (const [row, { note }] of byUnit.get(unit) ?? []) {
         const item = new Uint32Array(ERASURE_WORDS);
         item.set(note.subarray(0, NOTE_KEY_WORDS));
         item[NoteWord.ledger] = row[TransferWord.ledger]!;
         items.set(item.join(), item);
       }
-      const subBatch = eraseNotesSubBatch(concat([...items.values()]));
+      const subBatch = eraseNotesSubBatch(items.size > 0 ? concat([...items.values()]) : ELSEWHERE);
       const sent = this.#context.router.proposeOrFail(unit, subBatch, (outcome) => {
         unanswered -= 1;
         if (outcome === ReplyOutcome.diskFull) {

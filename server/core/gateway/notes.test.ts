@@ -244,8 +244,9 @@ it('erases the notes of all transfers with an id, also again, but only in the le
   expect([erase(cluster, [1n], { isDryRun: true }), texts()]).toEqual([[erased], ['a', 'b']]);
   expect(erase(cluster, [3n, 1n, 2n])).toEqual([notFound, erased, noNote]);
   expect(texts()).toEqual(['erased', 'erased']);
+  // The third unit stores neither note, but its log may have had an attempt.
   const before = cluster.proposals;
-  expect([erase(cluster, [1n]), cluster.proposals - before]).toEqual([[alreadyErased], 2]);
+  expect([erase(cluster, [1n]), cluster.proposals - before]).toEqual([[alreadyErased], 3]);
 });
 
 describe('during an upgrade', () => {
