@@ -99,6 +99,12 @@ export function contentOf(notes: Uint32Array, at: number): Uint8Array {
   return bytesAt(notes, at + NoteWord.content, notes[at + NoteWord.contentBytes]!);
 }
 
+/** Gives id and timestamp of a note or an erasure as a key of maps: their 24 bytes as Latin-1. */
+export function noteKey(words: Uint32Array, at: number): string {
+  const from = words.byteOffset + at * WORD_BYTES;
+  return Buffer.from(words.buffer, from, NoteWord.ledger * WORD_BYTES).toString('latin1');
+}
+
 /** Writes the hash of a note that has its length, nonce and content. */
 export function writeNoteHash(notes: Uint32Array, at: number): void {
   const digest = digestOf(notes, at);

@@ -19,6 +19,7 @@ import { Crowd } from '../server/core/gateway/testing/crowd.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
 import { madeUpLogs, type UnitBooks } from '../server/node/audit/testing/made-up-logs.ts';
+import { MadeUpNotes } from '../server/node/audit/testing/made-up-notes.ts';
 import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
 import { BooksReader } from '../server/node/books/read/reader.ts';
@@ -94,6 +95,7 @@ it.each(OLD_RULES)(
     const membership = { voters: [1], outgoing: [], learners: [], learnersNext: [], follows: 0 };
     const chain = await Chain.open(store, null, null);
     const restored = await restoreBooks(chain, {
+      onWarning: (text) => expect.fail(text),
       folder,
       clusterId: 'ba'.repeat(16),
       membership,
@@ -124,6 +126,7 @@ function logged({ unit, books }: UnitUnderTest, reader: BooksReader): UnitBooks 
       const [row] = books.lookUp(idWords(id));
       return row instanceof Uint32Array ? rowTime(row) : null;
     },
+    notes: new MadeUpNotes(),
     requestedAt: (timestamps) => reader.requestedAt(timestamps),
     transfersAfter: (time) => books.transfers().filter((row) => rowTime(row) > time).length,
   };

@@ -95,6 +95,10 @@ export class BookedUnit implements UnitBooks {
     this.machine = server!.units[unit - 1]!.machine;
   }
 
+  get notes(): UnitBooks['notes'] {
+    return this.books;
+  }
+
   get epoch(): number {
     return this.machine.epoch;
   }

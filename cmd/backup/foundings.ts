@@ -33,7 +33,7 @@ export function localFounding(
   settings: CutSettings | null,
 ): DescribedFounding {
   const zones = ZONES.map(({ name }) => name);
-  const cluster = { ...clusterIn(root, units.length, zones), ledgers: [...registry.ledgers] };
+  const cluster = { ...clusterIn(root, units.length, zones), ledgers: ledgersOf(registry) };
   return {
     clusterId: cluster.clusterId,
     servers: zones.length,
@@ -61,7 +61,7 @@ export function machinesFounding(
   const flags = { ...layout, administrator, units: `${units.length}` };
   const given = configsOf(clusterId, flags).map((config) => ({
     ...config,
-    ledgers: [...registry.ledgers],
+    ledgers: ledgersOf(registry),
   }));
   const { configs, survives, dropped } = carrySettings(given, settings, registry, !isNamed);
   const { administrators } = configs[0]!.access!;
@@ -114,4 +114,11 @@ function issuedAgain(settings: CutSettings | null): string[] {
     }
   }
   return names.length > 0 ? names : [DEFAULT_ADMINISTRATOR];
+}
+
+/** A configuration has no currency codes. The restored registry keeps them. */
+function ledgersOf({
+  ledgers,
+}: CutAbout['registry']): { ledger: number; currency: string; scale: number }[] {
+  return ledgers.map(({ ledger, currency, scale }) => ({ ledger, currency, scale }));
 }

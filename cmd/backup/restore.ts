@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { BackupFormat } from '../../ledger/backup/cut.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import { Chain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
@@ -25,6 +26,9 @@ import { identitiesIn, identityOption } from './key-flags.ts';
 
 const NO_POLICY =
   'the backup was checked only against its own keys, which detects corruption but not forgery: give --policy';
+
+const REPEAT_ERASURES =
+  "Repeat the erasures of notes that were made after the backup's newest cut.";
 
 interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'server'>> {
   readonly into: string;
@@ -59,23 +63,27 @@ async function run(place: string, flags: Flags): Promise<void> {
   const [point, policy, layout] = [pointOf(flags), policyOf(flags), layoutOf(flags)];
   if (into === '') throw new MisuseError('--into takes the name of a folder');
   assertUnused(into);
-  const { chain, founding } = await onBackup(place, `restoring into ${into}`, async (work) => {
-    const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags));
-    const { about } = chain.last;
-    if (policy === null) work.progress.note(NO_POLICY);
-    const settings = await chain.settings();
-    const founding =
-      layout === null
-        ? localFounding(into, about, settings)
-        : machinesFounding(into, about, settings, layout);
-    // These come before the books, which may take hours: a flag could avoid some.
-    for (const { what, text } of founding.dropped)
-      work.progress.note(`not restored: ${what}: ${text}`);
-    await restore(chain, into, founding, work.onProgress);
-    return { chain, founding };
-  });
+  const { chain, founding, warnings } = await onBackup(
+    place,
+    `restoring into ${into}`,
+    async (work) => {
+      const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags));
+      const { about } = chain.last;
+      if (policy === null) work.progress.note(NO_POLICY);
+      const settings = await chain.settings();
+      const founding =
+        layout === null
+          ? localFounding(into, about, settings)
+          : machinesFounding(into, about, settings, layout);
+      // These come before the books, which may take hours: a flag could avoid some.
+      for (const { what, text } of founding.dropped)
+        work.progress.note(`not restored: ${what}: ${text}`);
+      return { chain, founding, warnings: await restore(chain, into, founding, work.onProgress) };
+    },
+  );
   const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
-  const { clusterId, facts, nextSteps, survives, dropped } = founding;
+  const { clusterId, facts, nextSteps, survives } = founding;
+  const dropped = [...founding.dropped, ...warnings.map((text) => ({ what: 'erasures', text }))];
   const formerCheckpoint = join(into, FORMER_CHECKPOINT);
   if (flags.json) {
     const cut = { formerClusterId, epoch, time, units: units.length, records: chain.records };
@@ -95,7 +103,9 @@ async function run(place: string, flags: Flags): Promise<void> {
   }
   console.log(`cluster ${clusterId} has the books of ${formerClusterId} as of ${time}, epoch ${epoch}; commits survive the loss of a ${survives}
 ${dropped.map(({ what, text }) => `Not restored: ${what}: ${text}\n`).join('')}${nextSteps}
-Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a backup of its own.`);
+Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a backup of its own.${
+    chain.last.about.format === BackupFormat.first ? '' : `\n${REPEAT_ERASURES}`
+  }`);
 }
 
 /** Gives null for a cluster on this machine. Wrong flags are told before the backup is read. */

@@ -45,12 +45,12 @@ export class SealedStates {
 
   /** Returns what proves the states of these accounts together (rootsBeside). */
   besideAccounts(accounts: Uint32Array): Uint8Array[] {
-    return rootsBeside(this.#accounts, accounts, this.#count);
+    return [...rootsBeside(this.#accounts, accounts, this.#count)];
   }
 
   /** Returns what proves the totals of these groups together (rootsBeside). */
   besideGroups(indices: Uint32Array): Uint8Array[] {
-    return rootsBeside(this.#groupHashes, indices, this.groups.length);
+    return [...rootsBeside(this.#groupHashes, indices, this.groups.length)];
   }
 
   #add(state: Uint32Array): void {

@@ -104,25 +104,26 @@ export function frontierAt(store: HashStore, size: number): Uint8Array[] {
 }
 
 /**
- * Returns the roots of the largest subtrees without any of the leaves `numbers`, which ascend, from
+ * Yields the roots of the largest subtrees without any of the leaves `numbers`, which ascend, from
  * left to right. With those leaves they make the root.
  */
-export function rootsBeside(store: HashStore, numbers: Uint32Array, size: number): Uint8Array[] {
-  const roots: Uint8Array[] = [];
-  let next = 0;
-  const walk = (from: number, to: number): void => {
-    if (next === numbers.length || numbers[next]! >= to) {
-      roots.push(rootOf(store, from, to));
-    } else if (to - from === 1) {
-      next += 1;
-    } else {
-      const middle = from + leftSize(to - from);
-      walk(from, middle);
-      walk(middle, to);
+export function* rootsBeside(
+  store: HashStore,
+  numbers: ArrayLike<number>,
+  size: number,
+): Generator<Uint8Array> {
+  const ends = size > 0 ? [size] : [];
+  for (let from = 0, next = 0; ends.length > 0; ) {
+    const to = ends.at(-1)!;
+    const isBeside = next === numbers.length || numbers[next]! >= to;
+    if (!isBeside && to - from > 1) {
+      ends.push(from + leftSize(to - from));
+      continue;
     }
-  };
-  if (size > 0) walk(0, size);
-  return roots;
+    if (isBeside) yield rootOf(store, from, to);
+    else next += 1;
+    from = ends.pop()!;
+  }
 }
 
 /**

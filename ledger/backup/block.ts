@@ -24,6 +24,11 @@ export interface Block {
   readonly zeroVoids: Uint32Array;
 }
 
+export interface BlockWithNotes extends Block {
+  /** Each record of a note has its packed note here, in order (notes.ts). */
+  readonly notes: readonly Uint32Array[];
+}
+
 const { body } = AuditRecordWord;
 const VOID = TransferFlag.voidPendingTransfer << 16;
 

@@ -4,7 +4,15 @@ import { joinRows } from '../state/seals.ts';
 // A backup is a chain of cuts. Each has the records of all units' audit logs from the cut before it
 // up to the seals of one epoch. docs/reference/storage-formats.md has the format.
 
-export const BACKUP_FORMAT = 1;
+export const BackupFormat = {
+  first: 1,
+  /**
+   * The cluster has notes, currency codes, or grants of the roles that came with them. Releases up to
+   * 0.2.0 would lose these, so they refuse such a cut.
+   */
+  notes: 2,
+  last: 2,
+} as const;
 
 /** The backup so far is of this cluster, and ends with this epoch; with 0 there is none yet. */
 export interface BackupRequest {
@@ -36,6 +44,15 @@ export function bytesMaxOf(path: string): number {
 /** Blocks are numbered from 1 in each cut. */
 export function blockFile(unit: number, block: number): string {
   return `unit-${unit}/block-${block}.zst`;
+}
+
+/** A block may have these two files beside it (notes.ts), which a server sends before it. */
+export function notesFile(unit: number, block: number): string {
+  return `unit-${unit}/notes-${block}.zst`;
+}
+
+export function erasuresFile(unit: number, block: number): string {
+  return `unit-${unit}/erasures-${block}.zst`;
 }
 
 /** Three lengths in words come first, and then the three tables. */

@@ -14,6 +14,9 @@
  * decisions that may be asked for again, and the restored cluster completes what was open, as after
  * any change of leader.
  *
+ * A note that the backup knows to be erased is restored without its text. If that erasure came after
+ * the cut, it is recorded again behind the last seal, so that the new log accounts for it.
+ *
  * The caller gives a unit's blocks in order from the first record on, ends with a seal, and takes
  * all units to the same epoch. Otherwise their clearing accounts would not agree.
  * docs/reference/storage-formats.md describes the files.
@@ -26,14 +29,17 @@ import { EMPTY_DIGEST, type Fold } from '../fold.ts';
 import type { RowRing } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import { AccountWord, BURNT_ROW_WORDS, SealWord } from '../layout.ts';
+import { ERASURE_REASON_WORD, ERASURE_WORDS, ErasureReason, isErased, noteKey } from '../note.ts';
 import type { CrossingRows } from '../state/channels.ts';
 import { noteRecord } from '../state/events.ts';
+import { eraseNote, restoreNote } from '../state/notes.ts';
 import { readSeal } from '../state/seals.ts';
 import { LedgerState } from '../state/state.ts';
 import { noteRequested } from '../transfers/posting.ts';
 import { isZero } from '../u128.ts';
 import { copyWords, readSafeU64, WordBuffer } from '../words.ts';
-import type { Block } from './block.ts';
+import type { BlockWithNotes } from './block.ts';
+import { type Erasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
 
 /** The log of a restored unit begins in this term, behind its books. */
@@ -53,23 +59,32 @@ export class Rebuild {
   readonly #state: LedgerState;
   readonly #rebooking: Rebooking;
   readonly #burnt = new WordBuffer();
+  readonly #erasures: Erasures;
+  /** These notes were restored without their texts, and no record has erased them so far. */
+  readonly #toErase = new Map<string, Uint32Array>();
+  #leaf = 0;
   /** Folds count as entries, for each must advance the books. */
   #index = 0;
   /** This is null unless the last record was a seal. */
   #lastSeal: Uint32Array | null = null;
 
   /** `hashSeed` is that of MachineOptions, and decides no result. */
-  constructor(unit: number, hashSeed: number) {
+  constructor(unit: number, hashSeed: number, erasures: Erasures) {
+    this.#erasures = erasures;
     this.#state = new LedgerState({ unit, hashSeed, ...NO_IDS });
     this.#rebooking = new Rebooking(this.#state);
   }
 
   /** Takes the next records, and gives what the books get of them. */
-  add({ records, contents, zeroVoids }: Block): Fold {
-    let [content, zeroVoid] = [0, 0];
-    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+  add({ records, contents, zeroVoids, notes }: BlockWithNotes): Fold {
+    let [content, zeroVoid, note] = [0, 0, 0];
+    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS, this.#leaf += 1) {
       const kind = kindAt(records, at);
       this.#lastSeal = null;
+      if (kind === RECORD_KIND.note) {
+        this.#addNote(notes[note++]!);
+        continue;
+      }
       if (kind !== RECORD_KIND.transfer) {
         const hasContent = kind === RECORD_KIND.seal || kind === RECORD_KIND.slots;
         const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
@@ -92,8 +107,19 @@ export class Rebuild {
   finish(crossings: CrossingRows, membership: Uint8Array): Fold {
     const seal = this.#lastSeal;
     invariant(seal !== null, 'the records do not end with a seal');
+    const time = { lo: seal[SealWord.timestamp]!, hi: seal[SealWord.timestamp + 1]! };
+    for (const erasure of this.#toErase.values()) eraseNote(this.#state, erasure, 0, time);
     const index = Math.max(this.#index + 1, readSafeU64(seal, SealWord.index));
     return { ...this.#fold(index, readSeal(seal).timestamp, crossings), membership };
+  }
+
+  #addNote(stored: Uint32Array): void {
+    const note = this.#erasures.cover(stored, this.#leaf) ? erasedNote(stored, 0) : stored;
+    restoreNote(this.#state, note);
+    if (!isErased(note, 0)) return;
+    const erasure = note.slice(0, ERASURE_WORDS);
+    erasure[ERASURE_REASON_WORD] = ErasureReason.asked;
+    this.#toErase.set(noteKey(note, 0), erasure);
   }
 
   #addEvent(kind: number, record: Uint32Array, content: Uint32Array | null): void {
@@ -121,6 +147,10 @@ export class Rebuild {
       case RECORD_KIND.seal:
         this.#addSeal(content!);
         break;
+      case RECORD_KIND.erasure:
+        this.#toErase.delete(noteKey(record, BODY));
+        eraseNote(state, record, BODY);
+        return;
     }
     noteRecord(state, kind, record, content);
   }

@@ -13,7 +13,7 @@ import { newFolderOf } from './cuts.ts';
 import { cutShort } from './errors.ts';
 import type { Recipients } from './keys.ts';
 import { lastCut } from './last-cut.ts';
-import { RecordsCheck } from './unit-records.ts';
+import { type BlockFiles, RecordsCheck } from './unit-records.ts';
 
 export interface AddCutOptions {
   readonly store: Store;
@@ -38,7 +38,7 @@ export interface AddedCut {
 }
 
 /** A server must never reach a path outside of its cut. */
-const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block)-\d+)\.zst$/;
+const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-\d+)\.zst$/;
 
 /**
  * Adds a cut with all that is new since the last whole one. The cut counts only once its last file
@@ -73,6 +73,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
     const fingerprints = new Map<string, string>();
     const startMs = performance.now();
     let [done, bytes] = [0, 0];
+    let beside: Omit<BlockFiles, 'block'> = {};
     const write = async (path: string, content: Uint8Array) => {
       bytes += content.length;
       await store.put(`${folder}/${path}`, content);
@@ -99,10 +100,13 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
         await put(path, content);
         continue;
       }
-      const [, unit, block] = UNIT_FILE.exec(path) ?? [];
+      const [, unit, kind] = UNIT_FILE.exec(path) ?? [];
       const check = checks[Number(unit) - 1];
       if (check === undefined) throw unfit(`no cut has a file '${path}'`);
-      if (block !== undefined) done += check.add(content).records.length / AUDIT_RECORD_WORDS;
+      if (kind === 'block') {
+        done += check.add({ ...beside, block: content }).records.length / AUDIT_RECORD_WORDS;
+        beside = {};
+      } else if (kind !== undefined) beside = { ...beside, [kind]: content };
       await put(path, content);
       onProgress(done, records);
       const aheadMs = startMs + (done / recordsPerSecondMax) * 1_000 - performance.now();

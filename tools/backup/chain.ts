@@ -1,14 +1,21 @@
 import { Hasher } from '../../ledger/audit/hasher.ts';
 import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
-import type { Block } from '../../ledger/backup/block.ts';
-import { CutFile, decodeCrossings } from '../../ledger/backup/cut.ts';
+import type { BlockWithNotes } from '../../ledger/backup/block.ts';
+import {
+  BackupFormat,
+  blockFile,
+  CutFile,
+  decodeCrossings,
+  erasuresFile,
+} from '../../ledger/backup/cut.ts';
+import { Erasures } from '../../ledger/backup/notes.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
 import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
 import type { Files, Store } from '../../server/node/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
-import { type CutPoint, chainTo, chooseCut, listCuts } from './cuts.ts';
+import { type CutPoint, chainTo, chooseCut, listCuts, type NamedCut } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
 import { changed } from './errors.ts';
 import type { Identities } from './keys.ts';
@@ -23,6 +30,9 @@ export class Chain {
   /** Gives the files of the store as the server has sent them. */
   readonly #files: Files;
   readonly #cuts: readonly Cut[];
+  /** The backup has these cuts after the last one of the chain. */
+  readonly #later: readonly NamedCut[];
+  readonly #policy: Uint8Array | null;
   readonly #hasher = new Hasher();
 
   /**
@@ -52,10 +62,20 @@ export class Chain {
         throw changed(`${cut.folder} is of another cluster`);
       await cut.verifyManifest(last.texts.policy, policy);
     }
-    return new Chain(store, files, cuts, chosen.isEncrypted);
+    const later = finished.filter(({ epoch }) => epoch > chosen.epoch);
+    return new Chain(store, files, cuts, chosen.isEncrypted, later, policy);
   }
 
-  private constructor(store: Store, files: Files, cuts: readonly Cut[], isEncrypted: boolean) {
+  private constructor(
+    store: Store,
+    files: Files,
+    cuts: readonly Cut[],
+    isEncrypted: boolean,
+    later: readonly NamedCut[],
+    policy: Uint8Array | null,
+  ) {
+    this.#later = later;
+    this.#policy = policy;
     this.isEncrypted = isEncrypted;
     this.#store = store;
     this.#files = files;
@@ -78,8 +98,42 @@ export class Chain {
   }
 
   /** Yields a unit's blocks, and throws as soon as they are not what was signed. */
-  blocksOf(unit: number): AsyncGenerator<Block> {
+  blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
     return blocksOf(this.#files, this.#cuts, unit, this.#hasher);
+  }
+
+  /**
+   * Gives the erasures of each unit's notes in the whole backup, so that going back in time brings no
+   * erased text back. A later cut may be the very one that is corrupt, so it only causes a warning.
+   */
+  async erasures(warn: (text: string) => void): Promise<Erasures[]> {
+    const all = this.last.about.units.map(({ size }) => new Erasures(size));
+    const add = async (cut: Cut) => {
+      for (const unit of this.units) {
+        for (let block = 1; cut.files.has(blockFile(unit, block)); block += 1) {
+          const path = erasuresFile(unit, block);
+          if (cut.files.has(path))
+            all[unit - 1]!.add(unpack(path, await cut.get(this.#files, path)));
+        }
+      }
+    };
+    for (const cut of this.#cuts) await add(cut);
+    // Such a cut, and all before it, were made before there was any note.
+    if (this.last.about.format === BackupFormat.first) return all;
+    for (const named of this.#later) {
+      try {
+        const cut = await Cut.read(this.#files, named);
+        if (cut.about.cluster !== this.last.about.cluster) throw new Error('of another cluster');
+        await cut.verifyManifest(cut.texts.policy, this.#policy);
+        await add(cut);
+      } catch (error) {
+        const why = (error as Error).message.split('; ', 1)[0];
+        warn(
+          `the later cut of ${named.time} can't be read (${why}): repeat the erasures of notes that it may hold`,
+        );
+      }
+    }
+    return all;
   }
 
   /** Gives what each unit knew of crossings at the last cut. */

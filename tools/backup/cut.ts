@@ -10,7 +10,7 @@ import {
 } from '../../ledger/audit/bundle/verify.mjs';
 import { epochEntry } from '../../ledger/audit/epochs.ts';
 import { leafHash } from '../../ledger/audit/hash.ts';
-import { BACKUP_FORMAT, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
+import { BackupFormat, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import { parseJson } from '../../server/core/json-text.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
@@ -41,8 +41,8 @@ export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
       error,
     );
   }
-  if (typeof value?.format === 'number' && value.format > BACKUP_FORMAT) {
-    const what = `${folder} has format ${value.format}, and this release knows ${BACKUP_FORMAT}`;
+  if (typeof value?.format === 'number' && value.format > BackupFormat.last) {
+    const what = `${folder} has format ${value.format}, and this release knows ${BackupFormat.last}`;
     throw foreign(what, 'use a release as new as the one that made it');
   }
   const { data, error } = cutAboutSchema.safeParse(value);

@@ -1,8 +1,10 @@
 import { toBase64 } from '../../ledger/audit/base64.ts';
 import { Frontier } from '../../ledger/audit/frontier.ts';
 import type { Hasher } from '../../ledger/audit/hasher.ts';
-import { type Block, decodeBlock } from '../../ledger/backup/block.ts';
-import { blockFile } from '../../ledger/backup/cut.ts';
+import { bytesOf } from '../../ledger/audit/sum-node.ts';
+import { type BlockWithNotes, decodeBlock } from '../../ledger/backup/block.ts';
+import { blockFile, erasuresFile, notesFile } from '../../ledger/backup/cut.ts';
+import { erasuresOf, notesOf } from '../../ledger/backup/notes.ts';
 import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
 import type { Files } from '../../server/node/store/store.ts';
 import { bytesOf64, type Cut } from './cut.ts';
@@ -10,6 +12,13 @@ import type { CutEnd } from './cut-index.ts';
 import { nameOf } from './cuts.ts';
 import { changed } from './errors.ts';
 import { unpack } from './unpack.ts';
+
+/** The files of one block, as they are stored. */
+export interface BlockFiles {
+  readonly block: Uint8Array;
+  readonly notes?: Uint8Array | undefined;
+  readonly erasures?: Uint8Array | undefined;
+}
 
 /** Holds the blocks of one unit in one cut against the roots of its audit log at both ends. */
 export class RecordsCheck {
@@ -28,11 +37,19 @@ export class RecordsCheck {
     if (!goesOn) throw changed(`${this.#name} does not continue from the cut before it`);
   }
 
-  add(bytes: Uint8Array): Block {
-    const block = decodeBlock(unpack(`a block of ${this.#name}`, bytes));
-    if (block === null) throw changed(`a block of ${this.#name} is malformed`);
+  add(files: BlockFiles): BlockWithNotes {
+    const name = `a block of ${this.#name}`;
+    const wordsOf = (bytes?: Uint8Array) => (bytes ? unpack(name, bytes) : new Uint32Array(0));
+    const block = decodeBlock(wordsOf(files.block));
+    if (block === null) throw changed(`${name} is malformed`);
+    const notes = notesOf(block.records, wordsOf(files.notes));
+    if (notes === null) throw changed(`the notes of ${name} don't fit their hashes`);
+    const erasures = erasuresOf(block.records, notes, this.#frontier.size);
+    if (Buffer.compare(bytesOf(erasures), bytesOf(wordsOf(files.erasures))) !== 0) {
+      throw changed(`the list of erasures of ${name} does not agree with its records`);
+    }
     this.#frontier.add(block.records);
-    return block;
+    return { ...block, notes };
   }
 
   finish(): void {
@@ -54,11 +71,16 @@ export async function* blocksOf(
   chain: readonly Cut[],
   unit: number,
   hasher: Hasher,
-): AsyncGenerator<Block> {
+): AsyncGenerator<BlockWithNotes> {
   for (const [i, cut] of chain.entries()) {
     const check = new RecordsCheck(hasher, unit, cut.about, chain[i - 1]?.about ?? null);
+    const ifListed = (path: string) => (cut.files.has(path) ? cut.get(store, path) : undefined);
     for (let block = 1; cut.files.has(blockFile(unit, block)); block += 1) {
-      yield check.add(await cut.get(store, blockFile(unit, block)));
+      yield check.add({
+        block: await cut.get(store, blockFile(unit, block)),
+        notes: await ifListed(notesFile(unit, block)),
+        erasures: await ifListed(erasuresFile(unit, block)),
+      });
     }
     check.finish();
   }

@@ -30,6 +30,7 @@ const MEGABYTE = 1e6;
 export interface ExportFlags extends ConnectionFlags {
   readonly data?: string;
   readonly since: readonly string[];
+  readonly notes?: true;
 }
 
 export interface PeriodFlags extends ExportFlags {
@@ -55,9 +56,14 @@ export function withExport(command: Command): Command {
   );
 }
 
+/** Only a bundle with transfers can have notes. */
+export function withNotes(command: Command): Command {
+  return command.option('--notes', "add the transfers' notes; needs a verifier newer than 0.2.0");
+}
+
 export function withPeriod(command: Command): Command {
   return withExport(
-    command
+    withNotes(command)
       .option('--from <point>', 'after this epoch, or from this time on (default: the beginning)')
       .option('--to <point>', 'up to and including this epoch or time (default: now)'),
   );
@@ -92,12 +98,13 @@ export async function makeBundle(
   const source = flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);
   const since = flags.since.map(readCheckpoint);
   const scope = await scopeOf(source);
+  const request = { scope, ...period, since, notes: flags.notes === true };
   const progress = new Progress();
   try {
     progress.step(`exporting to ${folder}`);
     const { files, bytes } = await interruptible((signal) =>
       startingOver(progress, () =>
-        writeBundle(folder, source.pieces({ scope, ...period, since }, signal), (path, bytes) =>
+        writeBundle(folder, source.pieces(request, signal), (path, bytes) =>
           progress.update(`exporting to ${folder}: ${(bytes / MEGABYTE).toFixed(1)} MB, ${path}`),
         ),
       ),

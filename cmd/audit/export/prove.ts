@@ -10,6 +10,7 @@ import {
   parsePoint,
   periodOf,
   withExport,
+  withNotes,
   withPeriod,
 } from './export-flags.ts';
 import type { ExportSource } from './exported-from.ts';
@@ -21,7 +22,7 @@ interface AtFlags extends ExportFlags {
 /** Adds `audit prove`, which makes a small bundle for one claim. */
 export function register(audit: Command): void {
   const prove = audit.command('prove');
-  withExport(prove.command('transfer <id> <folder>')).action(
+  withExport(withNotes(prove.command('transfer <id> <folder>'))).action(
     (id: string, folder: string, flags: ExportFlags) =>
       write(folder, flags, { kind: 'transfer', transfer: parseId('id', id) }),
   );

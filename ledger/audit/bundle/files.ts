@@ -55,6 +55,22 @@ export function rowsProof(
   return Buffer.concat([new Uint8Array(words.buffer), ...beside]);
 }
 
+/** Before version 3, bundle.json has no field for currency codes, so README.txt ends with them. */
+export function currencyCodeLines(
+  ledgers: readonly { readonly ledger: number; readonly currencyCode?: string | undefined }[],
+): string {
+  const lines = ledgers.flatMap(({ ledger, currencyCode }) =>
+    currencyCode ? `Ledger ${ledger} has the currency code ${currencyCode}.\n` : [],
+  );
+  return lines.length === 0 ? '' : `\n${lines.join('')}`;
+}
+
+/** Reads what `currencyCodeLines` has written, by ledger. */
+export function currencyCodesIn(readme: string): Map<number, string> {
+  const lines = readme.matchAll(/^Ledger (\d+) has the currency code ([A-Z]{3})\.$/gm);
+  return new Map(Array.from(lines, ([, ledger, code]) => [Number(ledger), code!]));
+}
+
 /** The manifest lists what goes into a bundle, so that it can vouch for it. */
 export class Manifest {
   readonly #files = new Map<string, { readonly hash: Hash; bytes: number }>();

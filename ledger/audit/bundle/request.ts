@@ -16,6 +16,8 @@ export interface BundleRequest {
   readonly to: BundlePoint | null;
   /** The auditor has these checkpoints: the bundle proves that its logs go on from them. */
   readonly since: readonly string[];
+  /** The bundle also has the notes of its transfers. Only a scope with transfers may ask for them. */
+  readonly notes?: boolean;
 }
 
 /** A part has the next bytes of a file of the bundle. */

@@ -105,6 +105,16 @@ export interface SealContent {
 export function parseContent(bytes: Uint8Array): SealContent;
 /** `slots`: units of 16 bits. Throws a Failure, `uncleared`. */
 export function checkClearing(contents: readonly SealContent[], slots: Uint8Array): void;
+/** Follows the transfers in a bundle. Keys are bytes as Latin-1. */
+export class OwedNotes {
+  /** By id and timestamp: the unit that most likely has the note. */
+  readonly notes: ReadonlyMap<string, number>;
+  /** By unit: the ids of holds that were posted or voided, and are not among the entries. */
+  readonly holds: ReadonlyMap<number, ReadonlySet<string>>;
+  add(unit: number, entry: Uint8Array): void;
+  /** False if the entry is not that of one of `holds`, from which it is taken otherwise. */
+  addHold(unit: number, entry: Uint8Array): boolean;
+}
 export class Sha256 {
   update(bytes: Uint8Array): this;
   digest(): Uint8Array;

@@ -38,7 +38,10 @@ const REASONS = {
   malformed: 'the data is not in any format that Evenkeel writes',
   manifest_form: 'the manifest has a malformed line',
   manifest_signature: 'the manifest must have one signature, by a key of the policy',
+  note_changed: "a transfer's note is not the one that was logged",
   note_form: 'not a signed note',
+  note_not_erased: "a transfer's note is shown as erased, and no record of an erasure follows it",
+  note_withheld: "a transfer's note, or the hold that it may come from, is left out",
   number: 'not a count, or one above 2^53',
   policy_form: 'the policy has a malformed line, or not exactly one quorum',
   proof_form: 'not a proof with an entry',
@@ -552,7 +555,7 @@ function parseProof(bytes) {
 // --- records, and what they do to accounts ---
 
 const ENTRY_BYTES = 176;
-const KIND = { transfer: 1, account: 2, remainder: 3, slots: 6, seal: 8 };
+const KIND = { transfer: 1, account: 2, remainder: 3, slots: 6, seal: 8, note: 11, erasure: 12 };
 /** Where it stands in an entry. */
 const AT = {
   version: 16,
@@ -561,10 +564,22 @@ const AT = {
   time: 24,
   id: 32,
   amount: 80,
+  pendingId: 96,
   ledger: 144,
   flags: 150,
+  timestamp: 152,
 };
-const FLAG = { pending: 2, post: 4, void: 8, balancingCredit: 32, balancesBoth: 48, imported: 256 };
+const FLAG = {
+  pending: 2,
+  post: 4,
+  void: 8,
+  balancingCredit: 32,
+  balancesBoth: 48,
+  imported: 256,
+  noted: 512,
+  blockingDebit: 1024,
+  blockingCredit: 2048,
+};
 
 const STATE_BYTES = 128;
 const STATE = { ledger: 16, code: 20, unit: 22, postings: 24, debits: 32, credits: 64, head: 96 };
@@ -997,17 +1012,20 @@ function isScope({ kind, ledger, account, transfer }) {
 /** What else stood there nobody would have checked, and of a field that is there twice other programs may take the first one. */
 function hasOnlyKnownFields(text, info) {
   const { version, cluster, made, fromEpoch, toEpoch } = info;
+  const notes = version === 3 ? info.notes : undefined;
   const { kind, ledger, account, transfer } = info.scope;
   const about = { version, cluster, made, fromEpoch, toEpoch };
   const scope = { kind, ledger, account, transfer };
-  const ledgers = info.ledgers.map(({ ledger, currency, scale }) => ({ ledger, currency, scale }));
+  const ledgers = info.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
+    return { ledger, currency, scale, currencyCode: version === 3 ? currencyCode : undefined };
+  });
   const units = info.units.map(({ unit, fromTime, toTime }) => ({ unit, fromTime, toTime }));
-  const values = [about, scope, ...ledgers, ...units].flatMap(Object.values);
+  const values = [about, scope, notes ?? [], ...ledgers, ...units].flatMap(Object.values);
   const withoutSpaces = text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
   // In this order: what is nested deeply takes minutes to write.
   return (
     values.every((value) => typeof value !== 'object') &&
-    withoutSpaces.length === JSON.stringify({ ...about, scope, ledgers, units }).length &&
+    withoutSpaces.length === JSON.stringify({ ...about, scope, ledgers, units, notes }).length &&
     withoutSpaces === JSON.stringify(info)
   );
 }
@@ -1025,7 +1043,12 @@ function parseInfo(bytes) {
     info.fromEpoch < info.toEpoch &&
     hasOnlyKnownFields(text, info);
   // 2: a unit has more than one clearing account for another one, which verifiers that know 1 alone take for wrong.
-  const isKnown = info.version === 1 || info.version === 2;
+  // 3: the bundle has the notes of its transfers, in a folder for each of the units in `notes`.
+  const hasNotes =
+    info.version === 3 &&
+    ['all', 'ledger', 'account', 'transfer'].includes(info.scope.kind) &&
+    info.notes.every((unit, i) => Number.isSafeInteger(unit) && unit > (info.notes[i - 1] ?? 0));
+  const isKnown = info.version === 1 || info.version === 2 || hasNotes;
   must(isKnown && isScope(info.scope) && isSound, 'bundle_form');
   return info;
 }
@@ -1431,7 +1454,12 @@ function transferText(entry) {
   const where = `in ledger ${u32(entry, AT.ledger)}`;
   // Whoever imports a transfer says when it was.
   const booked = (flags & FLAG.imported) === 0 ? 'booked' : 'imported, with the time';
-  return `transfer ${id} ${what} ${big(entry, AT.amount, 4)} minor units ${where}: debit ${debit}, credit ${credit}, ${booked} ${timeText(big(entry, AT.time, 2))}`;
+  const marks = [
+    [FLAG.noted, ', noted'],
+    [FLAG.blockingDebit, ', blocking_debit'],
+    [FLAG.blockingCredit, ', blocking_credit'],
+  ].map(([flag, name]) => ((flags & flag) === 0 ? '' : name));
+  return `transfer ${id} ${what} ${big(entry, AT.amount, 4)} minor units ${where}: debit ${debit}, credit ${credit}, ${booked} ${timeText(big(entry, AT.time, 2))}${marks.join('')}`;
 }
 
 async function checkTransfer(log, id) {
@@ -1443,6 +1471,178 @@ async function checkTransfer(log, id) {
     [BOTH, HOME, FAR].includes(entry[AT.leg]);
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   return [transferText(entry)];
+}
+
+// --- the notes of transfers, in bundles of version 3 ---
+
+/** Where it stands in the entry of a note, or of an erasure. */
+const NOTE = { timestamp: 48, valueDay: 60, reason: 60, length: 64, hash: 68 };
+const NOTE_ROW_BYTES = 8 + ENTRY_BYTES; // leaf index, entry
+const NONCE_BYTES = 16;
+
+const idKey = (entry, at = AT.id) => keyOf(entry.subarray(at, at + 16));
+/** A note belongs to the transfer with its id and timestamp. */
+const noteKey = (entry, at) => idKey(entry) + keyOf(entry.subarray(at, at + 8));
+const idText = (key) =>
+  `transfer ${shown(
+    big(
+      Uint8Array.from(key, (char) => char.charCodeAt(0)),
+      0,
+      4,
+    ),
+  )}`;
+
+/** Follows the transfers in a bundle, and knows which notes it owes for them. */
+export class OwedNotes {
+  /** By id and timestamp: the unit that most likely has the note. */
+  notes = new Map();
+  /** By unit: the ids of older holds. A post or void without a note shows that of its hold, so only the hold's record tells whether one is owed. */
+  holds = new Map();
+  #pending = new Set();
+
+  /** Takes the entries of a unit in the order of its log. */
+  add(unit, entry) {
+    if (entry[AT.kind] !== KIND.transfer) return;
+    const [leg, flags] = [entry[AT.leg], u16(entry, AT.flags)];
+    if (leg > RELEASE) this.#pending.delete(idKey(entry) + unit);
+    if (leg > FAR) return;
+    this.#addNote(unit, entry);
+    if ((flags & FLAG.pending) !== 0) this.#pending.add(idKey(entry) + unit);
+    if ((flags & (FLAG.post | FLAG.void)) === 0) return;
+    const hold = idKey(entry, AT.pendingId);
+    if (this.#pending.delete(hold + unit) || (flags & FLAG.noted) !== 0) return;
+    this.holds.set(unit, (this.holds.get(unit) ?? new Set()).add(hold));
+  }
+
+  /** False: the entry is not that of a hold in `holds`. */
+  addHold(unit, entry) {
+    const isHold =
+      entry[AT.kind] === KIND.transfer &&
+      entry[AT.leg] <= FAR &&
+      (u16(entry, AT.flags) & FLAG.pending) !== 0;
+    if (!isHold || !this.holds.get(unit)?.delete(idKey(entry))) return false;
+    this.#addNote(unit, entry);
+    return true;
+  }
+
+  #addNote(unit, entry) {
+    if ((u16(entry, AT.flags) & FLAG.noted) === 0) return;
+    const likely = entry[AT.leg] === FAR ? u16(entry, AT.leg + 2) : unit;
+    this.notes.set(noteKey(entry, AT.timestamp), likely);
+  }
+}
+
+/** The entries of a folder of notes, which lead to its checkpoint. */
+async function provedEntries(log) {
+  const rows = cut(await log.read('entries.bin'), NOTE_ROW_BYTES, 'entries.bin');
+  const entries = rows.map((row) => row.subarray(8));
+  const others = cut(await log.read('entries.proof'), 32, 'entries.proof');
+  const leaves = rows.map((row) => u64(row, 0));
+  const { size, root } = log.checkpoint;
+  mustEqual(rootOfSome(size, leaves, entries, others), root, 'proof_root', log.folder);
+  return entries;
+}
+
+/** Yields each note among the entries with its content, which is null if the note is erased. */
+function* notesAmong(entries, contents) {
+  const erased = new Set();
+  let at = 0;
+  for (const entry of entries) {
+    const [kind, key] = [kindOf(entry), noteKey(entry, NOTE.timestamp)];
+    if (kind === KIND.transfer) continue;
+    if (kind !== KIND.note) {
+      // The other reason is that no transfer was booked with the note.
+      const isAsked = kind === KIND.erasure && u32(entry, NOTE.reason) === 0;
+      must(isAsked && erased.delete(key), 'record_foreign', `kind ${kind} among notes`);
+      continue;
+    }
+    const length = u32(contents, at);
+    must(at + 4 + length <= contents.length, 'file_length', 'contents.bin');
+    const salted = contents.subarray(at + 4, at + 4 + length);
+    at += 4 + length;
+    if (length === 0) erased.add(key);
+    else
+      mustEqual(
+        sha256(salted),
+        entry.subarray(NOTE.hash, NOTE.hash + 32),
+        'note_changed',
+        idText(key),
+      );
+    yield { key, entry, content: length === 0 ? null : salted.subarray(NONCE_BYTES) };
+  }
+  must(at === contents.length, 'file_length', 'contents.bin');
+  for (const key of erased) must(false, 'note_not_erased', idText(key));
+}
+
+/** The fields of a protobuf message that has only texts and messages, as [number, bytes]. */
+function fieldsOf(bytes) {
+  const fields = [];
+  for (let at = 0; at < bytes.length; ) {
+    const isLong = bytes[at + 1] >= 128;
+    const length = isLong ? bytes[at + 1] - 128 + bytes[at + 2] * 128 : bytes[at + 1];
+    const from = at + (isLong ? 3 : 2);
+    fields.push([bytes[at] >> 3, bytes.subarray(from, from + length)]);
+    at = from + length;
+  }
+  return fields;
+}
+
+function noteText({ key, entry, content }) {
+  const quoted = (bytes) => JSON.stringify(decodeText(bytes));
+  const parts = fieldsOf(content ?? NOTHING).map(([number, bytes]) => {
+    const name = ['reference', 'text', 'party name', 'party account'][number - 1];
+    if (name !== undefined) return `${name} ${quoted(bytes)}`;
+    return fieldsOf(bytes)
+      .map(([, part]) => quoted(part))
+      .join(' = ');
+  });
+  const day = u32(entry, NOTE.valueDay);
+  if (content === null) parts.push('erased');
+  if (day !== 0) parts.push(`value day ${String(day).replace(/(\d\d)(\d\d)$/, '-$1-$2')}`);
+  return `note of ${idText(key)}: ${parts.join(', ')}`;
+}
+
+/** The transfers in the bundle have been proved by now. `noteLogs`: the folders of notes, by unit. */
+async function checkNotes(logs, noteLogs, { scope, units }) {
+  const owed = new OwedNotes();
+  for (const { unit } of units) {
+    const log = logs.get(`unit-${unit}`);
+    if (scope.kind === 'transfer') owed.add(unit, await log.entry('transfer-0'));
+    else {
+      for await (const chunk of chunksOf(log.files, `${log.folder}/records.bin`))
+        for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) owed.add(unit, entry);
+    }
+  }
+  const epochs = logs.get('epochs');
+  const heads = await readCut(epochs, `epoch-${epochs.checkpoint.size}`, epochs.checkpoint.size);
+  const proved = new Map();
+  for (const [unit, log] of noteLogs) {
+    must(unit <= heads.length, 'unit_missing', log.folder);
+    await log.holds(heads[unit - 1].size, heads[unit - 1].root);
+    proved.set(log, await provedEntries(log));
+    for (const entry of proved.get(log)) {
+      const fits = kindOf(entry) !== KIND.transfer || owed.addHold(unit, entry);
+      must(fits, 'record_foreign', `a transfer in ${log.folder}`);
+    }
+  }
+  for (const ids of owed.holds.values())
+    for (const id of ids) must(false, 'note_withheld', idText(id));
+  const texts = [];
+  let [count, erased] = [0, 0];
+  for (const [log, entries] of proved) {
+    for (const note of notesAmong(entries, await log.read('contents.bin'))) {
+      must(owed.notes.delete(note.key), 'record_foreign', `the note of ${idText(note.key)}`);
+      count += 1;
+      if (note.content === null) erased += 1;
+      if (scope.kind === 'transfer') texts.push(noteText(note));
+    }
+  }
+  for (const key of owed.notes.keys()) must(false, 'note_withheld', idText(key));
+  return [
+    [`${count} notes as they were logged, ${erased} of them erased, none withheld`, ...texts].join(
+      '; ',
+    ),
+  ];
 }
 
 /**
@@ -1515,12 +1715,11 @@ export async function verifyBundle(
   if (known === undefined) return end();
 
   const { info, keys } = known;
-  const logs = new Map();
-  for (const folder of ['epochs', ...info.units.map(({ unit }) => `unit-${unit}`)]) {
-    const log = await claims.check(folder, 'checkpoint', async () => {
+  const openLog = (folder, name = folder) =>
+    claims.check(folder, 'checkpoint', async () => {
       const checkpoint = parseCheckpoint(await readText(files, `${folder}/checkpoint`));
       must(
-        checkpoint.origin === `evenkeel/${info.cluster}/${folder}`,
+        checkpoint.origin === `evenkeel/${info.cluster}/${name}`,
         'log_foreign',
         checkpoint.origin,
       );
@@ -1528,6 +1727,9 @@ export async function verifyBundle(
       const text = `${checkpoint.size} leaves, signed by the log and ${cosigners}`;
       return [text, new LogFolder(files, folder, checkpoint)];
     });
+  const logs = new Map();
+  for (const folder of ['epochs', ...info.units.map(({ unit }) => `unit-${unit}`)]) {
+    const log = await openLog(folder);
     if (log === undefined) return end();
     logs.set(folder, log);
   }
@@ -1553,6 +1755,11 @@ export async function verifyBundle(
   } else if (since.length === 0) {
     await claims.check('bundle', kind, () => must(false, 'since_needed'));
   }
+  const noteLogs = new Map();
+  for (const unit of info.notes ?? [])
+    noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));
+  if (info.version === 3 && end().verdict !== 'FAILED')
+    await claims.check('all units', 'notes', () => checkNotes(logs, noteLogs, info));
   if (end().verdict !== 'FAILED')
     await claims.check('bundle', 'contents', async () => {
       await checkUsed(files, used, logs);

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Ledger } from '../../../client/index.ts';
+import { currencyCodesIn } from '../../../ledger/audit/bundle/files.ts';
 import { parseJson } from '../../../server/core/json-text.ts';
 import { ledgerProblem } from '../../../server/core/registry/ledger-definition.ts';
 import { readSmallFile } from '../../../server/node/text/text-file.ts';
@@ -18,18 +19,27 @@ const NS = z
 
 /** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
 const FORM = z.object({
-  version: z.literal([1, 2]),
+  version: z.literal([1, 2, 3]),
   /** The name goes into texts in which the end of a line begins something else. */
   cluster: z.string().regex(/^[ -~]{1,200}$/),
   scope: z.object({ kind: z.string() }),
   toEpoch: U32,
   ledgers: z.array(
     z
-      .object({ ledger: U32, currency: z.string(), scale: z.int() })
+      .object({
+        ledger: U32,
+        currency: z.string(),
+        scale: z.int(),
+        currencyCode: z
+          .string()
+          .regex(/^[A-Z]{3}$/)
+          .optional(),
+      })
       .refine((ledger) => ledgerProblem(ledger) === null, 'not a valid ledger number'),
   ),
   units: z.array(z.object({ unit: U32, fromTime: NS, toTime: NS })).min(1),
   made: z.iso.datetime(),
+  notes: z.array(U32).optional(),
 });
 
 /** Bundles of other scopes have no entries. */
@@ -55,6 +65,8 @@ export interface Bundle {
   readonly isWhole: boolean;
   readonly ledgers: ReadonlyMap<number, Ledger>;
   readonly units: readonly BundleUnit[];
+  /** `BundleNotes` reads these folders. Null means that the bundle was exported without notes. */
+  readonly noteFolders: readonly string[] | null;
   /**
    * The period in ns: from the time at which the first unit sealed its opening balances, or 0 for
    * the beginning of the books, to the time at which the last unit sealed its closing balances.
@@ -68,19 +80,25 @@ export interface Bundle {
 
 export function openBundle(folder: string): Bundle {
   const text = readText(join(folder, 'bundle.json'));
-  const { cluster, scope, toEpoch, ledgers, units, made } = parseForm(folder, text);
+  const { cluster, scope, toEpoch, ledgers, units, made, notes } = parseForm(folder, text);
   if (!SCOPES.includes(scope.kind)) {
     throw new MisuseError(
       `the bundle proves a ${scope.kind} and has no entries to report: export one of all accounts, of a ledger or of an account`,
     );
   }
+  const readme = join(folder, 'README.txt');
+  const codes = currencyCodesIn(existsSync(readme) ? readText(readme) : '');
   return {
     cluster,
     digest: createHash('sha256').update(text).digest('hex'),
     isWhole: scope.kind !== 'account',
     ledgers: new Map(
-      ledgers.map(({ ledger, currency, scale }) => [ledger, { number: ledger, currency, scale }]),
+      ledgers.map(({ ledger, currency, scale, currencyCode = codes.get(ledger) }) => [
+        ledger,
+        { number: ledger, currency, scale, ...(currencyCode !== undefined && { currencyCode }) },
+      ]),
     ),
+    noteFolders: notes?.map((unit) => join(folder, `notes-${unit}`)) ?? null,
     units: units.map(({ unit }) => {
       const path = (name: string) => join(folder, `unit-${unit}`, name);
       const from = path('states-from.bin');

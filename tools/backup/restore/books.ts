@@ -18,6 +18,7 @@ export interface BooksOptions {
   readonly membership: Membership;
   /** This may throw, which ends the work. */
   readonly onProgress: (done: number, total: number) => void;
+  readonly onWarning: (text: string) => void;
 }
 
 /** The books of one unit, ready to be given to each server of the new cluster. */
@@ -36,6 +37,7 @@ export interface RestoredBooks {
 export async function restoreBooks(chain: Chain, options: BooksOptions): Promise<RestoredBooks[]> {
   const { folder, clusterId, membership, onProgress } = options;
   const crossings = crossingsForBooks(await chain.crossings());
+  const erasures = await chain.erasures(options.onWarning);
   const restored: RestoredBooks[] = [];
   let done = 0;
   for (const unit of chain.units) {
@@ -44,7 +46,7 @@ export async function restoreBooks(chain: Chain, options: BooksOptions): Promise
     // Years of records may be of older rules, whose formats are many times slower to write.
     const writer = new BooksWriter(file, unit, { formatRules: RuleVersion.last });
     try {
-      const rebuild = new Rebuild(unit, randomInt(2 ** 31));
+      const rebuild = new Rebuild(unit, randomInt(2 ** 31), erasures[unit - 1]!);
       for await (const block of chain.blocksOf(unit)) {
         writing(unit, () => {
           writer.commit(rebuild.add(block));

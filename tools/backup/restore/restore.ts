@@ -51,15 +51,17 @@ function namesIn(folder: string): string[] {
 /**
  * Founds a new cluster in an empty folder, with the books of the chain's last cut. After a failure
  * nothing of it stays, and nothing else is gone. `onProgress` may throw, which ends the work. Fails
- * as the chain does, and with `folder_in_use` and `restore_failed`.
+ * as the chain does, and with `folder_in_use` and `restore_failed`. Gives the warnings of
+ * `Chain.erasures`.
  */
 export async function restore(
   chain: Chain,
   folder: string,
   founding: Founding,
   onProgress: (done: number, total: number) => void,
-): Promise<void> {
+): Promise<string[]> {
   assertUnused(folder);
+  const warnings: string[] = [];
   const work = join(folder, RESTORING_FOLDER);
   const madeFolders: string[] = [];
   const ours: string[] = [];
@@ -73,7 +75,13 @@ export async function restore(
     const voters = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
     // The stricter rule holds from the first commit, even if only one city is started.
     const membership = survives === 'city' ? { ...voters, inTwoCities: true as const } : voters;
-    const books = await restoreBooks(chain, { folder: work, clusterId, membership, onProgress });
+    const books = await restoreBooks(chain, {
+      folder: work,
+      clusterId,
+      membership,
+      onProgress,
+      onWarning: (text) => warnings.push(text),
+    });
     // Making the books may have taken hours.
     assertEmpty(folder);
     const servers = await founding
@@ -90,6 +98,7 @@ export async function restore(
     writeWholeText(folder, FORMER_CHECKPOINT, Buffer.from(texts.checkpoint).toString());
     rmSync(work, { recursive: true });
     syncPath(folder);
+    return warnings;
   } catch (error) {
     // The mark of an unfinished restore goes last.
     for (const path of ours.reverse()) rmSync(path, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { Manifest } from '../../../../ledger/audit/bundle/files.ts';
+import { currencyCodeLines, Manifest } from '../../../../ledger/audit/bundle/files.ts';
 import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
 import { epochEntry } from '../../../../ledger/audit/epochs.ts';
 import type { SignerKey } from '../../../../ledger/audit/key.ts';
@@ -8,9 +8,10 @@ import { EvenkeelError } from '../../../core/error.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { AuditStore } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
+import { NotesExport } from './notes.ts';
 import { assertScope, headsAt, newestEpoch, periodOf, sealAt, sinceOf } from './period.ts';
 import { isSpread } from './scope.ts';
-import { exportTransfer } from './transfer.ts';
+import { findTransfer } from './transfer.ts';
 import { exportUnit, hasAccount, hasMoreClearing } from './unit.ts';
 
 /** Everything that a bundle is made of. */
@@ -21,7 +22,12 @@ export interface ExportedLogs {
   readonly epochs: AuditStore;
   /** The first one is unit 1. */
   readonly units: readonly LoggedUnit[];
-  readonly ledgers: readonly { ledger: number; currency: string; scale: number }[];
+  readonly ledgers: readonly {
+    ledger: number;
+    currency: string;
+    scale: number;
+    currencyCode?: string | undefined;
+  }[];
   /** The keys that the bundle names itself, in the form of C2SP tlog-policy. */
   readonly policy: string;
   /** The key of the log `bundle` signs the manifest. */
@@ -37,6 +43,8 @@ const VERSION = 1;
  * says that it is too old, and not that the books are wrong.
  */
 const VERSION_MORE_CLEARING = 2;
+/** Older verifiers refuse this version, so only a request for notes gets it. */
+const VERSION_NOTES = 3;
 
 /**
  * Yields the parts of a bundle's files, where those of one file come in order. It reads as it goes,
@@ -81,6 +89,7 @@ function* partsOf(logs: ExportedLogs, request: BundleRequest): Generator<BundleP
   if (hasCut) yield entry('epoch-to', toEpoch);
 
   const units = [];
+  const notes = request.notes === true ? new NotesExport(logs.units) : null;
   let version = VERSION;
   for (const logged of logs.units) {
     const { unit, store } = logged;
@@ -92,13 +101,17 @@ function* partsOf(logs: ExportedLogs, request: BundleRequest): Generator<BundleP
     sizes.push(...sizesSince(`unit-${unit}`));
     const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
     if (scope.kind === 'transfer') {
-      const parts = [...exportTransfer(logged, log, scope.transfer)];
-      if (parts.length === 0) continue;
-      yield* parts;
+      const found = findTransfer(logged, log.size, scope.transfer);
+      if (found === null) continue;
+      notes?.add(unit, found.entry);
+      yield log.entry('transfer-0', found.entry, found.leaf);
     }
     yield log.checkpoint();
     for (const one of sizes) yield* log.consistency(one);
-    if (hasCut) yield* exportUnit(logged, log, scope, from, to);
+    for (const part of hasCut ? exportUnit(logged, log, scope, from, to) : []) {
+      if (part.path.endsWith('/records.bin')) notes?.add(unit, part.bytes);
+      yield part;
+    }
     const [fromTime, toTime] = hasCut ? [from?.timestamp ?? 0, to.timestamp] : [0, 0];
     units.push({ unit, fromTime: `${fromTime}`, toTime: `${toTime}` });
   }
@@ -108,16 +121,24 @@ function* partsOf(logs: ExportedLogs, request: BundleRequest): Generator<BundleP
     throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);
   }
   const lastEpoch = hasCut ? toEpoch : epochs.size;
-  yield* aboutIt(logs, version, { scope, fromEpoch, toEpoch: lastEpoch, units });
+  const about = { scope, fromEpoch, toEpoch: lastEpoch, units };
+  if (notes === null) return yield* aboutIt(logs, version, about);
+  yield* notes.parts(epochs.size);
+  yield* aboutIt(logs, VERSION_NOTES, { ...about, notes: notes.units });
 }
 
 /** Yields bundle.json and the files that people read. */
 function* aboutIt(logs: ExportedLogs, version: number, about: object): Generator<BundlePart> {
-  const { clusterId: cluster, ledgers } = logs;
+  const { clusterId: cluster } = logs;
+  // Verifiers refuse fields that their version lacks.
+  const ledgers = logs.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
+    return { ledger, currency, scale, ...(version === VERSION_NOTES && { currencyCode }) };
+  });
   const info = { version, cluster, made: logs.made.toISOString(), ledgers, ...about };
   const plain = (_: string, value: unknown) => (typeof value === 'bigint' ? `${value}` : value);
   yield { path: 'bundle.json', bytes: Buffer.from(`${JSON.stringify(info, plain, 2)}\n`) };
   yield { path: 'policy', bytes: Buffer.from(logs.policy) };
-  yield { path: 'README.txt', bytes: readFileSync(BUNDLE_README) };
+  const codes = version === VERSION_NOTES ? '' : currencyCodeLines(logs.ledgers);
+  yield { path: 'README.txt', bytes: Buffer.from(readFileSync(BUNDLE_README, 'utf8') + codes) };
   yield { path: 'verify.mjs', bytes: readFileSync(VERIFIER) };
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { BACKUP_FORMAT } from '../../../../ledger/backup/cut.ts';
+import { BackupFormat } from '../../../../ledger/backup/cut.ts';
 import { ROLES } from '../../../core/access/grant.ts';
 
 const count = z.int().min(0);
@@ -27,7 +27,7 @@ const grantSchema = z.strictObject({
 
 /** The file cut.json of a backup's cut. */
 export const cutAboutSchema = z.strictObject({
-  format: z.literal(BACKUP_FORMAT),
+  format: z.literal([BackupFormat.first, BackupFormat.notes]),
   cluster: z.string(),
   /** The cut before this one has this epoch; 0 if there is none. */
   fromEpoch: count,
@@ -39,7 +39,14 @@ export const cutAboutSchema = z.strictObject({
   units: list(unitSchema),
   /** No audit log has what the registry holds, so only the manifest vouches for it. */
   registry: z.strictObject({
-    ledgers: list(z.strictObject({ ledger: count, currency: z.string(), scale: count })),
+    ledgers: list(
+      z.strictObject({
+        ledger: count,
+        currency: z.string(),
+        scale: count,
+        currencyCode: z.string().optional(),
+      }),
+    ),
     fourEyes: z.boolean(),
     grants: list(grantSchema),
   }),

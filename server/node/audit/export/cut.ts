@@ -7,11 +7,14 @@ import { frontierAt, inclusionProof } from '../../../../ledger/audit/tree.ts';
 import { AuditRecordWord } from '../../../../ledger/audit-layout.ts';
 import { encodeBlock, voidsIn } from '../../../../ledger/backup/block.ts';
 import {
-  BACKUP_FORMAT,
+  BackupFormat,
   blockFile,
   CutFile,
   encodeCrossings,
+  erasuresFile,
+  notesFile,
 } from '../../../../ledger/backup/cut.ts';
+import { contentsOf, erasuresOf, notesOf } from '../../../../ledger/backup/notes.ts';
 import type { CrossingRows } from '../../../../ledger/state/channels.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
 import { EvenkeelError } from '../../../core/error.ts';
@@ -74,7 +77,7 @@ function* filesOf(logs: ExportedLogs, task: CutTask, blockBytes: number): Genera
   });
   const newestMs = Math.max(...units.map(({ seal }) => Number(seal.timestamp / NS_PER_MS)));
   const about: CutAbout = {
-    format: BACKUP_FORMAT,
+    format: formatOf(logs, task),
     cluster: logs.clusterId,
     fromEpoch,
     epoch,
@@ -99,6 +102,15 @@ function* filesOf(logs: ExportedLogs, task: CutTask, blockBytes: number): Genera
   }
 }
 
+/** A cut has the oldest format that holds it, so that older backup jobs go on for as long as they can. */
+function formatOf({ units }: ExportedLogs, { registry }: CutTask): CutAbout['format'] {
+  const isNewer =
+    units.some(({ notes }) => notes.notesBetween(0, Number.MAX_SAFE_INTEGER, 1).length > 0) ||
+    registry.ledgers.some(({ currencyCode }) => currencyCode !== undefined) ||
+    registry.grants.some(({ role }) => role === 'lender' || role === 'compliance');
+  return isNewer ? BackupFormat.notes : BackupFormat.first;
+}
+
 function* blocksOf(
   logged: LoggedUnit,
   entries: Iterable<LoggedEntries>,
@@ -106,28 +118,43 @@ function* blocksOf(
 ): Generator<BundlePart> {
   const runs: LoggedEntries[] = [];
   let [bytes, count] = [0, 0];
-  const take = (): BundlePart => {
+  const take = (): Iterable<BundlePart> => {
     bytes = 0;
     count += 1;
-    return { path: blockFile(logged.unit, count), bytes: blockOf(logged, runs.splice(0)) };
+    return filesOfBlock(logged, count, runs.splice(0));
   };
   for (const run of entries) {
     runs.push(run);
     for (const { byteLength } of [run.records, ...run.contents]) bytes += byteLength;
-    if (bytes >= blockBytes) yield take();
+    if (bytes >= blockBytes) yield* take();
   }
-  if (runs.length > 0) yield take();
+  if (runs.length > 0) yield* take();
 }
 
-function blockOf(logged: LoggedUnit, runs: readonly LoggedEntries[]): Uint8Array {
+function* filesOfBlock(
+  logged: LoggedUnit,
+  block: number,
+  runs: readonly LoggedEntries[],
+): Generator<BundlePart> {
+  const { unit } = logged;
   const records = joinRows(runs.map((run) => run.records));
+  const notes = contentsOf(records, (keys) => logged.notes.notesAt(keys));
+  const checked = notesOf(records, notes);
+  if (checked === null)
+    throw new Error(`a note in the books of unit ${unit} does not fit its hash`);
+  const erasures = erasuresOf(records, checked, runs[0]!.first);
+  if (notes.length > 0) yield { path: notesFile(unit, block), bytes: packed(notes) };
+  if (erasures.length > 0) yield { path: erasuresFile(unit, block), bytes: packed(erasures) };
   const voids = voidsIn(records);
   const { time } = AuditRecordWord;
   const timestamps = joinRows(voids.map((at) => records.subarray(at + time, at + time + 2)));
   const requested = voids.length === 0 ? [] : logged.requestedAt(timestamps);
   const zeroVoids = Uint32Array.from(voids.filter((_, i) => requested[i] !== null));
   const contents = runs.flatMap((run) => run.contents);
-  return packed(encodeBlock({ records, contents, zeroVoids }));
+  yield {
+    path: blockFile(unit, block),
+    bytes: packed(encodeBlock({ records, contents, zeroVoids })),
+  };
 }
 
 /** Every byte of a cut passes the thread that answers clients, so it is packed before. */

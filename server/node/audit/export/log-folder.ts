@@ -16,10 +16,14 @@ export class LogFolder {
   readonly #proved = new Set<number>();
 
   /**
-   * Takes the first checkpoint that covers `size` leaves. Throws `no_checkpoint` if there is none.
+   * Takes the first checkpoint that covers `size` leaves, unless one is given. Throws `no_checkpoint` if there is none.
    */
-  constructor(folder: string, store: AuditStore, size: number) {
-    const checkpoint = store.checkpointOver(size);
+  constructor(
+    folder: string,
+    store: AuditStore,
+    size: number,
+    checkpoint = store.checkpointOver(size),
+  ) {
     if (checkpoint === null) {
       const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster that has them makes one when you export up to the present`;
       throw new EvenkeelError('no_checkpoint', message);

@@ -58,13 +58,22 @@ export function openLogs(
     const saltKey = keys.saltKey(originOf(clusterId, unit));
     const store = openStore(unit);
     store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
+    // Only some exports look anything up.
+    let reader: BooksReader | undefined;
+    const books = () => (reader ??= new BooksReader(file, connect));
+    open.push({ close: () => reader?.close() });
     return {
       unit,
       store,
       source,
       saltKey,
-      rowOf: (id) => reading(file, connect, (books) => rowOf(books, id)),
-      requestedAt: (timestamps) => reading(file, connect, (books) => books.requestedAt(timestamps)),
+      rowOf: (id) => rowOf(books(), id),
+      requestedAt: (timestamps) => books().requestedAt(timestamps),
+      notes: {
+        notesAt: (keys) => books().notes.at(keys),
+        notesBetween: (after, through, limit) => books().notes.between(after, through, limit),
+        erasuresAfter: (after, limit) => books().notes.erasuresAfter(after, limit),
+      },
       transfersAfter: (row) => source.transfersAfter(row),
     };
   };
@@ -94,19 +103,6 @@ function ownPolicy(keys: readonly string[]): string {
   return `# The keys that this bundle names itself: they prove nothing of whose books it holds.
 ${keys.map((key) => `log ${key}\n`).join('')}quorum none
 `;
-}
-
-function reading<T>(
-  file: string,
-  connect: Connect | undefined,
-  read: (books: BooksReader) => T,
-): T {
-  const books = new BooksReader(file, connect);
-  try {
-    return read(books);
-  } finally {
-    books.close();
-  }
 }
 
 function rowOf(books: BooksReader, transfer: bigint): bigint | null {

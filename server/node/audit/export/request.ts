@@ -21,12 +21,14 @@ export function messageOf({
   from,
   to,
   since,
+  notes = false,
 }: BundleRequest): MessageInitShape<typeof ExportRequestSchema> {
   return {
     scope: scopeMessage(scope),
     ...(from !== null && { from: pointMessage(from) }),
     ...(to !== null && { to: pointMessage(to) }),
     since: [...since],
+    notes,
   };
 }
 
@@ -53,12 +55,17 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
 }
 
 /** Throws `invalid_request` if the message asks for nothing. */
-export function requestOf({ scope, from, to, since }: ExportRequest): BundleRequest {
+export function requestOf({ scope, from, to, since, notes }: ExportRequest): BundleRequest {
+  const asked = scopeOf(scope);
+  if (notes && !['all', 'ledger', 'account', 'transfer'].includes(asked.kind)) {
+    throw invalid(`notes: a bundle of the scope ${asked.kind} has no transfers; leave it out`);
+  }
   return {
-    scope: scopeOf(scope),
+    scope: asked,
     from: pointOf('from', from),
     to: pointOf('to', to),
     since,
+    ...(notes && { notes }),
   };
 }
 

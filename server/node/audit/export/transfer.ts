@@ -1,4 +1,3 @@
-import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
 import { kindAt } from '../../../../ledger/audit/log.ts';
 import {
   AUDIT_RECORD_WORDS,
@@ -8,26 +7,26 @@ import {
 import { TransferWord } from '../../../../ledger/layout.ts';
 import { readU64 } from '../../../../ledger/words.ts';
 import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
-import type { LogFolder } from './log-folder.ts';
 import { idAt } from './scope.ts';
 
-/** Proves that a transfer is in the log of a unit. Yields nothing if the unit doesn't have it. */
-export function* exportTransfer(
+/** Finds the entry of a transfer among the first `size` leaves of a unit's log. */
+export function findTransfer(
   logged: LoggedUnit,
-  log: LogFolder,
+  size: number,
   transfer: bigint,
-): Generator<BundlePart> {
+): { readonly leaf: number; readonly entry: Uint8Array } | null {
   const row = logged.rowOf(transfer);
-  if (row === null) return;
-  for (const { first, records } of entriesOf(logged, logged.store.leafBefore(row), log.size)) {
+  if (row === null) return null;
+  for (const { first, records } of entriesOf(logged, logged.store.leafBefore(row), size)) {
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
       const time = readU64(records, at + AuditRecordWord.time);
-      if (time > row) return;
+      if (time > row) return null;
       if (time !== row || kindAt(records, at) !== RECORD_KIND.transfer) continue;
       if (idAt(records, at + AuditRecordWord.body + TransferWord.id) !== transfer) continue;
       const leaf = first + at / AUDIT_RECORD_WORDS;
       const record = records.slice(at, at + AUDIT_RECORD_WORDS);
-      yield log.entry('transfer-0', saltedEntries(logged, leaf, record), leaf);
+      return { leaf, entry: saltedEntries(logged, leaf, record) };
     }
   }
+  return null;
 }

@@ -10,6 +10,7 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../../ledger/audit-layout.ts';
+import type { Books } from '../../../core/books/books.ts';
 import type { AuditStore } from './store.ts';
 
 /**
@@ -33,7 +34,11 @@ export interface LoggedUnit extends LogWithBooks {
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /** Counts the transfers that the unit has booked after the row with this timestamp. */
   readonly transfersAfter: (row: bigint) => number;
+  readonly notes: UnitNotes;
 }
+
+/** The books give notes as they are now, whatever the log had of them at a seal. */
+export type UnitNotes = Pick<Books, 'notesAt' | 'notesBetween' | 'erasuresAfter'>;
 
 /** A run of leaves of a log. */
 export interface LoggedEntries {

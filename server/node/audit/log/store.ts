@@ -84,6 +84,11 @@ const TABLES = `
   ) STRICT;
 `;
 
+export interface Mark {
+  readonly leaf: number;
+  readonly cursor: AuditCursor;
+}
+
 export interface StoredSeal {
   readonly epoch: number;
   /** The epoch of the seal before. This seal covers all epochs after that one. */
@@ -253,13 +258,27 @@ export class AuditStore {
   }
 
   /** Gives the last mark at or before a leaf, or the beginning of the books if there is none. */
-  markBefore(leaf: number): { readonly leaf: number; readonly cursor: AuditCursor } {
+  markBefore(leaf: number): Mark {
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf <= ? ORDER BY leaf DESC LIMIT 1';
     const found = this.#database.prepare(sql).safeIntegers().get(leaf) as
       | Record<'leaf' | 'row' | 'event', bigint>
       | undefined;
     if (found === undefined) return { leaf: 0, cursor: { row: 0n, event: 0 } };
     return { leaf: Number(found.leaf), cursor: { row: found.row, event: Number(found.event) } };
+  }
+
+  /** Gives all marks in order, the first of which is at leaf 0. */
+  marks(): Mark[] {
+    const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > 0 ORDER BY leaf';
+    const rows = this.#database.prepare(sql).safeIntegers().raw().all() as [
+      bigint,
+      bigint,
+      bigint,
+    ][];
+    const marks = rows.map(([leaf, row, event]) => {
+      return { leaf: Number(leaf), cursor: { row, event: Number(event) } };
+    });
+    return [this.markBefore(0), ...marks];
   }
 
   /** Gives a leaf not far before that of the row with this timestamp. */

@@ -32,12 +32,15 @@ import {
   TotalRowWord,
   TransferWord,
 } from '../../../../ledger/layout.ts';
+import { NOTE_BODY_WORDS } from '../../../../ledger/note.ts';
 import { slotOf } from '../../../../ledger/slot.ts';
+import { packNote } from '../../../../ledger/testing/notes.ts';
 import { writeU64 } from '../../../../ledger/words.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
 import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, StoreVersion } from '../log/store.ts';
 import { AuditKeys, originOf } from '../signing/keys.ts';
+import { MadeUpNotes } from './made-up-notes.ts';
 
 // The records of this small bank are written by hand from docs/reference/audit-format.md, and not by the
 // ledger machine. The format, the computed log, the exporter and the verifier are thus checked
@@ -60,6 +63,9 @@ export interface MadeUpTransfer {
   /** The number of the clearing account that the leg uses, counted from 0. */
   readonly clearing?: number;
   readonly kind?: number;
+  readonly pendingId?: bigint;
+  /** The default is the time of the record. */
+  readonly timestamp?: bigint;
   /**
    * The change of both accounts' balances. It is written down here, so that tests compare it with
    * the computed one.
@@ -77,12 +83,13 @@ interface Sums {
 
 /** The part of a unit's books that its audit log needs. */
 export type UnitBooks = AuditSource &
-  Pick<LoggedUnit, 'unit' | 'rowOf' | 'requestedAt' | 'transfersAfter'>;
+  Pick<LoggedUnit, 'unit' | 'rowOf' | 'requestedAt' | 'transfersAfter' | 'notes'>;
 
 /** Gives records of one unit as its books would. */
 export class MadeUpUnit implements UnitBooks {
   readonly records: Uint32Array[] = [];
   readonly contents = new Map<number, Uint32Array>();
+  readonly notes = new MadeUpNotes();
   readonly #unit: number;
   readonly #groups = new Map<string, Sums>();
   readonly #groupOf = new Map<bigint, Sums>();
@@ -126,7 +133,10 @@ export class MadeUpUnit implements UnitBooks {
     const { ledger = 1, leg = Leg.both, otherUnit = 0, clearing: number = 0, flags = 0 } = transfer;
     const record = this.#add(transfer.kind ?? RECORD_KIND.transfer);
     record[AuditRecordWord.leg] = leg | (number << 9) | (otherUnit << 16);
-    record.set(transferRecord({ ...transfer, ledger, flags }, this.#clock), body);
+    record.set(
+      transferRecord({ ...transfer, ledger, flags }, transfer.timestamp ?? this.#clock),
+      body,
+    );
     const clearing = clearingId(ledger, otherUnit, number);
     const [pending, posted] = transfer.moves;
     const debit = this.#groupOf.get(transfer.debit) ?? this.#groupOf.get(clearing)!;
@@ -135,6 +145,20 @@ export class MadeUpUnit implements UnitBooks {
     debit.sums[1] += posted;
     credit.sums[2] += pending;
     credit.sums[3] += posted;
+  }
+
+  /** `content` is a `Note` of ledger.proto. The nonce differs for each note. */
+  note(id: bigint, timestamp: bigint, content: Uint8Array, valueDay = 0): void {
+    const note = packNote(content, valueDay, this.records.length);
+    note.set(keyOf(id, timestamp));
+    this.#add(RECORD_KIND.note).set(note.subarray(0, NOTE_BODY_WORDS), body);
+    this.notes.add(note, this.records.length);
+  }
+
+  erase(id: bigint, timestamp: bigint, reason = 0): void {
+    const erasure = Uint32Array.of(...keyOf(id, timestamp), 0, reason);
+    this.#add(RECORD_KIND.erasure).set(erasure, body);
+    this.notes.erase(erasure, this.records.length);
   }
 
   /** `opened` and `decided` are rows of crossings that are not finished. */
@@ -265,7 +289,8 @@ export function madeUpLogs(
     const rowOf = (transfer: bigint) => source.rowOf(transfer);
     const transfersAfter = (row: bigint) => source.transfersAfter(row);
     const requestedAt = (timestamps: Uint32Array) => source.requestedAt(timestamps);
-    return { unit: source.unit, store, source, saltKey, rowOf, requestedAt, transfersAfter };
+    const { unit, notes } = source;
+    return { unit, store, source, saltKey, rowOf, requestedAt, transfersAfter, notes };
   });
   const epochs = AuditStore.openToWrite(IN_MEMORY, 'epochs');
   for (let e = 1; e <= epoch; e += 1) {
@@ -346,7 +371,15 @@ export function slotsOf(...ofSecond: readonly bigint[]): Uint16Array {
 }
 
 function transferRecord(
-  { id, debit, credit, amount, ledger, flags }: MadeUpTransfer & { ledger: number; flags: number },
+  {
+    id,
+    debit,
+    credit,
+    amount,
+    ledger,
+    flags,
+    pendingId = 0n,
+  }: MadeUpTransfer & { ledger: number; flags: number },
   timestamp: bigint,
 ): Uint32Array {
   const record = new Uint32Array(RECORD_WORDS);
@@ -354,10 +387,15 @@ function transferRecord(
   writeU128(record, TransferWord.debitAccountId, debit);
   writeU128(record, TransferWord.creditAccountId, credit);
   writeU128(record, TransferWord.amount, amount);
+  writeU128(record, TransferWord.pendingId, pendingId);
   record[TransferWord.ledger] = ledger;
   record[TransferWord.codeAndFlags] = 7 | (flags << 16);
   writeU64(record, TransferWord.timestamp, timestamp);
   return record;
+}
+
+function keyOf(id: bigint, timestamp: bigint): number[] {
+  return [...u128(id), ...u128(timestamp).subarray(0, 2)];
 }
 
 function u128(value: bigint): Uint32Array {

@@ -1,0 +1,107 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Note } from '../../../client/index.ts';
+import { kindAt } from '../../../ledger/audit/log.ts';
+import {
+  AuditRecordWord,
+  ENTRY_BYTES,
+  RECORD_KIND,
+  SALT_BYTES,
+} from '../../../ledger/audit-layout.ts';
+import { TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { resolves } from '../../../ledger/leg.ts';
+import { isNoted, NONCE_BYTES, NoteWord, noteKey } from '../../../ledger/note.ts';
+import { MisuseError } from '../../terminal/exit.ts';
+import { storedNote } from '../../terminal/note.ts';
+import type { Bundle } from './bundle.ts';
+import { RowFile } from './row-file.ts';
+import { legsByTime, type UnitTransfers } from './unit-transfers.ts';
+
+/** A row of entries.bin has the index of its leaf, and then the entry. */
+const ROW_WORDS = (8 + ENTRY_BYTES) / WORD_BYTES;
+const RECORD = (8 + SALT_BYTES) / WORD_BYTES;
+const PENDING = TransferFlag.pending << 16;
+
+/** A note's item begins at `at` in the contents.bin of its folder. */
+interface Place {
+  readonly contents: Buffer;
+  readonly at: number;
+  readonly valueDay: number;
+}
+
+/** Finds the notes of a bundle's transfers. It keeps them in memory, and a bundle has a million at most. */
+export class BundleNotes {
+  readonly #notes = new Map<string, Place>();
+  /** The key of each noted hold's note, by the hold's id and debit account. */
+  readonly #holds = new Map<string, string>();
+
+  constructor(bundle: Bundle) {
+    for (const folder of bundle.noteFolders ?? []) this.#read(folder);
+    if (this.#notes.size === 0) return;
+    for (const { words, body } of legsByTime(bundle)) this.#addHold(words, body);
+  }
+
+  /**
+   * Gives the note of the current transfer as the client would: for a post or void without one, that
+   * of its hold. Gives null if there is none, or if the bundle was exported without notes.
+   */
+  of({ words, body }: Pick<UnitTransfers, 'words' | 'body'>): Note | null {
+    if (this.#notes.size === 0) return null;
+    let key: string | undefined;
+    if (isNoted(words, body)) key = keyOfTransfer(words, body);
+    else if (resolves(words, body))
+      key = this.#holds.get(holdKey(words, body, TransferWord.pendingId));
+    const place = key === undefined ? undefined : this.#notes.get(key);
+    if (place === undefined) return null;
+    const { contents, at, valueDay } = place;
+    const length = contents.readUInt32LE(at);
+    const content = contents.subarray(at + 4 + NONCE_BYTES, at + 4 + length);
+    try {
+      return storedNote(length === 0 ? null : content, valueDay);
+    } catch (cause) {
+      throw new MisuseError(`a note is malformed: ${VERIFY}`, { cause });
+    }
+  }
+
+  #read(folder: string): void {
+    const entries = new RowFile(join(folder, 'entries.bin'), ROW_WORDS);
+    try {
+      const contents = readFileSync(join(folder, 'contents.bin'));
+      for (let at = 0; entries.next(); ) {
+        const { words } = entries;
+        const kind = kindAt(words, entries.at + RECORD);
+        const body = entries.at + RECORD + AuditRecordWord.body;
+        if (kind === RECORD_KIND.transfer) this.#addHold(words, body);
+        if (kind !== RECORD_KIND.note) continue;
+        const valueDay = words[body + NoteWord.valueDay]!;
+        this.#notes.set(noteKey(words, body), { contents, at, valueDay });
+        at += 4 + contents.readUInt32LE(at);
+      }
+    } catch (cause) {
+      throw new MisuseError(`the notes in ${folder} can't be read: ${VERIFY}`, { cause });
+    } finally {
+      entries.close();
+    }
+  }
+
+  #addHold(words: Uint32Array, body: number): void {
+    if (!isNoted(words, body) || (words[body + TransferWord.codeAndFlags]! & PENDING) === 0) return;
+    this.#holds.set(holdKey(words, body, TransferWord.id), keyOfTransfer(words, body));
+  }
+}
+
+const VERIFY = "check the bundle with 'evenkeel audit verify'";
+
+function keyOfTransfer(words: Uint32Array, body: number): string {
+  return textOf(words, body + TransferWord.id, 4) + textOf(words, body + TransferWord.timestamp, 2);
+}
+
+/** Two transfers may share an id, but not their debit account too. */
+function holdKey(words: Uint32Array, body: number, id: number): string {
+  return textOf(words, body + id, 4) + textOf(words, body + TransferWord.debitAccountId, 4);
+}
+
+function textOf(words: Uint32Array, at: number, count: number): string {
+  const from = words.byteOffset + at * WORD_BYTES;
+  return Buffer.from(words.buffer, from, count * WORD_BYTES).toString('latin1');
+}

@@ -1,0 +1,33 @@
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { decodeNote, type Note } from '../../client/note.ts';
+
+/**
+ * Gives a stored note as the client would. `content` is null if the note is erased, and `valueDay` is
+ * YYYYMMDD or 0.
+ */
+export function storedNote(content: Uint8Array | null, valueDay: number): Note {
+  const note =
+    content === null ? { erased: true } : decodeNote(new BinaryReader(content), content.length);
+  if (valueDay === 0) return note;
+  const day = `${valueDay}`.padStart(8, '0');
+  return { ...note, valueDay: `${day.slice(0, 4)}-${day.slice(4, 6)}-${day.slice(6)}` };
+}
+
+/** Writes a note in one line. Texts are quoted, and nothing in them can steer a terminal. */
+export function noteLine(note: Note): string {
+  const { reference, text, partyName, partyAccount, metadata = {}, valueDay, erased } = note;
+  const texts = { note: text, reference, party: partyName, 'party account': partyAccount };
+  return [
+    ...(erased === true ? ['note erased'] : []),
+    ...Object.entries(texts).flatMap(([name, value]) => (value ? `${name} ${quoted(value)}` : [])),
+    ...Object.entries(metadata).map((pair) => pair.map(quoted).join('=')),
+    ...(valueDay ? [`value day ${valueDay}`] : []),
+  ].join('  ');
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(
+    /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
