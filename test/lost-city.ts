@@ -180,6 +180,7 @@ export class LostCity {
       lookupTransfers: (ids) => Promise.resolve(this.#transfers(ids)),
       createAccounts: send,
       createTransfers: send,
+      eraseNotes: () => expect.unreachable('these transfers have no notes'),
     };
   }
 

@@ -98,7 +98,7 @@ async function list(
 ): Promise<void> {
   const books = book === true;
   await assertSuccessor(client, report);
-  await assertRoles(client, books ? ['reader', 'writer'] : ['reader']);
+  const { complies } = await assertRoles(client, books ? ['reader', 'writer'] : ['reader']);
   const pause: Pause = (doing) => {
     progress.update(doing);
     return turn();
@@ -111,7 +111,7 @@ async function list(
   // A reader that closes the pipe ends the run, which is no success if it was to book.
   if (books) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
-    for await (const line of salvage(old, client, books, pause)) {
+    for await (const line of salvage(old, client, books, pause, complies)) {
       tally.add(line);
       progress.update(`compared so far: ${tally.text.split('\n', 1)[0]}`);
       await printLine(json ? toJson(lineFields(line)) : lineText(line, ledgers), closed);
@@ -136,11 +136,15 @@ async function assertSuccessor(client: EvenkeelClient, report: Report): Promise<
 }
 
 /** To a reader of some ledgers or codes all other transfers would look missing. */
-async function assertRoles(client: EvenkeelClient, roles: readonly Role[]): Promise<void> {
+async function assertRoles(
+  client: EvenkeelClient,
+  roles: readonly Role[],
+): Promise<{ readonly complies: boolean }> {
   const { name, inForce, grants } = await client.whoami();
   const whole = grants.filter(({ ledger, codes }) => ledger === 0 && codes.length === 0);
-  const lacking = roles.find((role) => inForce && !whole.some((grant) => grant.role === role));
-  if (lacking === undefined) return;
+  const lacks = (role: Role) => inForce && !whole.some((grant) => grant.role === role);
+  const lacking = roles.find(lacks);
+  if (lacking === undefined) return { complies: !lacks('compliance') };
   throw new FailedError(`${name} needs the role ${lacking} for all ledgers and codes`, {
     code: 'permission_denied',
     hint: `an administrator gives it with 'evenkeel access grant ${name} ${lacking}'`,

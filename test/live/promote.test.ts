@@ -78,7 +78,8 @@ function startLoad(client: EvenkeelClient, accounts: readonly bigint[]): Answere
   const book = async (from: number): Promise<void> => {
     for (let n = 0; ; n += 1) {
       const to = (from + 1 + (n % (UNITS - 1))) % UNITS;
-      const transfer = payment(accounts[from % UNITS]!, accounts[to]!, 1n);
+      const note = { text: `第 ${n}`, valueDay: '2026-01-31' };
+      const transfer = { ...payment(accounts[from % UNITS]!, accounts[to]!, 1n), note };
       const [result] = await client.createTransfers([transfer]);
       if (result!.ok) answered.push({ transfer, timestamp: result!.timestamp });
     }
@@ -265,12 +266,19 @@ test('the far server carries on after the first city is killed under load', asyn
   const kept = answered.filter(isKept).map(({ transfer }) => transfer.id);
   expect(kept.length).toBeGreaterThan(200);
   expect(await successor.lookupTransfers(kept)).toHaveLength(kept.length);
+  const latest = answered
+    .filter(isKept)
+    .slice(-100)
+    .map(({ transfer }) => transfer);
+  const withNotes = await successor.lookupTransfers(kept.slice(-100), { notes: true });
+  expect(withNotes.map(({ note }) => note)).toEqual(latest.map(({ note }) => note));
   const cutOff = readFileSync(files.cutOff, 'utf8').split('\n').slice(0, -1);
   expect(cutOff).toHaveLength(report.cutOff.requests);
   const later = answered.filter((one) => !isKept(one)).map(({ transfer }) => transfer);
   const { transfer: dropped } = JSON.parse(cutOff[0]!);
   const sent = later.find(({ id }) => `${id}` === dropped.id)!;
   expect(dropped).toMatchObject({ amount: '1', creditAccountId: `${sent.creditAccountId}` });
+  expect(dropped).toMatchObject({ flags: 0, note: sent.note });
   expect(await successor.lookupTransfers([sent.id])).toEqual([]);
   expectAllOk(await successor.createTransfers(later));
 

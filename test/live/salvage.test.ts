@@ -1,7 +1,15 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { chain, type NewTransfer } from '../../client/index.ts';
+import {
+  AccountFlag,
+  block,
+  blockAccount,
+  chain,
+  id,
+  liftOf,
+  type NewTransfer,
+} from '../../client/index.ts';
 import { configFileOf } from '../../live/cluster/cluster-folder.ts';
 import { until } from '../../live/until.ts';
 import { connect, startCluster } from './support/cluster.ts';
@@ -42,7 +50,8 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   // The far server's books wait for rounds, and it still seals, cosigns, exports and backs up.
   writeFileSync(file('former-policy'), await evenkeel(`audit policy ${near}`));
   await evenkeel(`backup ${file('backup')} ${far}`);
-  expectAllOk(await client.createTransfers([payment(bob, eve, 1n)]));
+  const noted = { ...payment(bob, eve, 1n), note: { text: 'erased while cut off' } };
+  expectAllOk(await client.createTransfers([noted]));
   await evenkeel(`audit export ${file('before')} ${far}`);
   expect(readFileSync(file('before/epochs/checkpoint'), 'utf8')).toContain('/sh1/server-3');
 
@@ -61,8 +70,15 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
     'unavailable',
   );
 
-  const last = Array.from({ length: 50 }, () => payment(bob, eve, 3n));
+  const note = { text: '工资', metadata: { month: '1' }, valueDay: '2026-01-31' };
+  const last = Array.from({ length: 50 }, () => ({ ...payment(bob, eve, 3n), note }));
   expectAllOk(await client.createTransfers(last));
+  const blocks = (['debits', 'credits'] as const).map((sides) =>
+    block({ id: id(), accountId: eve, ledger: EUR, sides, reason: 'court order' }),
+  );
+  expectAllOk(await client.createAccounts([blockAccount(EUR)]));
+  expectAllOk(await client.createTransfers([...blocks, liftOf(blocks[1]!, { id: id() })]));
+  await client.eraseNotes([noted.id, last[0]!.id, blocks[0]!.id]);
   for (const id of [1, 2, 3]) cluster.kill(id, 'SIGKILL', { hold: true });
   await until('the servers to end', 10_000, () => cluster.servers.every(({ pid }) => !pid));
   const config = configFileOf(cluster.server(3).folder);
@@ -115,6 +131,7 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   await successor.enableRights();
   expect(await evenkeel(`${salvage} --book`, 1)).toContain('needs the role writer for all ledgers');
   await successor.grant({ name: 'local', role: 'writer' });
+  await successor.grant({ name: 'local', role: 'compliance' });
   const killed = new Command(onTestFinished, `${salvage} --book`.split(' '));
   await killed.says('stdout', /booked now/, 30_000);
   killed.signal('SIGKILL');
@@ -130,6 +147,16 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   expect(await successor.lookupTransfers(all)).toHaveLength(all.length);
   expect(await successor.lookupAccounts([bob])).toMatchObject([
     { debitsPosted: 3_151n, creditsPosted: 1_500n },
+  ]);
+  const ids = [noted, last[0]!, last[1]!, blocks[0]!].map((transfer) => transfer.id);
+  expect((await successor.lookupTransfers(ids, { notes: true })).map((one) => one.note)).toEqual([
+    { erased: true },
+    { erased: true, valueDay: note.valueDay },
+    note,
+    { erased: true },
+  ]);
+  expect(await successor.lookupAccounts([eve])).toMatchObject([
+    { flags: AccountFlag.debitsBlocked },
   ]);
 
   const exported = await evenkeel(`${salvage} --bundle ${file('lost')} --since ${kept} --json`);

@@ -1,14 +1,29 @@
 import { EntryKind } from '../../consensus/types.ts';
-import { readEntry } from '../../ledger/entry.ts';
-import { RECORD_WORDS, SubBatchFlag, SubBatchKind, TransferWord } from '../../ledger/layout.ts';
+import { notesOf, readEntry, type SubBatch } from '../../ledger/entry.ts';
+import {
+  RECORD_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  TransferFlag,
+  TransferWord,
+} from '../../ledger/layout.ts';
+import {
+  ERASURE_REASON_WORD,
+  ERASURE_WORDS,
+  ErasureReason,
+  isNoted,
+  NoteWord,
+  noteEnd,
+} from '../../ledger/note.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
 import { readU64 } from '../../ledger/words.ts';
 import type { Log } from '../../server/core/log/log.ts';
+import { unpackNote } from './packed-note.ts';
 
 const READ_BYTES = 1 << 20;
 
 /**
- * Yields cut-off.jsonl, one line for each account and transfer that was asked for in an entry after
+ * Yields cut-off.jsonl, one line for each account, transfer and erasure that was asked for in an entry after
  * the cut. The lines of one entry come together. No entry was applied, so any of them may have been
  * refused.
  */
@@ -34,13 +49,30 @@ export function* cutOffLines(
 }
 
 function requestsIn(words: Uint32Array): object[] {
-  return readEntry(words).subBatches.flatMap(({ kind, flags, count, bodyAt }): object[] => {
-    const places = Array.from({ length: count }, (_, i) => bodyAt + i * RECORD_WORDS);
-    if (kind === SubBatchKind.createTransfers) {
-      return places.map((at) => ({ transfer: transferAt(words, at) }));
+  return readEntry(words).subBatches.flatMap((subBatch): object[] => {
+    const { kind, flags, count, bodyAt } = subBatch;
+    if (kind === SubBatchKind.eraseNotes) {
+      return Array.from({ length: count }, (_, i) => bodyAt + i * ERASURE_WORDS)
+        .filter((at) => words[at + ERASURE_REASON_WORD] === ErasureReason.asked)
+        .map((at) => ({ erasure: { transferId: u128At(words, at + NoteWord.id) } }));
     }
+    const places = Array.from({ length: count }, (_, i) => bodyAt + i * RECORD_WORDS);
+    if (kind === SubBatchKind.createTransfers) return transfersAt(words, places, subBatch);
     const isAsked = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
     return isAsked ? places.map((at) => ({ account: commonAt(words, at) })) : [];
+  });
+}
+
+/** A transfer has its note as the client takes it, and so lacks the flag that only a server may set. */
+function transfersAt(words: Uint32Array, places: readonly number[], subBatch: SubBatch): object[] {
+  let next = notesOf(subBatch);
+  return places.map((at) => {
+    const transfer = transferAt(words, at);
+    if ((subBatch.flags & SubBatchFlag.notes) === 0 || !isNoted(words, at)) return { transfer };
+    const note = unpackNote(words, next);
+    next = noteEnd(words, next);
+    const flags = (words[at + TransferWord.codeAndFlags]! >>> 16) & ~TransferFlag.noted;
+    return { transfer: { ...transfer, flags, note } };
   });
 }
 

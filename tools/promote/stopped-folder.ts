@@ -68,6 +68,7 @@ export class StoppedFolder {
       commit: refuseWrite,
       sync: refuseWrite,
       install: refuseWrite,
+      scrub: refuseWrite,
       isLocked: () => false,
       close: () => {},
       closed: Promise.resolve(),

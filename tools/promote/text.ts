@@ -61,13 +61,14 @@ function lossText(findings: Findings): string {
         `Everything that was answered with a timestamp before ${from} is kept.`,
         'Programs must send everything from that time on again, with the same ids, and also their latest imports.',
         'The latest changes of rights and ledgers may be lost too.',
+        'So may erasures of notes, whose texts are back then: repeat those from that time on.',
       ];
   const named = partialAccounts.slice(0, ACCOUNTS_NAMED).join(', ');
   const more = partialAccounts.length > ACCOUNTS_NAMED ? ', and more that --json lists' : '';
   return [
     ...lines,
     cutOff.requests > 0 &&
-      `${cutOff.requests} accounts and transfers reached this server, but follow entries that it lacks, and are cut off.`,
+      `${cutOff.requests} accounts, transfers and erasures reached this server, but follow entries that it lacks, and are cut off.`,
     beside.length > 0 &&
       !isLossless &&
       `${serversText(beside)} in the same city may have more. Compare the reports, and promote only one server.`,
@@ -117,6 +118,7 @@ function stepsText(report: Report, files: PromotionFiles, config: string): strin
     ...steps.map((step, i) => `${i + 1}. ${step}`),
     '',
     `The ${report.hasSecret ? 'signed ' : ''}report is ${files.report}, with cut-off.jsonl beside it.`,
+    "That file, the former log beside it and the former servers' disks keep the texts of notes, whatever is erased later: delete them when you no longer need them.",
   ].join('\n');
 }
 

@@ -8,6 +8,8 @@ export interface Member<Asked> {
   readonly timestamp: bigint;
   /** A transfer has booked this amount. It is absent if the disks don't tell. */
   readonly amount?: bigint;
+  /** The transfer had a note, which is erased, or which lies in a unit that the disks lack. */
+  readonly lostNote?: 'erased' | 'missing';
 }
 
 /** Events that the former cluster has booked all or nothing. A single event is a chain of one. */
@@ -22,4 +24,4 @@ export interface Chain<Asked> {
 }
 
 export type AskedAccount = Required<NewAccount>;
-export type AskedTransfer = Required<Omit<NewTransfer, 'note'>>;
+export type AskedTransfer = Required<Omit<NewTransfer, 'note'>> & Pick<NewTransfer, 'note'>;

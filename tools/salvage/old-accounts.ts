@@ -174,7 +174,7 @@ function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
 function memberOf(record: Uint32Array, hasTransfers: boolean): Member<AskedAccount> {
   const account = unpackAccount(record, 0);
   const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;
-  const flags = hasTransfers ? account.flags & ~(closed | BLOCKED) : account.flags;
+  const flags = account.flags & ~BLOCKED & ~(hasTransfers ? closed : 0);
   const given = (flags & imported) === 0 ? 0n : timestamp;
   const asked = { id, ledger, code, flags, userData128, userData64, userData32, timestamp: given };
   return { asked, timestamp };

@@ -245,9 +245,9 @@ function ledgersOf(
       }
       return false;
     });
-  return (logged.topology?.ledgers ?? []).map(({ ledger, currency, scale }) => {
+  return (logged.topology?.ledgers ?? []).map(({ ledger, ...definition }) => {
     const isCommitted = noted.ledger(ledger) !== undefined || hasAccount(ledger);
-    return { number: ledger, currency, scale, isCommitted };
+    return { number: ledger, ...definition, isCommitted };
   });
 }
 

@@ -7,6 +7,7 @@ import {
   OpenRowWord,
   PendingState,
   RECORD_WORDS,
+  TransferFlag,
   TransferRowWord,
 } from '../../ledger/layout.ts';
 import {
@@ -19,6 +20,7 @@ import {
   startsAtCredit,
 } from '../../ledger/leg.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { isNoted } from '../../ledger/note.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { creditHome, debitHome } from '../../ledger/spread.ts';
 import { requestedAmounts } from '../../server/core/feed/requested.ts';
@@ -26,10 +28,12 @@ import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
 import { TimeRows } from '../../server/core/reads/time-rows.ts';
 import { u64At } from '../../server/core/words.ts';
+import { isBlock } from './blocks.ts';
 import type { AskedTransfer, Chain, Member } from './chain.ts';
 import { type Assembled, CrossingRows, isRow, type Part, timeOf } from './crossing-rows.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
 import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
+import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
 
@@ -55,6 +59,7 @@ interface Head extends Assembled {
  */
 export async function* oldTransfers(
   old: OldCluster,
+  notes: OldNotes,
   pause: Pause,
 ): AsyncGenerator<Chain<AskedTransfer>> {
   const crossings = new CrossingRows();
@@ -66,7 +71,7 @@ export async function* oldTransfers(
       for (const [unit, rows] of Map.groupBy(head.rows, (row) => row.unit)) {
         queues.get(unit)!.remove(rows);
       }
-      yield chainOf(head, queues);
+      yield chainOf(head, queues, notes);
     }
   } finally {
     crossings.close();
@@ -195,7 +200,11 @@ async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause
   });
 }
 
-function chainOf(head: Head, queues: ReadonlyMap<number, Queue>): Chain<AskedTransfer> {
+function chainOf(
+  head: Head,
+  queues: ReadonlyMap<number, Queue>,
+  notes: OldNotes,
+): Chain<AskedTransfer> {
   const { members, rows, first, last, isWhole } = head;
   const isCommitted = rows.some(
     ({ unit, at, isChained }) =>
@@ -205,7 +214,32 @@ function chainOf(head: Head, queues: ReadonlyMap<number, Queue>): Chain<AskedTra
   const hasExpired =
     members.length === 1 &&
     rows.some(({ words }) => words[TransferRowWord.pendingState] === PendingState.expired);
-  return { members: members.map(memberOf), isCommitted, isWhole, hasExpired };
+  return {
+    members: members.map((parts) => withNote(parts, notes)),
+    isCommitted,
+    isWhole,
+    hasExpired,
+  };
+}
+
+/** Of an erased note the value day is sent again. A block needs a reason, so it gets this one. */
+const ERASED_REASON = 'The reason was erased.';
+
+function withNote(parts: readonly Part[], notes: OldNotes): Member<AskedTransfer> {
+  const member = memberOf(parts);
+  const { words } = parts[0]!;
+  if (!isNoted(words, 0)) return member;
+  const asked = { ...member.asked, flags: member.asked.flags & ~TransferFlag.noted };
+  const found = notes.of(words);
+  if (found === null) return { ...member, asked, lostNote: 'missing' };
+  const { erased = false, ...note } = found;
+  if (!erased) return { ...member, asked: { ...asked, note } };
+  const left = isBlock(asked) ? { ...note, text: ERASED_REASON } : note;
+  return {
+    ...member,
+    asked: { ...asked, ...(Object.keys(left).length > 0 && { note: left }) },
+    lostNote: 'erased',
+  };
 }
 
 function memberOf(parts: readonly Part[]): Member<AskedTransfer> {

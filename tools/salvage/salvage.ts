@@ -5,13 +5,17 @@ import {
   type Ledger,
   TransferFlag,
 } from '../../client/index.ts';
+import { BLOCKED } from '../../ledger/block.ts';
 import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
+import { isBlock, meetsBlock, setsOrLiftsBlock } from './blocks.ts';
 import type { AskedAccount, AskedTransfer, Chain, Member } from './chain.ts';
+import { salvageErasures } from './erasures.ts';
 import { oldAccounts } from './old-accounts.ts';
 import type { OldCluster, OldLedger, Pause } from './old-cluster.ts';
+import { OldNotes } from './old-notes.ts';
 import { oldTransfers } from './old-transfers.ts';
 
-/** A request takes further chains up to this many events. */
+/** A request takes further chains up to this many events. One with a note counts twice, to stay below 1 MiB. */
 const EVENTS_AT_ONCE = 1_000;
 const SHARED_FIELDS = [
   'ledger',
@@ -31,6 +35,7 @@ export type Successor = Pick<
   | 'createAccounts'
   | 'lookupTransfers'
   | 'createTransfers'
+  | 'eraseNotes'
 >;
 
 /** Says why something that is missing is not sent. */
@@ -41,7 +46,10 @@ export type Obstacle =
   | 'expired'
   | 'needs_ledger'
   | 'needs_account'
-  | 'needs_pending_transfer';
+  | 'needs_pending_transfer'
+  | 'needs_compliance'
+  | 'note_missing'
+  | 'account_blocked';
 
 interface Verdict {
   /** This is how the successor had it before this run. */
@@ -61,6 +69,7 @@ interface Verdict {
 export type Line = Verdict &
   (
     | { readonly kind: 'ledger'; readonly asked: Ledger }
+    | { readonly kind: 'erasure'; readonly asked: { readonly id: bigint } }
     | ({ readonly kind: 'account' } & Member<AskedAccount>)
     | ({ readonly kind: 'transfer' } & Member<AskedTransfer>)
   );
@@ -86,14 +95,16 @@ interface Steps<T extends Asked> {
 }
 
 /**
- * Compares ledgers, accounts and transfers with the successor, and yields a line for each. With
- * `books` it sends what is missing and committed, one request after the other.
+ * Compares ledgers, accounts, transfers and erasures with the successor, and yields a line for each.
+ * With `books` it sends what is missing and committed, one request after the other. Blocks, their
+ * lifts and erasures are sent only if the caller `complies`, that is, has the role `compliance`.
  */
 export async function* salvage(
   old: OldCluster,
   successor: Successor,
   books: boolean,
   pause: Pause,
+  complies = true,
 ): AsyncGenerator<Line> {
   const usable = new Set<number>();
   for await (const line of salvageLedgers(old.ledgers, successor, books, usable)) yield line;
@@ -107,11 +118,13 @@ export async function* salvage(
     );
     if (books && spread.length > 0) await accounts.send(spread.map(({ asked }) => asked));
   }
-  const transfers = transferSteps(successor, accounts.taken, books);
-  for await (const chains of requestsOf(oldTransfers(old, pause))) {
+  const transfers = transferSteps(successor, accounts.taken, books, complies);
+  const notes = new OldNotes(old.units);
+  for await (const chains of requestsOf(oldTransfers(old, notes, pause))) {
     const verdicts = await settle(chains, transfers, books);
     yield* verdicts.map((verdict) => ({ kind: 'transfer' as const, ...verdict }));
   }
+  yield* salvageErasures([...notes.erased], successor, { books, complies: complies || !books });
 }
 
 /** Only ledgers that are not present get a line. `usable` gets those in which accounts may be created. */
@@ -139,18 +152,32 @@ async function* salvageLedgers(
       continue;
     }
     const differences = differing(asked, found, ['number', 'currency', 'scale']);
-    if (differences.length === 0) continue;
+    if (differences.length === 0) {
+      if (
+        !isCommitted ||
+        asked.currencyCode === undefined ||
+        found.currencyCode === asked.currencyCode
+      )
+        continue;
+      // A ledger gets its code only once, and may get it later than its name.
+      if (found.currencyCode !== undefined)
+        yield { ...line, state: 'different', differences: ['currencyCode'] };
+      else {
+        if (books) await successor.createLedger(asked);
+        yield { ...line, state: 'missing', ...(books && { outcome: 'booked' }) };
+      }
+      continue;
+    }
     usable.delete(asked.number);
     yield { ...line, state: 'different', differences };
   }
 }
 
 function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps<AskedAccount> {
-  // Transfers close and open an account later.
+  // Transfers close, open and block an account later.
   const opened = (one: AskedAccount): AskedAccount => ({
     ...one,
-    flags:
-      one.flags & ~(AccountFlag.closed | AccountFlag.debitsBlocked | AccountFlag.creditsBlocked),
+    flags: one.flags & ~AccountFlag.closed & ~BLOCKED,
   });
   return {
     lookUp: (ids) => successor.lookupAccounts(ids),
@@ -174,16 +201,22 @@ function transferSteps(
   successor: Successor,
   takenAccounts: ReadonlySet<bigint>,
   books: boolean,
+  complies: boolean,
 ): Steps<AskedTransfer> {
   const taken = new Set<bigint>();
   const lookUp = (ids: readonly bigint[]) => successor.lookupTransfers(ids);
   return {
     lookUp,
-    compare({ asked, amount }, found) {
+    compare({ asked, amount, lostNote }, noted) {
+      const found = { ...noted, flags: noted.flags & ~TransferFlag.noted };
       // A post or void takes what it leaves out from its pending transfer.
-      const differences = differing(asked, found, [...SHARED_FIELDS, ...TRANSFER_FIELDS]).filter(
-        (field) => asked.pendingId === 0n || Number(asked[field]) !== 0,
-      );
+      const differences: string[] = differing(asked, found, [
+        ...SHARED_FIELDS,
+        ...TRANSFER_FIELDS,
+      ]).filter((field) => asked.pendingId === 0n || Number(asked[field]) !== 0);
+      const hasNote = found.flags !== noted.flags;
+      if (lostNote === undefined && hasNote !== (asked.note !== undefined))
+        differences.push('note');
       if (amount === undefined || amount === found.amount) return { differences };
       return { differences: [...differences, 'amount'], successorAmount: found.amount };
     },
@@ -195,15 +228,24 @@ function transferSteps(
       const accounts = await find((ids) => successor.lookupAccounts(ids), events.flatMap(sides));
       const pendingIds = events.map(({ pendingId }) => pendingId).filter((id) => id !== 0n);
       const held = new Set((await find(lookUp, pendingIds)).keys());
+      // The former cluster has booked each transfer with the blocks that are left after these lifts.
+      let lifted = new Set<bigint>();
       return chains.map(({ members }) => {
+        const lifts = new Set(lifted);
+        const flagsOf = (id: bigint): number => (lifts.has(id) ? 0 : accounts.get(id)!.flags);
         const own = new Set(members.map(({ asked }) => asked.id));
         const isHeld = (id: bigint): boolean => own.has(id) || (held.has(id) && !taken.has(id));
-        for (const { asked } of members) {
+        for (const { asked, lostNote } of members) {
+          if (lostNote === 'missing') return 'note_missing';
+          if (!complies && setsOrLiftsBlock(asked)) return 'needs_compliance';
           if (sides(asked).some((id) => !accounts.has(id) || takenAccounts.has(id))) {
             return 'needs_account';
           }
           if (asked.pendingId !== 0n && !isHeld(asked.pendingId)) return 'needs_pending_transfer';
+          if (meetsBlock(asked, flagsOf)) return 'account_blocked';
+          if (setsOrLiftsBlock(asked) && !isBlock(asked)) lifts.add(asked.debitAccountId);
         }
+        lifted = lifts;
         for (const id of own) held.add(id);
         return undefined;
       });
@@ -232,7 +274,8 @@ async function settle<T extends Asked>(
     const difference = steps.compare(member, found);
     if (difference.differences!.length === 0) return true;
     note(member, difference);
-    if (difference.differences!.some((name) => name !== 'amount')) steps.taken.add(found.id);
+    if (difference.differences!.some((name) => name !== 'amount' && name !== 'note'))
+      steps.taken.add(found.id);
     return false;
   };
 
@@ -293,7 +336,8 @@ async function* requestsOf<T extends Asked>(
   let request: Chain<T>[] = [];
   let room = EVENTS_AT_ONCE;
   for await (const chain of chains) {
-    const size = isImport(chain.members[0]!.asked) ? Infinity : chain.members.length;
+    const noted = chain.members.filter(({ asked }) => 'note' in asked).length;
+    const size = isImport(chain.members[0]!.asked) ? Infinity : chain.members.length + noted;
     if (size > room && request.length > 0) {
       yield request;
       [request, room] = [[], EVENTS_AT_ONCE];

@@ -1,6 +1,7 @@
 import { formatId } from '../../client/id.ts';
 import { type Ledger, TransferFlag } from '../../client/index.ts';
 import { amountText, timeText } from '../terminal/show.ts';
+import { isBlock, setsOrLiftsBlock } from './blocks.ts';
 import { type Line, needsPerson, type Obstacle } from './salvage.ts';
 
 const OBSTACLES: Readonly<Record<Obstacle, string>> = {
@@ -12,6 +13,9 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   needs_account: 'the successor lacks one of its accounts, or has another one under that id',
   needs_pending_transfer:
     'the successor lacks its pending transfer, or has another one under that id',
+  needs_compliance: 'it needs the role compliance for all ledgers',
+  note_missing: 'its note lies in a unit that these disks lack',
+  account_blocked: 'the successor has blocked one of its accounts',
 };
 const VERBS = [
   [TransferFlag.postPendingTransfer, 'posts '],
@@ -60,11 +64,16 @@ export function lineText(line: Line, ledgers: readonly Ledger[]): string {
 }
 
 function subjectOf(line: Line, money: (minor: bigint) => string): string {
+  if (line.kind === 'erasure') return `erasure of the note of transfer ${formatId(line.asked.id)}`;
   if (line.kind === 'ledger') return `ledger ${line.asked.number}  ${line.asked.currency}`;
   const head = `${line.kind} ${formatId(line.asked.id)}  ${timeText(line.timestamp)}`;
   if (line.kind === 'account')
     return `${head}  ledger ${line.asked.ledger}, code ${line.asked.code}`;
   const { flags, debitAccountId, creditAccountId, amount } = line.asked;
+  if (setsOrLiftsBlock(line.asked)) {
+    const what = isBlock(line.asked) ? 'blocks' : 'lifts a block of';
+    return `${head}  ${what} account ${formatId(debitAccountId)}`;
+  }
   const verb = VERBS.find(([flag]) => (flags & flag) !== 0)?.[1] ?? '';
   const accounts = `from ${formatId(debitAccountId)} to ${formatId(creditAccountId)}`;
   return `${head}  ${verb}${money(line.amount ?? amount)} ${accounts}`;
