@@ -22,6 +22,10 @@ export function register(program: Command): void {
       'evenkeel',
     )
     .option('--from <time>', "a new target begins at that day or time, or 'now' (default: all)")
+    .option(
+      '--notes',
+      "add the transfers' notes and their erasures; the target then always needs this",
+    )
     .addOption(
       new Option(
         '--until <when>',
@@ -50,11 +54,12 @@ export function register(program: Command): void {
 async function feed(address: string, flags: Flags): Promise<void> {
   const { name: feedName, from, metricsListen, acceptLost: acceptsLostOf = [] } = flags;
   const { after } = checkFlags(flags);
+  const notes = flags.notes === true;
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
   await withClient(flags, (cluster) =>
     runFeed(
-      { cluster, open, feedName, after, acceptsLostOf, endsCaughtUp: flags.until === 'now' },
+      { cluster, open, feedName, after, notes, acceptsLostOf, endsCaughtUp: flags.until === 'now' },
       { json: flags.json === true, isFromGiven: from !== undefined, metricsListen },
     ),
   );

@@ -4,6 +4,7 @@ import { afterOf } from '../ledger/watch.ts';
 export interface FeedFlags {
   readonly name: string;
   readonly from?: string;
+  readonly notes?: true;
   readonly until?: 'now';
   readonly metricsListen?: string;
   readonly acceptLost?: readonly string[];

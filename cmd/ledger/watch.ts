@@ -1,6 +1,15 @@
 import type { Command } from 'commander';
-import type { Balances, EvenkeelClient, Ledger, LedgerEvent } from '../../client/index.ts';
+import {
+  type Balances,
+  type EvenkeelClient,
+  type Ledger,
+  type LedgerEvent,
+  type NoteErasedEvent,
+  type NoteWatchOptions,
+  TransferFlag,
+} from '../../client/index.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, pendingTexts, timeText, toJson } from '../../tools/terminal/show.ts';
@@ -12,14 +21,23 @@ interface Flags extends ConnectionFlags {
   readonly unit?: string;
   readonly from?: string;
   readonly count?: string;
+  readonly notes?: true;
 }
+
+type Event = LedgerEvent | NoteErasedEvent;
+
+const FLAG_NAMES = [
+  [TransferFlag.blockingDebit, 'blocking_debit'],
+  [TransferFlag.blockingCredit, 'blocking_credit'],
+] as const;
 
 export function register(program: Command): void {
   withConnection(
     asList(program.command('watch'))
       .option('--unit <n>', 'only events of this unit')
       .option('--from <time>', 'begin at that day or time, or 0 for all (default: now)')
-      .option('--count <n>', 'exit after this many events'),
+      .option('--count <n>', 'exit after this many events')
+      .option('--notes', "show the transfers' notes, and their erasures"),
   ).action((flags: Flags) =>
     withClient(flags, (client) => printing((closed) => watch(client, flags, closed))),
   );
@@ -36,7 +54,11 @@ async function watch(client: EvenkeelClient, flags: Flags, closed: AbortSignal):
   await interruptible(async (interrupt) => {
     const ends = AbortSignal.any([interrupt, closed, printer.done]);
     try {
-      await Promise.all(units.map((one) => follow(client, one, after, printer, ends)));
+      await Promise.all(
+        units.map((one) =>
+          follow(client, { unit: one, after, notes: flags.notes === true, signal: ends }, printer),
+        ),
+      );
     } catch (error) {
       // The user ends the command by Ctrl-C, by closing the pipe or by the count. None of these is
       // a failure.
@@ -55,12 +77,11 @@ export function afterOf(from: string | undefined): bigint {
 
 async function follow(
   client: EvenkeelClient,
-  unit: number,
-  after: bigint,
+  options: NoteWatchOptions & { readonly signal: AbortSignal },
   printer: Printer,
-  signal: AbortSignal,
 ): Promise<void> {
-  for await (const event of client.watch({ unit, after, signal })) {
+  const { unit, signal } = options;
+  for await (const event of client.watch(options)) {
     await printer.print(unit, event, signal);
     if (signal.aborted) return;
   }
@@ -83,7 +104,7 @@ class Printer {
     return this.#done.signal;
   }
 
-  async print(unit: number, event: LedgerEvent, signal: AbortSignal): Promise<void> {
+  async print(unit: number, event: Event, signal: AbortSignal): Promise<void> {
     if (this.#left === 0) return;
     this.#left -= 1;
     await printLine(this.#json ? jsonOf(unit, event) : textOf(unit, event, this.#ledgers), signal);
@@ -91,12 +112,13 @@ class Printer {
   }
 }
 
-function jsonOf(unit: number, { cursor, ...event }: LedgerEvent): string {
+function jsonOf(unit: number, { cursor, ...event }: Event): string {
   return toJson({ unit, ...event, cursor: Buffer.from(cursor).toString('base64'), unitId: unit });
 }
 
-export function textOf(unit: number, event: LedgerEvent, ledgers: readonly Ledger[]): string {
+export function textOf(unit: number, event: Event, ledgers: readonly Ledger[]): string {
   const head = `${timeText(event.timestamp)}  unit ${unit}  ${event.kind}`;
+  if (event.kind === 'note_erased') return `${head}  ${formatId(event.transferId)}`;
   if (event.kind === 'account_created') {
     const { id, ledger, code } = event.account;
     return `${head}  ${formatId(id)}  ledger ${ledger}  code ${code}`;
@@ -117,5 +139,7 @@ export function textOf(unit: number, event: LedgerEvent, ledgers: readonly Ledge
     `  ${account(transfer.debitAccountId, event.debitAccount)}`,
     ` -> ${account(transfer.creditAccountId, event.creditAccount)}`,
     side,
+    ...FLAG_NAMES.map(([flag, name]) => ((transfer.flags & flag) === 0 ? '' : `  ${name}`)),
+    transfer.note === undefined ? '' : `  ${noteLine(transfer.note)}`,
   ].join('');
 }

@@ -156,13 +156,13 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
     await kafka.makeTopic('expiring.cursors', 1, { 'cleanup.policy': 'compact,delete' });
     await kafka.makeTopic('wide.cursors', 2, compact);
     await kafka.makeTopic('garbled.cursors', 1, compact, '{"version":1}');
-    await kafka.makeTopic('newer.cursors', 1, compact, '{"version":2}');
+    await kafka.makeTopic('newer.cursors', 1, compact, '{"version":3}');
     await refuses(at('foreign'), 'other_form', /has messages, but foreign.cursors has no/);
     await refuses(at('compacted'), 'other_form', /is compacted/);
     await refuses(at('expiring'), 'other_form', /Set cleanup.policy=compact/);
     await refuses(at('wide'), 'other_form', /must have 1/);
     await refuses(at('garbled'), 'other_form', /holds no cursors/);
-    await refuses(at('newer'), 'other_release', /version 2/);
+    await refuses(at('newer'), 'other_release', /version 3/);
     await refuses(at('safe?replicas=3'), 'other_form', /INVALID_REPLICATION_FACTOR/);
   });
 

@@ -5,7 +5,7 @@ import { GetObjectCommand, paginateListObjectsV2 } from '@aws-sdk/client-s3';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parquetTarget } from '../../tools/feed/parquet/target.ts';
-import { TRANSFER, transferAt } from '../../tools/feed/testing/events.ts';
+import { erasureAt, NOTE, notedAt, TRANSFER, transferAt } from '../../tools/feed/testing/events.ts';
 import { readBook } from '../../tools/migrate/book/csv.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -208,3 +208,19 @@ test('a folder of others, of another cluster or of another release is left as it
   expect(await refusalOf([cluster])).toBe('other_cluster');
   expect(folderDigest(root)).toEqual(before);
 }, 60_000);
+
+test('notes and erasures are further columns, and a feed without them is refused from then on', async () => {
+  const place = tempFolder(onTestFinished);
+  const open = parquetTarget(place, { gatherMs: 0 });
+  const target = await open({ ...SOURCE, notes: true });
+  await target.write([{ unit: 1, events: [transferAt(1, 5n), notedAt(1, 6n), erasureAt(1, 7n)] }]);
+  await target.close();
+  const columns = 'kind, note_text, note_erased, note_timestamp, note_value_day';
+  const rows = await ask(place, `select ${columns} from events order by sequence`);
+  expect(rows.map((row) => Object.values(row))).toEqual([
+    ['transfer', null, null, null, null],
+    ['transfer', NOTE.text, false, '1', NOTE.valueDay],
+    ['note_erased', null, true, '1', null],
+  ]);
+  await expect(open(SOURCE)).rejects.toThrow(/run the feed with --notes/);
+});

@@ -12,7 +12,7 @@ import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { STREAMS_MAX } from '../../tools/feed/limits.ts';
 import { postgresTarget } from '../../tools/feed/postgres/target.ts';
-import { transferAt } from '../../tools/feed/testing/events.ts';
+import { erasureAt, NOTE, notedAt, transferAt } from '../../tools/feed/testing/events.ts';
 import { connect as clientOf } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -314,8 +314,8 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       ['other_cluster', "update x.feed_state set cluster_id = 'two'", 'cluster two'],
       [
         'other_release',
-        'update x.feed_state set format = 2; drop table x.events cascade',
-        'format 2',
+        'update x.feed_state set format = 3; drop table x.events cascade',
+        'format 3',
       ],
       ['other_form', 'alter table x.events add note text', 'a column note'],
       ['other_form', 'alter table x.events alter reserved type bigint', 'reserved as bigint'],
@@ -328,6 +328,40 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       const message = expect.stringContaining(named);
       await expect(open('x')).rejects.toMatchObject({ code, message });
       expect(await query('table x.feed_state')).toEqual(state);
+    });
+
+    it('deletes the text of an erased note, in whichever order it gets the two', async () => {
+      const open = postgresTarget(addressOf(), { password: () => password });
+      const source = { clusterId: 'first', feedName: 'noted', after: 0n };
+      await (await open(source)).close();
+      const target = await open({ ...source, notes: true });
+      const [kept, early, late, both] = [1n, 2n, 3n, 4n];
+      await target.write([
+        {
+          unit: 1,
+          events: [
+            notedAt(1, 5n, kept),
+            notedAt(1, 6n, late),
+            erasureAt(1, 7n, early),
+            erasureAt(1, 8n, both),
+          ],
+        },
+        { unit: 2, events: [notedAt(2, 5n, kept), notedAt(2, 6n, both)] },
+      ]);
+      await target.write([
+        { unit: 1, events: [erasureAt(1, 9n, late)] },
+        { unit: 2, events: [notedAt(2, 7n, early)] },
+      ]);
+      await target.close();
+      const { reference, text, metadata, valueDay: day } = NOTE;
+      const erased = { erased: true, reference: null, text: null, metadata: null, day };
+      expect(
+        await query(
+          'select erased, reference, text, metadata, value_day::text as day from noted.notes order by id',
+        ),
+      ).toEqual([{ erased: false, reference, text, metadata, day }, erased, erased, erased]);
+      expect(await countIn('noted')).toBe(5);
+      await expect(open(source)).rejects.toThrow(/run the feed with --notes/);
     });
 
     it("leaves somebody else's table of the same name alone", async () => {

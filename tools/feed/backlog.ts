@@ -1,6 +1,6 @@
-import type { EventBatch, LedgerEvent } from '../../client/index.ts';
+import type { EventBatch } from '../../client/index.ts';
 import { CAUGHT_UP_HOLDS_MS } from './limits.ts';
-import type { Run, Target } from './target.ts';
+import type { FedEvent, Run, Target } from './target.ts';
 import { Bell } from './waiting.ts';
 
 export interface UnitStatus {
@@ -13,7 +13,7 @@ export interface UnitStatus {
 
 interface UnitBacklog {
   readonly unit: number;
-  waiting: LedgerEvent[];
+  waiting: FedEvent[];
   /** The first event that is being written was booked at this time. */
   writingSinceMs: number | null;
   /** All events up to this time have been read. */
@@ -59,7 +59,7 @@ export class Backlog {
     while (!signal.aborted && of.waiting.length > 0 && this.#isFull) await this.#room.wait(signal);
   }
 
-  add(unit: number, { events, isCaughtUp }: EventBatch): void {
+  add(unit: number, { events, isCaughtUp }: EventBatch<FedEvent>): void {
     const of = this.#units.get(unit)!;
     const last = events.at(-1);
     of.state = isCaughtUp ? 'caught_up' : 'reading';
@@ -137,6 +137,6 @@ function oldestMs({ writingSinceMs, waiting: [first] }: UnitBacklog): number | n
   return writingSinceMs ?? (first === undefined ? null : msOf(first));
 }
 
-function msOf({ timestamp }: LedgerEvent): number {
+function msOf({ timestamp }: FedEvent): number {
   return Number(timestamp / 1_000_000n);
 }

@@ -12,6 +12,7 @@ export interface FeedOptions {
   readonly feedName: string;
   /** A new target begins with the events after this time. */
   readonly after: bigint;
+  readonly notes?: boolean;
   /** The feed ends once the target has all that was acknowledged before the feed began. */
   readonly endsCaughtUp: boolean;
   /** The target may go on although it has events that were lost with these former clusters. */
@@ -64,8 +65,14 @@ export class Feed {
 
   get #source(): Source {
     const { clusterId, formers } = this.#lineage;
-    const { feedName, after } = this.#options;
-    return { clusterId, formerIds: formers.map((former) => former.clusterId), feedName, after };
+    const { feedName, after, notes = false } = this.#options;
+    return {
+      clusterId,
+      formerIds: formers.map((former) => former.clusterId),
+      feedName,
+      after,
+      notes,
+    };
   }
 
   get status(): FeedStatus {
@@ -154,14 +161,14 @@ export class Feed {
 
   /** The reading before has gone on while the target was away, so that the lag stayed known. */
   #readFor(target: Target, signal: AbortSignal): Reading {
-    const { cluster, endsCaughtUp, onEvent } = this.#options;
+    const { cluster, endsCaughtUp, notes = false, onEvent } = this.#options;
     const [{ clusterId }, units, backlog] = [this.#source, this.#units, this.#backlog];
     const onTrouble = (error: unknown) => onEvent({ kind: 'cluster_failed', error });
     const { acceptsLostOf = [] } = this.#options;
     const positions = keptPositions(target.positions, this.#lineage, acceptsLostOf);
     this.#reading?.stop();
     backlog.restart(target);
-    const options = { cluster, clusterId, units, backlog, endsCaughtUp, onTrouble };
+    const options = { cluster, clusterId, units, backlog, endsCaughtUp, notes, onTrouble };
     this.#reading = new Reading(options, { positions, after: target.after }, signal);
     return this.#reading;
   }

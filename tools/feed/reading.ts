@@ -9,7 +9,7 @@ import {
   STREAMS_MAX,
   TURN_EVENTS_MAX,
 } from './limits.ts';
-import type { Position, Target } from './target.ts';
+import { type Position, positionAfter, type Target } from './target.ts';
 import { childOf, pause, retryMs, Turns } from './waiting.ts';
 
 export interface ReadingOptions {
@@ -19,6 +19,7 @@ export interface ReadingOptions {
   readonly backlog: Backlog;
   /** Each unit is read only until it has caught up once. */
   readonly endsCaughtUp: boolean;
+  readonly notes: boolean;
   /** The cluster can't be reached for now, and is asked again. */
   readonly onTrouble: (error: ClientError) => void;
 }
@@ -78,7 +79,7 @@ export class Reading {
 
   /** Tells whether the unit has caught up. While each unit has a stream, a turn has no end. */
   async #readTurn(unit: number): Promise<boolean> {
-    const { cluster, backlog, units, endsCaughtUp } = this.#options;
+    const { cluster, backlog, units, endsCaughtUp, notes } = this.#options;
     const takesTurns = units.length > STREAMS_MAX;
     const turn = childOf(this.#stopping.signal);
     const { signal } = turn;
@@ -89,7 +90,7 @@ export class Reading {
     let isFirst = true;
     let events = 0;
     try {
-      for await (const batch of cluster.watchBatches({ unit, ...from, signal })) {
+      for await (const batch of cluster.watchBatches({ unit, ...from, notes, signal })) {
         const isStale = isFirst && performance.now() - this.#heardMs.get(unit)! > TRUSTED_MS;
         clearTimeout(timer);
         if (batch.isResumed || isStale) await this.#check(unit, this.#stopping.signal);
@@ -98,7 +99,7 @@ export class Reading {
         isFirst = false;
         this.#heardMs.set(unit, performance.now());
         const last = batch.events.at(-1);
-        if (last !== undefined) this.#positions.set(unit, last);
+        if (last !== undefined) this.#positions.set(unit, positionAfter(last));
         backlog.add(unit, batch);
         if (batch.isCaughtUp && (takesTurns || endsCaughtUp)) return true;
         events += batch.events.length;

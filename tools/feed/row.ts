@@ -1,5 +1,8 @@
-import type { Account, EventAccount, LedgerEvent, Transfer } from '../../client/index.ts';
+import type { Account, EventAccount, NoteErasedEvent, Transfer } from '../../client/index.ts';
+import { erasureIn } from '../../server/core/feed/cursor.ts';
 import { FeedError } from './error.ts';
+import type { NoteColumns } from './note-columns.ts';
+import type { FedEvent } from './target.ts';
 
 /**
  * One event as all targets store it. Its fields are named as the columns are. Amounts count the
@@ -15,7 +18,7 @@ export interface Row {
   readonly sequence: bigint;
   /** The unit booked the event at this time. Imported events may be older than those before them. */
   readonly timestamp: bigint;
-  readonly kind: LedgerEvent['kind'];
+  readonly kind: FedEvent['kind'];
   /** The side of the transfer that the unit holds. An account's row has none. */
   readonly side: 'both' | 'debit' | 'credit' | null;
   /** The id of the account or the transfer. An expiry has the id of its pending transfer. */
@@ -111,11 +114,13 @@ export const COLUMNS: readonly Column[] = Object.entries(TYPES).map(([name, type
   isNullable: type.endsWith('?'),
 }));
 
-export function rowOf(unit: number, event: LedgerEvent): Row {
+export function rowOf(unit: number, event: FedEvent): Row {
   const { kind } = event;
-  const moved = event.kind === 'account_created' ? null : event;
+  const moved = event.kind === 'account_created' || event.kind === 'note_erased' ? null : event;
   const transfer = moved?.kind === 'expired' ? moved.pendingTransfer : (moved?.transfer ?? null);
-  const subject: Account | Transfer = event.kind === 'account_created' ? event.account : transfer!;
+  const subject: Subject =
+    transfer ??
+    (event.kind === 'account_created' ? event.account : erased(event as NoteErasedEvent));
   const side = moved?.side ?? null;
   const debit: EventAccount | null = moved?.debitAccount ?? null;
   const credit: EventAccount | null = moved?.creditAccount ?? null;
@@ -158,22 +163,33 @@ export function rowOf(unit: number, event: LedgerEvent): Row {
   };
 }
 
+type Subject = Pick<
+  Account | Transfer,
+  'id' | 'ledger' | 'code' | 'flags' | `userData${128 | 64 | 32}`
+>;
+
+function erased({ transferId: id, ledger }: NoteErasedEvent): Subject {
+  return { id, ledger, code: 0, flags: 0, userData128: 0n, userData64: 0n, userData32: 0 };
+}
+
 /** Writes a row as JSON. Bigints become decimal texts, because most readers round JSON's numbers. */
-export function rowJson(row: Row): string {
+export function rowJson(row: Row, note: NoteColumns | null = null): string {
   let json = '';
   for (const { name } of COLUMNS) {
     const value = row[name];
     const text = value === null || typeof value === 'number' ? value : `"${value}"`;
     json += `${json === '' ? '{' : ','}"${name}":${text}`;
   }
-  return `${json}}`;
+  if (note === null) return `${json}}`;
+  return `${json},${JSON.stringify({ ...note, note_timestamp: `${note.note_timestamp}` }).slice(1)}`;
 }
 
 const CURSOR_VERSION_MAX = 2;
 
 /**
  * A cursor holds the times of the unit's last account and of its last booking. Each event raises
- * one of them and lowers none, so their sum rises also where imports make the timestamps fall.
+ * one of them and lowers none, so their sum rises also where imports make the timestamps fall. An
+ * erasure raises a third number.
  */
 function sequenceOf(cursor: Uint8Array): bigint {
   if (cursor[0]! > CURSOR_VERSION_MAX) {
@@ -183,5 +199,5 @@ function sequenceOf(cursor: Uint8Array): bigint {
     );
   }
   const view = new DataView(cursor.buffer, cursor.byteOffset, cursor.byteLength);
-  return view.getBigUint64(3) + view.getBigUint64(11);
+  return view.getBigUint64(3) + view.getBigUint64(11) + erasureIn(cursor);
 }

@@ -1,17 +1,24 @@
-import type { LedgerEvent } from '../../client/index.ts';
+import type { LedgerEvent, NoteErasedEvent } from '../../client/index.ts';
+import { FeedError } from './error.ts';
+
+export type FedEvent = LedgerEvent | NoteErasedEvent;
 
 /** How far a unit's events were handed on. */
 export interface Position {
   /** `watch({ unit, cursor })` continues after the last event that the target has. */
   readonly cursor: Uint8Array;
-  /** The time at which the unit booked that event. */
+  /** The time at which the unit booked that event, or 0 if a watch without notes would not find it. */
   readonly timestamp: bigint;
+}
+
+export function positionAfter({ kind, cursor, timestamp }: FedEvent): Position {
+  return { cursor, timestamp: kind === 'note_erased' ? 0n : timestamp };
 }
 
 /** Events of one unit, at least one, that follow each other and what was written before. */
 export interface Run {
   readonly unit: number;
-  readonly events: readonly LedgerEvent[];
+  readonly events: readonly FedEvent[];
 }
 
 /** The cluster whose events a target takes. */
@@ -23,6 +30,19 @@ export interface Source {
   readonly feedName: string;
   /** A new target begins with the events after this time, and keeps it. 0 means all events. */
   readonly after: bigint;
+  /** The events come with their notes, and with erasures. A target remembers that. */
+  readonly notes?: boolean;
+}
+
+/** A feed without notes gets no erasures, so it must not go on in a target that has texts. */
+export function checkNotes(
+  { notes }: Pick<Source, 'notes'>,
+  hasNotes: boolean,
+  target: string,
+): void {
+  if (notes === true || !hasNotes) return;
+  const text = `${target} has notes, and would miss their erasures: run the feed with --notes, or give it a new target`;
+  throw new FeedError('other_form', text);
 }
 
 /** Tells whether the source may go on in a target that has the events of this cluster. */

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/feed.proto.
  */
 export const file_evenkeel_v1_feed: GenFile = /*@__PURE__*/
-  fileDesc("ChZldmVua2VlbC92MS9mZWVkLnByb3RvEgtldmVua2VlbC52MSKWBgoHRmVlZFJvdxIMCgR1bml0GAEgASgNEhAKCHNlcXVlbmNlGAIgASgGEhEKCXRpbWVzdGFtcBgDIAEoBhIMCgRraW5kGAQgASgJEgwKBHNpZGUYBSABKAkSCgoCaWQYBiABKAkSDgoGbGVkZ2VyGAcgASgNEgwKBGNvZGUYCCABKA0SDQoFZmxhZ3MYCSABKA0SFQoNdXNlcl9kYXRhXzEyOBgKIAEoCRIUCgx1c2VyX2RhdGFfNjQYCyABKAYSFAoMdXNlcl9kYXRhXzMyGAwgASgNEhgKEGRlYml0X2FjY291bnRfaWQYDSABKAkSGQoRY3JlZGl0X2FjY291bnRfaWQYDiABKAkSGgoSZGViaXRfYWNjb3VudF9jb2RlGA8gASgNEhsKE2NyZWRpdF9hY2NvdW50X2NvZGUYECABKA0SDgoGYW1vdW50GBEgASgJEhgKEHJlcXVlc3RlZF9hbW91bnQYEiABKAkSEgoKcGVuZGluZ19pZBgTIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgUIAEoBhIPCgdkZWJpdGVkGBUgASgJEhAKCGNyZWRpdGVkGBYgASgJEhAKCHJlc2VydmVkGBcgASgJEhAKCHJlbGVhc2VkGBggASgJEiQKHGRlYml0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYGSABKAkSIwobZGViaXRfYWNjb3VudF9kZWJpdHNfcG9zdGVkGBogASgJEiUKHWRlYml0X2FjY291bnRfY3JlZGl0c19wZW5kaW5nGBsgASgJEiQKHGRlYml0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYHCABKAkSJQodY3JlZGl0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYHSABKAkSJAocY3JlZGl0X2FjY291bnRfZGViaXRzX3Bvc3RlZBgeIAEoCRImCh5jcmVkaXRfYWNjb3VudF9jcmVkaXRzX3BlbmRpbmcYHyABKAkSJQodY3JlZGl0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYICABKAlCMgoLZXZlbmtlZWwudjFCCUZlZWRQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChZldmVua2VlbC92MS9mZWVkLnByb3RvEgtldmVua2VlbC52MSLSBwoHRmVlZFJvdxIMCgR1bml0GAEgASgNEhAKCHNlcXVlbmNlGAIgASgGEhEKCXRpbWVzdGFtcBgDIAEoBhIMCgRraW5kGAQgASgJEgwKBHNpZGUYBSABKAkSCgoCaWQYBiABKAkSDgoGbGVkZ2VyGAcgASgNEgwKBGNvZGUYCCABKA0SDQoFZmxhZ3MYCSABKA0SFQoNdXNlcl9kYXRhXzEyOBgKIAEoCRIUCgx1c2VyX2RhdGFfNjQYCyABKAYSFAoMdXNlcl9kYXRhXzMyGAwgASgNEhgKEGRlYml0X2FjY291bnRfaWQYDSABKAkSGQoRY3JlZGl0X2FjY291bnRfaWQYDiABKAkSGgoSZGViaXRfYWNjb3VudF9jb2RlGA8gASgNEhsKE2NyZWRpdF9hY2NvdW50X2NvZGUYECABKA0SDgoGYW1vdW50GBEgASgJEhgKEHJlcXVlc3RlZF9hbW91bnQYEiABKAkSEgoKcGVuZGluZ19pZBgTIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgUIAEoBhIPCgdkZWJpdGVkGBUgASgJEhAKCGNyZWRpdGVkGBYgASgJEhAKCHJlc2VydmVkGBcgASgJEhAKCHJlbGVhc2VkGBggASgJEiQKHGRlYml0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYGSABKAkSIwobZGViaXRfYWNjb3VudF9kZWJpdHNfcG9zdGVkGBogASgJEiUKHWRlYml0X2FjY291bnRfY3JlZGl0c19wZW5kaW5nGBsgASgJEiQKHGRlYml0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYHCABKAkSJQodY3JlZGl0X2FjY291bnRfZGViaXRzX3BlbmRpbmcYHSABKAkSJAocY3JlZGl0X2FjY291bnRfZGViaXRzX3Bvc3RlZBgeIAEoCRImCh5jcmVkaXRfYWNjb3VudF9jcmVkaXRzX3BlbmRpbmcYHyABKAkSJQodY3JlZGl0X2FjY291bnRfY3JlZGl0c19wb3N0ZWQYICABKAkSFgoObm90ZV90aW1lc3RhbXAYISABKAYSEwoLbm90ZV9lcmFzZWQYIiABKAgSFgoObm90ZV9yZWZlcmVuY2UYIyABKAkSEQoJbm90ZV90ZXh0GCQgASgJEhcKD25vdGVfcGFydHlfbmFtZRglIAEoCRIaChJub3RlX3BhcnR5X2FjY291bnQYJiABKAkSFQoNbm90ZV9tZXRhZGF0YRgnIAEoCRIWCg5ub3RlX3ZhbHVlX2RheRgoIAEoCUIyCgtldmVua2VlbC52MUIJRmVlZFByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * The value of a message that `evenkeel feed` writes to Kafka: one event as it affects one account. The
@@ -45,7 +45,8 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   timestamp: bigint;
 
   /**
-   * "account_created", "transfer", "pending", "posted", "voided" or "expired".
+   * "account_created", "transfer", "pending", "posted", "voided" or "expired". With `--notes` also
+   * "note_erased", which goes to every partition, and has the transfer's id as its key.
    *
    * @generated from field: string kind = 4;
    */
@@ -76,6 +77,8 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   code: number;
 
   /**
+   * The bits of AccountFlag or TransferFlag in ledger.proto.
+   *
    * @generated from field: uint32 flags = 9;
    */
   flags: number;
@@ -206,6 +209,55 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
    * @generated from field: string credit_account_credits_posted = 32;
    */
   creditAccountCreditsPosted: string;
+
+  /**
+   * Only a feed with `--notes` sets the following, for a transfer with a note of its own and for an erasure.
+   * The transfer's own timestamp, which identifies the note together with `id`.
+   *
+   * @generated from field: fixed64 note_timestamp = 33;
+   */
+  noteTimestamp: bigint;
+
+  /**
+   * The texts are gone from the ledger. Delete your copies of them.
+   *
+   * @generated from field: bool note_erased = 34;
+   */
+  noteErased: boolean;
+
+  /**
+   * @generated from field: string note_reference = 35;
+   */
+  noteReference: string;
+
+  /**
+   * @generated from field: string note_text = 36;
+   */
+  noteText: string;
+
+  /**
+   * @generated from field: string note_party_name = 37;
+   */
+  notePartyName: string;
+
+  /**
+   * @generated from field: string note_party_account = 38;
+   */
+  notePartyAccount: string;
+
+  /**
+   * The pairs as the text of a JSON object.
+   *
+   * @generated from field: string note_metadata = 39;
+   */
+  noteMetadata: string;
+
+  /**
+   * A date such as 2026-01-31.
+   *
+   * @generated from field: string note_value_day = 40;
+   */
+  noteValueDay: string;
 };
 
 /**

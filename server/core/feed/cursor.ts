@@ -86,6 +86,12 @@ export function positionAfter(unit: number, bytes: Uint8Array, promotions: numbe
     : times;
 }
 
+/** Gives the sequence of the last erasure that a cursor has passed, or 0. */
+export function erasureIn(bytes: Uint8Array): bigint {
+  if (bytes.length < CURSOR_BYTES_MAX) return 0n;
+  return new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(UNCHECKED_BYTES + 2);
+}
+
 function promotionsOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return bytes.length >= CURSOR_BYTES ? view.getUint16(UNCHECKED_BYTES) : 0;

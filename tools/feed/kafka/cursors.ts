@@ -7,6 +7,8 @@ import { FORMATS, type Format } from './address.ts';
 export const CURSORS_KEY = 'evenkeel-feed';
 /** A release that changes the form of cursors or messages, other than by adding, raises this. */
 const VERSION = 1;
+/** The topic has notes. Releases that would miss their erasures refuse this version. */
+const VERSION_NOTES = 2;
 
 /** All that a feed must know to go on. Each of its transactions ends with one such message. */
 export interface Cursors {
@@ -15,6 +17,7 @@ export interface Cursors {
   /** Each start of the feed draws a new id, by which an earlier feed sees that it must end. */
   readonly writerId: string;
   readonly format: Format;
+  readonly notes?: boolean;
   readonly topicId: string;
   readonly partitions: number;
   /** A unit without a position begins after this time. */
@@ -35,15 +38,14 @@ const Stored = z.object({
   positions: z.array(z.object({ unit: z.int().positive(), cursor: z.base64(), timestamp: Time })),
 });
 
-export function encodeCursors(cursors: Cursors): Buffer {
+export function encodeCursors({ notes, ...cursors }: Cursors): Buffer {
+  const version = notes === true ? VERSION_NOTES : VERSION;
   const positions = [...cursors.positions].map(([unit, { cursor, timestamp }]) => ({
     unit,
     cursor: Buffer.from(cursor).toString('base64'),
     timestamp: `${timestamp}`,
   }));
-  return Buffer.from(
-    JSON.stringify({ version: VERSION, ...cursors, after: `${cursors.after}`, positions }),
-  );
+  return Buffer.from(JSON.stringify({ version, ...cursors, after: `${cursors.after}`, positions }));
 }
 
 export function decodeCursors(
@@ -52,14 +54,14 @@ export function decodeCursors(
 ): Cursors {
   const json = key?.toString() === CURSORS_KEY ? parsed(value) : null;
   const version = Versioned.safeParse(json).data?.version;
-  if (version !== undefined && version !== VERSION) {
+  if (version !== undefined && version !== VERSION && version !== VERSION_NOTES) {
     throw new FeedError(
       'other_release',
-      `the cursors in ${cursorTopic} have version ${version}, and this release knows ${VERSION}. ` +
+      `the cursors in ${cursorTopic} have version ${version}, and this release knows ${VERSION_NOTES}. ` +
         'Run the release that wrote them, or name another topic',
     );
   }
-  const stored = version === VERSION ? Stored.safeParse(json).data : undefined;
+  const stored = version === undefined ? undefined : Stored.safeParse(json).data;
   if (stored === undefined) {
     throw new FeedError(
       'other_form',
@@ -70,7 +72,11 @@ export function decodeCursors(
     unit,
     { cursor: Uint8Array.from(Buffer.from(cursor, 'base64')), timestamp },
   ]);
-  return { ...stored, positions: new Map(positions) };
+  return {
+    ...stored,
+    positions: new Map(positions),
+    ...(version === VERSION_NOTES && { notes: true }),
+  };
 }
 
 function parsed(value: Buffer | null): unknown {

@@ -1,5 +1,5 @@
 import { FeedError } from '../error.ts';
-import { continues, type Source } from '../target.ts';
+import { checkNotes, continues, type Source } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress } from './address.ts';
 import { type Cursors, decodeCursors } from './cursors.ts';
 import type { Topic, Topics } from './topics.ts';
@@ -123,6 +123,7 @@ function checkCursors(cursors: Cursors, topic: Topic | null, wanted: Wanted): vo
       `a later feed "${wanted.feedName}" has taken over the topic ${name}. Run only one of them`,
     );
   }
+  checkNotes(wanted, cursors.notes === true, `the topic ${name}`);
   if (cursors.format !== wanted.format) {
     otherForm(
       `the topic ${name} has ${cursors.format}, not ${wanted.format}. ` +

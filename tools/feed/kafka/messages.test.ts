@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { LedgerEvent } from '../../../client/index.ts';
 import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
 import { COLUMNS, type Row, rowJson } from '../row.ts';
-import { transferAt } from '../testing/events.ts';
+import { erasureAt, NOTE, notedAt, TRANSFER, transferAt } from '../testing/events.ts';
 import { messagesOf, requestsOf } from './messages.ts';
 import { partitionOf } from './partition.ts';
 import { rowProtobuf } from './protobuf.ts';
@@ -40,6 +40,43 @@ describe('a transfer', () => {
     expect(read(transfer({ debitAccount, creditAccount }))).toEqual(
       read(transfer({ side: 'debit', debitAccount }), transfer({ side: 'credit', creditAccount })),
     );
+  });
+});
+
+describe('a note', () => {
+  const events = [notedAt(1, 9n), erasureAt(1, 10n)];
+  const messagesIn = (format: 'json' | 'protobuf') =>
+    messagesOf([{ unit: 1, events }], format, TOPIC);
+
+  it('goes with both sides of its transfer, and its erasure to every partition', () => {
+    const [debit, credit, ...erasures] = messagesIn('json').map(({ partition, value }) => ({
+      partition,
+      ...JSON.parse(value.toString()),
+    }));
+    const columns = { note_text: NOTE.text, note_metadata: `{"order":"o'1"}`, note_timestamp: '1' };
+    expect([debit, credit]).toMatchObject([columns, columns]);
+    const erasure = {
+      kind: 'note_erased',
+      id: '7',
+      note_timestamp: '1',
+      note_text: null,
+      debited: '0',
+    };
+    expect(erasures).toMatchObject(
+      Array.from({ length: TOPIC.partitions }, (_, partition) => ({ ...erasure, partition })),
+    );
+  });
+
+  it('is the same in protobuf', () => {
+    expect(messagesIn('protobuf').map(({ value }) => fromBinary(FeedRowSchema, value))).toEqual(
+      messagesIn('json').map(({ value }) => fromJsonString(FeedRowSchema, value.toString())),
+    );
+  });
+
+  it('is not repeated for the post of its hold, which no erasure would name', () => {
+    const post = { ...transferAt(1, 9n), kind: 'posted', transfer: { ...TRANSFER, note: NOTE } };
+    const [message] = messagesOf([{ unit: 1, events: [post as LedgerEvent] }], 'json', TOPIC);
+    expect(message!.value.toString()).not.toContain('note_');
   });
 });
 

@@ -1,6 +1,6 @@
-import type { LedgerEvent } from '../../../client/index.ts';
+import { noteColumnsOf } from '../note-columns.ts';
 import { type Row, rowJson, rowOf } from '../row.ts';
-import type { Run } from '../target.ts';
+import type { FedEvent, Run } from '../target.ts';
 import type { Format } from './address.ts';
 import { partitionOf } from './partition.ts';
 import { rowProtobuf } from './protobuf.ts';
@@ -19,6 +19,7 @@ const BATCH_FRAME_BYTES = 128;
 /**
  * Makes one message for each account that an event touches in its unit. A transfer within a unit
  * becomes two, just as one between units does, so a consumer need not know where accounts live.
+ * An erasure names no account, so it goes to every partition.
  */
 export function messagesOf(
   runs: readonly Run[],
@@ -28,12 +29,20 @@ export function messagesOf(
   const messages: Message[] = [];
   for (const { unit, events } of runs) {
     for (const event of events) {
+      const note = noteColumnsOf(event);
       for (const side of sidesOf(event)) {
         const row = rowOf(unit, side);
         const key = Buffer.from(`${accountOf(row)}`, 'latin1');
-        const value = format === 'json' ? Buffer.from(rowJson(row), 'latin1') : rowProtobuf(row);
-        const partition = partitionOf(key, topic.partitions);
-        messages.push({ topic: topic.name, partition, key, value });
+        const value =
+          format === 'json'
+            ? Buffer.from(rowJson(row, note), note === null ? 'latin1' : 'utf8')
+            : rowProtobuf(row, note);
+        const partitions =
+          event.kind === 'note_erased'
+            ? Array(topic.partitions).keys()
+            : [partitionOf(key, topic.partitions)];
+        for (const partition of partitions)
+          messages.push({ topic: topic.name, partition, key, value });
       }
     }
   }
@@ -58,8 +67,8 @@ export function requestsOf(messages: readonly Message[], batchBytesMax: number):
   return requests;
 }
 
-function sidesOf(event: LedgerEvent): LedgerEvent[] {
-  if (event.kind === 'account_created' || event.side !== 'both') return [event];
+function sidesOf(event: FedEvent): FedEvent[] {
+  if (!('side' in event) || event.side !== 'both') return [event];
   return [
     { ...event, side: 'debit', creditAccount: null },
     { ...event, side: 'credit', debitAccount: null },

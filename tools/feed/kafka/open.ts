@@ -1,5 +1,5 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
-import type { Position, Run, Source, Target } from '../target.ts';
+import { type Position, positionAfter, type Run, type Source, type Target } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
 import { askWith, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
@@ -96,6 +96,7 @@ async function takeOver(
       feedName: wanted.feedName,
       writerId: wanted.writer.id,
       format: wanted.format,
+      notes: wanted.notes === true,
       topicId: topic.id,
       partitions: topic.partitions,
       after: cursors?.after ?? wanted.after,
@@ -138,10 +139,7 @@ class KafkaTarget implements Target {
 
   async write(runs: readonly Run[]): Promise<void> {
     const positions = new Map(this.#cursors.positions);
-    for (const { unit, events } of runs) {
-      const { cursor, timestamp } = events.at(-1)!;
-      positions.set(unit, { cursor, timestamp });
-    }
+    for (const { unit, events } of runs) positions.set(unit, positionAfter(events.at(-1)!));
     const cursors = { ...this.#cursors, positions };
     const messages = messagesOf(runs, cursors.format, this.#topic);
     messages.push({

@@ -1,5 +1,6 @@
-import { ScalarType } from '@bufbuild/protobuf';
+import { create, ScalarType, toBinary } from '@bufbuild/protobuf';
 import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
+import type { NoteColumns } from '../note-columns.ts';
 import type { Row } from '../row.ts';
 
 const WIRE_TYPES: Readonly<Record<number, number>> = {
@@ -8,17 +9,19 @@ const WIRE_TYPES: Readonly<Record<number, number>> = {
   [ScalarType.STRING]: 2,
 };
 
-const FIELDS = FeedRowSchema.fields.map(({ name, number, scalar }) => ({
-  name: name as keyof Row,
-  scalar,
-  tag: (number << 3) | WIRE_TYPES[scalar!]!,
-}));
+const FIELDS = FeedRowSchema.fields
+  .filter(({ name }) => !name.startsWith('note_'))
+  .map(({ name, number, scalar }) => ({
+    name: name as keyof Row,
+    scalar,
+    tag: (number << 3) | WIRE_TYPES[scalar!]!,
+  }));
 
 /** No field is longer than its tag, a length, and the 39 digits of 128 bits. */
 const scratch = Buffer.alloc(FIELDS.length * 42);
 
 /** Writes a row as a `FeedRow`, without the objects that the library's `toBinary` would need. */
-export function rowProtobuf(row: Row): Buffer {
+export function rowProtobuf(row: Row, note: NoteColumns | null = null): Buffer {
   let at = 0;
   for (const { name, scalar, tag } of FIELDS) {
     const value = row[name];
@@ -32,7 +35,22 @@ export function rowProtobuf(row: Row): Buffer {
       for (let i = 0; i < text.length; i++) scratch[at++] = text.charCodeAt(i);
     }
   }
-  return Buffer.from(scratch.subarray(0, at));
+  const fields = scratch.subarray(0, at);
+  return note === null ? Buffer.from(fields) : Buffer.concat([fields, noteProtobuf(note)]);
+}
+
+function noteProtobuf(note: NoteColumns): Uint8Array {
+  const fields = create(FeedRowSchema, {
+    noteTimestamp: note.note_timestamp,
+    noteErased: note.note_erased,
+    noteReference: note.note_reference ?? '',
+    noteText: note.note_text ?? '',
+    notePartyName: note.note_party_name ?? '',
+    notePartyAccount: note.note_party_account ?? '',
+    noteMetadata: note.note_metadata ?? '',
+    noteValueDay: note.note_value_day ?? '',
+  });
+  return toBinary(FeedRowSchema, fields);
 }
 
 function writeVarint(value: number, from: number): number {

@@ -1,4 +1,5 @@
 import type { SchemaElement } from 'hyparquet-writer';
+import { NOTE_TEXT_COLUMNS, type NoteColumns } from '../note-columns.ts';
 import { COLUMNS, type Column, type ColumnType, type Row } from '../row.ts';
 
 export interface FileColumn {
@@ -91,4 +92,11 @@ export const FILE_COLUMNS: readonly FileColumn[] = [
     element: { name: 'overflow', repetition_type: 'OPTIONAL', ...TEXT },
     valuesIn: (rows) => rows.map(overflowOf),
   },
+];
+
+/** A feed with notes adds these. They are null in a row without a note. */
+export const NOTE_ELEMENTS: readonly (SchemaElement & { readonly name: keyof NoteColumns })[] = [
+  { name: 'note_timestamp', repetition_type: 'OPTIONAL', type: 'INT64' },
+  { name: 'note_erased', repetition_type: 'OPTIONAL', type: 'BOOLEAN' },
+  ...NOTE_TEXT_COLUMNS.map((name) => ({ name, repetition_type: 'OPTIONAL' as const, ...TEXT })),
 ];

@@ -1,11 +1,11 @@
 import { setImmediate as letOthersRun } from 'node:timers/promises';
 import { constants, zstdCompressSync } from 'node:zlib';
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer';
-import type { LedgerEvent } from '../../../client/index.ts';
+import { noteColumnsOf } from '../note-columns.ts';
 import { rowOf } from '../row.ts';
-import type { Run } from '../target.ts';
-import { FILE_COLUMNS } from './columns.ts';
-import { FORMAT } from './record.ts';
+import type { FedEvent, Run, Source } from '../target.ts';
+import { FILE_COLUMNS, NOTE_ELEMENTS } from './columns.ts';
+import { formatOf } from './record.ts';
 
 /** Only one group's rows are in memory in all their forms, and streams are heard between groups. */
 const GROUP_ROWS = 25_000;
@@ -13,36 +13,34 @@ const NS_PER_DAY = 86_400_000_000_000n;
 const MS_PER_DAY = 86_400_000;
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-const SCHEMA: SchemaElement[] = [
-  { name: 'event', num_children: FILE_COLUMNS.length },
-  ...FILE_COLUMNS.map(({ element }) => element),
-];
+type Origin = Pick<Source, 'clusterId' | 'notes'>;
+
 /**
  * The library turns a decimal into bytes one at a time, which took half of a file's time. So it gets
  * the bytes, and learns that they are decimals only for the footer. They have no statistics then.
  */
-const SCHEMA_OF_BYTES = SCHEMA.map((element): SchemaElement => {
+function asBytes(element: SchemaElement): SchemaElement {
   const { converted_type: _old, logical_type: _new, ...bytes } = element;
   return isDecimal(element) ? bytes : element;
-});
+}
 
 /** The events of one file, with the unit of each. */
 interface Partition {
   readonly day: number;
   readonly ledger: number;
   readonly units: number[];
-  readonly events: LedgerEvent[];
+  readonly events: FedEvent[];
 }
 
 /** Makes a file for each day and ledger that the runs have, in their order, by its folder. */
 export async function filesOf(
   runs: readonly Run[],
-  clusterId: string,
+  source: Origin,
 ): Promise<Map<string, Uint8Array>> {
   const files = new Map<string, Uint8Array>();
   for (const partition of partitionsOf(runs)) {
     const date = new Date(partition.day * MS_PER_DAY).toISOString().slice(0, 10);
-    files.set(`day=${date}/ledger=${partition.ledger}`, await encode(partition, clusterId));
+    files.set(`day=${date}/ledger=${partition.ledger}`, await encode(partition, source));
   }
   return files;
 }
@@ -62,36 +60,44 @@ function partitionsOf(runs: readonly Run[]): Iterable<Partition> {
   return partitions.values();
 }
 
-function ledgerOf(event: LedgerEvent): number {
+function ledgerOf(event: FedEvent): number {
+  if (event.kind === 'note_erased') return event.ledger;
   if (event.kind === 'account_created') return event.account.ledger;
   return (event.kind === 'expired' ? event.pendingTransfer : event.transfer).ledger;
 }
 
-async function encode({ units, events }: Partition, clusterId: string): Promise<Uint8Array> {
+async function encode({ units, events }: Partition, source: Origin): Promise<Uint8Array> {
+  const ofNotes = source.notes === true ? NOTE_ELEMENTS : [];
+  const elements = [...FILE_COLUMNS.map(({ element }) => element), ...ofNotes];
+  const schema: SchemaElement[] = [{ name: 'event', num_children: elements.length }, ...elements];
   const bytes = new ByteWriter();
   const writer = new ParquetWriter({
     writer: bytes,
-    schema: SCHEMA_OF_BYTES,
+    schema: schema.map(asBytes),
     codec: 'ZSTD',
     compressors: { ZSTD: (page) => zstdCompressSync(page, ZSTD) },
     kvMetadata: [
-      { key: 'evenkeel.format', value: `${FORMAT}` },
-      { key: 'evenkeel.cluster', value: clusterId },
+      { key: 'evenkeel.format', value: `${formatOf(source)}` },
+      { key: 'evenkeel.cluster', value: source.clusterId },
     ],
   });
   for (let from = 0; from < events.length; from += GROUP_ROWS) {
-    const rows = events
-      .slice(from, from + GROUP_ROWS)
-      .map((event, i) => rowOf(units[from + i]!, event));
+    const group = events.slice(from, from + GROUP_ROWS);
+    const rows = group.map((event, i) => rowOf(units[from + i]!, event));
     const columnData = FILE_COLUMNS.map(({ element, valuesIn }) => ({
       name: element.name,
       data: valuesIn(rows),
       statistics: !isDecimal(element),
     }));
+    const notes = ofNotes.length === 0 ? [] : group.map(noteColumnsOf);
+    for (const { name } of ofNotes) {
+      // Statistics would repeat texts in the footer.
+      columnData.push({ name, data: notes.map((note) => note?.[name] ?? null), statistics: false });
+    }
     await writer.write({ columnData, rowGroupSize: GROUP_ROWS });
     await letOthersRun();
   }
-  writer.schema = SCHEMA;
+  writer.schema = schema;
   await writer.finish();
   return bytes.getBytes();
 }

@@ -212,7 +212,7 @@ describe('a folder is refused, and nothing is written', () => {
     files.set(RECORD, Buffer.from(files.get(RECORD)!.toString().replace(from, to)));
 
   test.each<[string, (files: Bucket['files']) => unknown, string, RegExp]>([
-    ['of a later release', edit('feed 1 ', 'feed 2 '), 'other_release', /has format 2/],
+    ['of a later release', edit('feed 1 ', 'feed 3 '), 'other_release', /has format 3/],
     ['with a damaged record', edit('"unit":1', '"unit":2'), 'other_form', /is damaged/],
     ['with an empty record', (files) => files.set(RECORD, Buffer.of()), 'other_form', /damaged/],
     ['without its cursor', (files) => files.delete(RECORD), 'other_form', /holds day=.*no cursor/],

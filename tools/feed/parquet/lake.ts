@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { SharedStore } from '../../../server/node/store/store.ts';
 import { FeedError } from '../error.ts';
-import { continues, type Position, type Source } from '../target.ts';
+import { checkNotes, continues, type Position, type Source } from '../target.ts';
 import { createOnce, Journal, numberText, OWN_FOLDER } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
 
@@ -45,11 +45,18 @@ export class Lake {
     throw new Error(`another feed writes to ${lake.#name} continuously`);
   }
 
-  private constructor(store: SharedStore, { clusterId, feedName, after }: Source) {
+  private constructor(store: SharedStore, { clusterId, feedName, after, notes = false }: Source) {
     this.#store = store;
     this.#feedName = feedName;
     this.#journal = new Journal(store, feedName);
-    this.#record = { clusterId, after, writer: randomUUID(), positions: new Map(), files: [] };
+    this.#record = {
+      clusterId,
+      after,
+      notes,
+      writer: randomUUID(),
+      positions: new Map(),
+      files: [],
+    };
   }
 
   get stored(): Pick<JournalRecord, 'after' | 'positions'> {
@@ -80,7 +87,7 @@ export class Lake {
   }
 
   async #takeOver(source: Source): Promise<boolean> {
-    const { clusterId } = source;
+    const { clusterId, notes = false } = source;
     if ((await this.#store.names(`${OWN_FOLDER}/journal`)).length > 0) {
       const text = `${this.#store.name} is the folder of a feed, and can't hold another`;
       throw new FeedError(
@@ -105,9 +112,10 @@ export class Lake {
         const todo = 'check --servers, feed into another folder, or give another --name';
         throw new FeedError('other_cluster', `${text}: ${todo}`);
       }
+      checkNotes(source, record.notes === true, this.#name);
       await this.#publish(record.files);
       this.#number = number;
-      this.#record = { ...record, clusterId, writer: this.#record.writer, files: [] };
+      this.#record = { ...record, clusterId, notes, writer: this.#record.writer, files: [] };
     }
     return this.#add([]);
   }

@@ -3,7 +3,13 @@ import { FeedError } from '../error.ts';
 import type { Position, Source } from '../target.ts';
 
 /** The form of records, folders and columns. A release that changes one of them raises this. */
-export const FORMAT = 1;
+const FORMAT = 1;
+/** The files have the columns of notes. Releases that would miss their erasures refuse this format. */
+const FORMAT_NOTES = 2;
+
+export function formatOf({ notes }: Pick<Source, 'notes'>): number {
+  return notes === true ? FORMAT_NOTES : FORMAT;
+}
 
 /** A finished Parquet file, with its path in the feed's folder. */
 export interface DataFile {
@@ -12,7 +18,7 @@ export interface DataFile {
 }
 
 /** One step of the journal: how far the feed is once these files are in their places. */
-export interface JournalRecord extends Pick<Source, 'clusterId' | 'after'> {
+export interface JournalRecord extends Pick<Source, 'clusterId' | 'after' | 'notes'> {
   /** Each opening of the target has a name of its own, so that no two write the same bytes. */
   readonly writer: string;
   readonly positions: ReadonlyMap<number, Position>;
@@ -44,14 +50,15 @@ export function encodeRecord(record: JournalRecord): Buffer {
   };
   const parts = [Buffer.from(`${JSON.stringify(head)}\n`), ...files.map(({ bytes }) => bytes)];
   const check = parts.reduce((sum, part) => crc32(part, sum), 0).toString(16);
-  return Buffer.concat([Buffer.from(`evenkeel-feed ${FORMAT} ${check}\n`), ...parts]);
+  return Buffer.concat([Buffer.from(`evenkeel-feed ${formatOf(record)} ${check}\n`), ...parts]);
 }
 
 /** `name` is the record's in errors. */
 export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
   const [line = '', format, check = ''] = FIRST_LINE.exec(bytes.toString('latin1', 0, 64)) ?? [];
-  if (format !== undefined && format !== `${FORMAT}`) {
-    const text = `${name} has format ${format}, and this release knows ${FORMAT}`;
+  const notes = format === `${FORMAT_NOTES}`;
+  if (format !== undefined && format !== `${FORMAT}` && !notes) {
+    const text = `${name} has format ${format}, and this release knows ${FORMAT_NOTES}`;
     throw new FeedError('other_release', `${text}: run the feed of the release that wrote it`);
   }
   const rest = bytes.subarray(line.length);
@@ -65,6 +72,7 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
   );
   return {
     ...{ clusterId, after: BigInt(after), writer },
+    ...(notes && { notes }),
     positions: new Map(
       positions.map(({ unit, cursor, timestamp }) => [
         unit,

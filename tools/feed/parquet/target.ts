@@ -1,11 +1,11 @@
 import type { SharedStore } from '../../../server/node/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
-import type { OpenTarget, Run } from '../target.ts';
+import { type OpenTarget, positionAfter, type Run } from '../target.ts';
 import { filesOf } from './files.ts';
 import { draftsOf, Lake } from './lake.ts';
 
-/** Larger batches would give larger files, but the feed holds two of them in memory. */
+/** Larger batches would give larger files, but the feed holds two of them in memory. Notes halve them. */
 const BATCH_EVENTS = 200_000;
 
 /** Waiting doesn't mend these errors of a file system or of S3. */
@@ -38,11 +38,14 @@ export function parquetTarget(place: string, { gatherMs }: { gatherMs: number })
       const lake = await Lake.open(store, source);
       const { positions, after } = lake.stored;
       const write = async (runs: readonly Run[]) => {
-        const files = await filesOf(runs, source.clusterId);
-        const moved = new Map(runs.map(({ unit, events }) => [unit, events.at(-1)!]));
+        const files = await filesOf(runs, source);
+        const moved = new Map(
+          runs.map(({ unit, events }) => [unit, positionAfter(events.at(-1)!)]),
+        );
         await lake.write(files, moved).catch((error: unknown) => Promise.reject(named(error)));
       };
-      return { positions, after, batchEvents: BATCH_EVENTS, gatherMs, write, close };
+      const batchEvents = source.notes === true ? BATCH_EVENTS / 2 : BATCH_EVENTS;
+      return { positions, after, batchEvents, gatherMs, write, close };
     } catch (error) {
       await close();
       throw named(error);

@@ -4,6 +4,8 @@ import { COLUMNS, type ColumnType } from '../row.ts';
 
 /** The number changes whenever a release changes the tables or what their columns mean. */
 export const FORMAT = 1;
+/** The schema has the table `notes` too. Releases that would miss erasures refuse this format. */
+export const FORMAT_NOTES = 2;
 
 export const SQL_TYPES: Readonly<Record<ColumnType, string>> = {
   u16: 'integer',
@@ -46,6 +48,19 @@ const TABLES: Readonly<Record<string, readonly Definition[]>> = {
   ],
 };
 
+/** `timestamp` is the transfer's own, which both rows of a transfer between units share. */
+const NOTES: readonly Definition[] = [
+  ['id', SQL_TYPES.id, NOT_NULL],
+  ['timestamp', 'bigint', NOT_NULL],
+  ['erased', 'boolean', NOT_NULL],
+  ['reference', 'text'],
+  ['text', 'text'],
+  ['party_name', 'text'],
+  ['party_account', 'text'],
+  ['metadata', 'jsonb'],
+  ['value_day', 'date'],
+];
+
 /** Reports read these. The feed doesn't, so their owner may change them. */
 function viewsIn(schema: string): Record<string, string> {
   const postings = (side: 'debit' | 'credit', other: string, amounts: string) => `
@@ -80,7 +95,7 @@ export async function ensureTables(client: Client, name: string): Promise<'made'
   // The tables of another release may differ in anything but this column.
   if (found.get('feed_state')?.get('format') === 'integer') {
     const { rows } = await client.query(`select format from ${schema}.feed_state`);
-    const other = rows.find(({ format }) => format !== FORMAT);
+    const other = rows.find(({ format }) => format !== FORMAT && format !== FORMAT_NOTES);
     if (other !== undefined) {
       throw new FeedError(
         'other_release',
@@ -95,6 +110,25 @@ export async function ensureTables(client: Client, name: string): Promise<'made'
     if (problem !== null) throw otherForm(`${name}.${table} ${problem}`);
   }
   return 'found';
+}
+
+/** Makes the table of notes unless it is there, and checks it otherwise. Call it within a transaction. */
+export async function ensureNotes(client: Client, name: string, hadNotes: boolean): Promise<void> {
+  const schema = client.escapeIdentifier(name);
+  const found = (await relationsIn(client, name, ['notes'])).get('notes');
+  if (found === undefined && !hadNotes) {
+    await client.query(
+      `create table ${schema}.notes (${listOf(NOTES)}, primary key (id, "timestamp"))`,
+    );
+  } else {
+    const problem = problemOf(NOTES, found);
+    if (problem !== null) throw otherForm(`${name}.notes ${problem}`);
+  }
+  await client.query(`update ${schema}.feed_state set format = ${FORMAT_NOTES}`);
+}
+
+function listOf(columns: readonly Definition[]): string {
+  return columns.map(([column, type, more = '']) => `"${column}" ${type} ${more}`).join(', ');
 }
 
 export function otherForm(problem: string, cause?: unknown): FeedError {
@@ -137,8 +171,7 @@ async function makeTables(client: Client, name: string): Promise<void> {
   const known = await client.query('select from pg_namespace where nspname = $1', [name]);
   const statements = known.rowCount === 0 ? [`create schema ${schema}`] : [];
   for (const [table, columns] of Object.entries(TABLES)) {
-    const list = columns.map(([column, type, more = '']) => `"${column}" ${type} ${more}`);
-    statements.push(`create table ${schema}.${table} (${list.join(', ')})`);
+    statements.push(`create table ${schema}.${table} (${listOf(columns)})`);
   }
   statements.push(
     `alter table ${schema}.events add primary key (unit, sequence)`,

@@ -3,18 +3,21 @@ import type pg from 'pg';
 import { FeedError } from '../error.ts';
 import { COLUMNS, rowOf } from '../row.ts';
 import {
+  checkNotes,
   continues,
   type OpenTarget,
   type Position,
+  positionAfter,
   type Run,
   type Source,
   type Target,
 } from '../target.ts';
 import { parseAddress } from './address.ts';
 import { connect, type Login } from './connect.ts';
+import { notesJson, notesStatement } from './notes.ts';
 import { type Environment, refuse } from './options.ts';
 import { explained } from './refusals.ts';
-import { ensureTables, FORMAT, otherForm, SQL_TYPES } from './tables.ts';
+import { ensureNotes, ensureTables, FORMAT, FORMAT_NOTES, otherForm, SQL_TYPES } from './tables.ts';
 import { readTls } from './tls.ts';
 
 const BATCH_EVENTS = 10_000;
@@ -42,7 +45,7 @@ export function postgresTarget(text: string, options: PostgresOptions = {}): Ope
     const name = `evenkeel feed ${source.feedName}`;
     const client = await connect({ address, name, password: password?.(), onWarning });
     try {
-      return new PostgresTarget(client, source.feedName, await takeOver(client, source));
+      return new PostgresTarget(client, source, await takeOver(client, source));
     } catch (error) {
       client.end().catch(() => {});
       throw explained(error);
@@ -77,6 +80,9 @@ async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
       `schema ${feedName} has the events of cluster ${state.cluster_id}, and this is ${clusterId}: give this cluster another database, or the feed another --name`,
     );
   }
+  const hadNotes = state.format === FORMAT_NOTES;
+  checkNotes(source, hadNotes, `schema ${feedName}`);
+  if (source.notes === true) await ensureNotes(client, feedName, hadNotes);
   await client.query(`update ${schema}.feed_state set owner = $1, writes = 0, cluster_id = $2`, [
     owner,
     clusterId,
@@ -98,19 +104,25 @@ class PostgresTarget implements Target {
   readonly #name: string;
   readonly #owner: string;
   readonly #statement: string;
+  readonly #hasNotes: boolean;
   #writes = 0;
 
-  constructor(client: pg.Client, name: string, { owner, positions, after }: Taken) {
+  constructor(
+    client: pg.Client,
+    { feedName: name, notes = false }: Source,
+    { owner, positions, after }: Taken,
+  ) {
     this.positions = positions;
     this.after = after;
     this.#client = client;
     this.#name = name;
     this.#owner = owner;
-    this.#statement = writeStatement(client.escapeIdentifier(name));
+    this.#statement = writeStatement(client.escapeIdentifier(name), notes);
+    this.#hasNotes = notes;
   }
 
   async write(runs: readonly Run[]): Promise<void> {
-    const last = runs.map(({ events }) => events.at(-1)!);
+    const last = runs.map(({ events }) => positionAfter(events.at(-1)!));
     const values = [
       this.#owner,
       this.#writes,
@@ -118,6 +130,7 @@ class PostgresTarget implements Target {
       last.map(({ cursor }) => Buffer.from(cursor)),
       last.map(({ timestamp }) => timestamp),
       ...columnArrays(runs),
+      ...(this.#hasNotes ? [notesJson(runs)] : []),
     ];
     try {
       const { rowCount } = await this.#client.query(this.#statement, values);
@@ -149,7 +162,7 @@ class PostgresTarget implements Target {
  * One statement is one transaction and one round trip, and a feed that freezes holds no lock. It
  * gives no row and changes nothing unless the tables are this feed's, and as it has left them.
  */
-function writeStatement(schema: string): string {
+function writeStatement(schema: string, hasNotes: boolean): string {
   const names = COLUMNS.map(({ name }) => `"${name}"`);
   const arrays = COLUMNS.map(
     ({ type }, i) => `$${i + 6}::${SQL_TYPES[type].replace(/\(.*/, '')}[]`,
@@ -165,13 +178,15 @@ function writeStatement(schema: string): string {
     ), added as (
       insert into ${schema}.events (${names.join(', ')})
       select ${arrays.map((array) => `unnest(${array})`).join(', ')} where exists (table fence)
-    )
+    )${hasNotes ? `, noted as (${notesStatement(schema, 6 + COLUMNS.length)})` : ''}
     table fence`;
 }
 
 /** Gives each column as the text of an array. No value needs quotes, and `null` is SQL's word too. */
 function columnArrays(runs: readonly Run[]): string[] {
-  const rows = runs.flatMap(({ unit, events }) => events.map((event) => rowOf(unit, event)));
+  const rows = runs.flatMap(({ unit, events }) =>
+    events.filter(({ kind }) => kind !== 'note_erased').map((event) => rowOf(unit, event)),
+  );
   return COLUMNS.map(({ name }) => {
     const texts = rows.map((row) => {
       const value = row[name];

@@ -1,4 +1,10 @@
-import type { LedgerEvent, Transfer } from '../../../client/index.ts';
+import {
+  type LedgerEvent,
+  type Note,
+  type NoteErasedEvent,
+  type Transfer,
+  TransferFlag,
+} from '../../../client/index.ts';
 
 /** Writes a cursor as servers do, without its check. */
 export function cursorOf(unit: number, account: bigint, row: bigint): Uint8Array {
@@ -40,4 +46,31 @@ export function transferAt(unit: number, timestamp: bigint): LedgerEvent {
     debitAccount: null,
     creditAccount: null,
   };
+}
+
+export const NOTE: Note = {
+  reference: '=1+1',
+  text: '房租 "<script>" \\ null,{}',
+  metadata: { order: "o'1" },
+  valueDay: '2026-01-31',
+};
+
+export function notedAt(
+  unit: number,
+  timestamp: bigint,
+  id = TRANSFER.id,
+  note = NOTE,
+): LedgerEvent {
+  const transfer = { ...TRANSFER, id, flags: TransferFlag.noted, note };
+  return { ...transferAt(unit, timestamp), transfer } as LedgerEvent;
+}
+
+export function erasureAt(
+  unit: number,
+  timestamp: bigint,
+  transferId = TRANSFER.id,
+): NoteErasedEvent {
+  const { ledger, timestamp: transferTimestamp } = TRANSFER;
+  const cursor = cursorOf(unit, 0n, timestamp);
+  return { kind: 'note_erased', timestamp, cursor, ledger, transferId, transferTimestamp };
 }

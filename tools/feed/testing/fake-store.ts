@@ -1,6 +1,5 @@
-import type { LedgerEvent } from '../../../client/index.ts';
 import { FeedError } from '../error.ts';
-import type { OpenTarget, Position, Run, Source } from '../target.ts';
+import type { FedEvent, OpenTarget, Position, Run, Source } from '../target.ts';
 
 export const STORE_BATCH_EVENTS = 50;
 /** A late call takes effect after this time, when the feed has long given up on it. */
@@ -11,7 +10,7 @@ export type Fate = 'works' | 'fails' | 'unanswered' | 'late' | 'hangs';
 
 /** What a target keeps, in memory, with calls that go as `fate` says. */
 export class FakeStore {
-  readonly events = new Map<number, LedgerEvent[]>();
+  readonly events = new Map<number, FedEvent[]>();
   fate: (call: 'open' | 'write' | 'close') => Fate = () => 'works';
   gatherMs = 200;
   writes = 0;
