@@ -53,7 +53,10 @@ function fromDescriptor(files: object): protobuf.Root {
   return Root.fromDescriptor(files);
 }
 
-/** A parsed .proto file names types by their last word alone, and has no messages for its maps. */
+/**
+ * A parsed .proto file names types by their last word alone, has no messages for its maps, and marks
+ * an optional field twice.
+ */
 function plain(schema: protobuf.Root): unknown {
   const text = JSON.stringify(schema)
     .replaceAll('.evenkeel.v1.', '')

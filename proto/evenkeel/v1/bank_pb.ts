@@ -1899,7 +1899,8 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
  * ## Rights
  *
  * The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs `reader` for all
- * codes of the ledger, and any other call needs both `reader` and `writer` for all codes.
+ * codes of the ledger, and any other call needs both `reader` and `writer` for all codes. The role
+ * `compliance` allows ResolveNames.
  *
  * @generated from service evenkeel.v1.Bank
  */

@@ -40,7 +40,7 @@ const TABLE = `
   Bank/GetDay                  .      .     x      .      .        .       .             .      x      .
   Bank/ListDays                .      .     x      .      .        .       .             .      x      .
   Bank/GetReport               .      .     x      .      .        .       .             .      x      .
-  Bank/ResolveNames            .      .     x      .      .        .       .             .      x      .
+  Bank/ResolveNames            .      .     x      .      .        .       .             .      x      x
   Cluster/GetTopology          .      x     x      x      x        x       x             x      x      x
   Cluster/ListLedgers          .      x     x      x      x        x       x             x      x      x
   Cluster/CreateLedger         .      .     .      .      x        .       .             .      .      .

@@ -55,7 +55,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     getDay: ['lender', 'reader'],
     listDays: ['lender', 'reader'],
     getReport: ['lender', 'reader'],
-    resolveNames: ['lender', 'reader'],
+    resolveNames: ['lender', 'reader', 'compliance'],
   }),
   ...rows(Cluster, {
     getTopology: ['named'],

@@ -2,6 +2,7 @@ import { ALL_LEDGERS, type Role, unlimitedGrant } from '../../core/access/grant.
 import { ALL_RIGHTS, holdsWhole, type Rights, rightsOf } from '../../core/access/rights.ts';
 import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
+import type { Rule } from '../access/rules.ts';
 
 /**
  * The bank as it works for one caller during one call. It has the caller's name, and so its share
@@ -11,20 +12,18 @@ import { refusal } from '../access/refusals.ts';
 export class BankAgent extends Caller {
   readonly ledgers: readonly number[];
   readonly #principal: Caller;
-  readonly #writes: boolean;
   readonly #rights: Rights;
   #checked: Rights | null = null;
 
   /** Without a ledger it reads all that the caller may. Throws unless the caller may make the call. */
-  constructor(deps: CallerDeps, principal: Caller, ledger: number | null, writes: boolean) {
+  constructor(deps: CallerDeps, principal: Caller, ledger: number | null) {
     super(deps, principal.line, principal.rule);
     const own = principal.rights();
     const granted = new Set(own.grants.map((grant) => grant.ledger));
     this.ledgers =
-      ledger === null ? [...granted].filter((one) => mayUse(own, one, writes)) : [ledger];
+      ledger === null ? [...granted].filter((one) => mayUse(own, one, principal.rule)) : [ledger];
     this.#principal = principal;
-    this.#writes = writes;
-    const roles: Role[] = writes ? ['reader', 'writer'] : ['reader'];
+    const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer'] : ['reader'];
     const grants = this.ledgers.flatMap((one) =>
       roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
     );
@@ -40,10 +39,10 @@ export class BankAgent extends Caller {
   override rights(): Rights {
     const own = this.#principal.rights();
     if (own === this.#checked) return this.#rights;
-    const closed = this.ledgers.find((one) => !mayUse(own, one, this.#writes));
+    const closed = this.ledgers.find((one) => !mayUse(own, one, this.rule));
     if (closed !== undefined) {
       const where = closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`;
-      const others = this.#writes ? 'reader and writer' : 'reader';
+      const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
       const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role lender there, or for ${others} in all codes`;
       throw refusal('permission_denied', text);
     }
@@ -52,8 +51,14 @@ export class BankAgent extends Caller {
   }
 }
 
+/** Tells whether a call of the service Bank may book. */
+export function isWrite({ who }: Rule): boolean {
+  return who.includes('writer');
+}
+
 /** Any answer of the bank may rest on accounts of every code, so a grant for some gives nothing. */
-function mayUse(rights: Rights, ledger: number, writes: boolean): boolean {
-  if (holdsWhole(rights, 'lender', ledger)) return true;
-  return holdsWhole(rights, 'reader', ledger) && (!writes || holdsWhole(rights, 'writer', ledger));
+function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
+  const holds = (role: Role) => holdsWhole(rights, role, ledger);
+  if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;
+  return holds('reader') && (!isWrite(rule) || holds('writer'));
 }

@@ -12,7 +12,7 @@ import type { CallerDeps } from '../access/caller.ts';
 import { Places } from '../access/places.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
-import { BankAgent } from './bank-agent.ts';
+import { BankAgent, isWrite } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX } from './limits.ts';
@@ -54,9 +54,8 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   const places = new Places<Call>(BANK_CALLS_MAX);
   const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
     const caller = callerOf(call);
-    const writes = caller.rule.who.includes('writer');
-    const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request), writes);
-    if (writes) deps.allowances.of(caller)?.check();
+    const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
+    if (isWrite(caller.rule)) deps.allowances.of(caller)?.check();
     const name = askerOf(caller).caller;
     if (!places.hasOneFor(name))
       throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
