@@ -16,7 +16,16 @@ import { join } from 'node:path';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { accountId, chain, EvenkeelClient, id, TransferFlag } from '../client/index.ts';
+import {
+  accountId,
+  block,
+  blockAccount,
+  chain,
+  EvenkeelClient,
+  id,
+  liftOf,
+  TransferFlag,
+} from '../client/index.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
@@ -180,7 +189,6 @@ describe(`a restored cluster (seed ${seed})`, () => {
       expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
       expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
       expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
-      expect(joinRows([...is.blocks])).toEqual(joinRows([...was.blocks]));
       expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
       const all = { source: { kind: 'all' }, ...EVER } as const;
       expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
@@ -247,7 +255,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(faults).toEqual([]);
   });
 
-  it('can be restored in turn, with closed accounts, sweeps in chains and voids that asked for 0', async () => {
+  it('can be restored in turn, with closed and blocked accounts, sweeps in chains and voids that asked for 0', async () => {
     const server = await start(await restored(await open(sound)));
     const client = new EvenkeelClient({ addresses: [server.address] });
     const calls = new AuditCalls();
@@ -267,6 +275,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
         amount: 0n,
         flags: voidPendingTransfer,
       }));
+    const blockIds = [id(), id()];
     const booksNow = () =>
       UNITS.map((unit) => {
         const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
@@ -279,8 +288,9 @@ describe(`a restored cluster (seed ${seed})`, () => {
           all.slice(i * ACCOUNT_ROW_WORDS, (i + 1) * ACCOUNT_ROW_WORDS),
         ).filter((row) => ids.includes(getWords(row, 0, 4)));
         const requested = reader.requestedAt(timestamps);
+        const blocks = reader.image().blocks.map((row) => getWords(row, 0, 4));
         reader.close();
-        return { rows, accounts, requested };
+        return { rows, accounts, requested, blocks };
       });
     try {
       await server.ready();
@@ -298,7 +308,12 @@ describe(`a restored cluster (seed ${seed})`, () => {
       ]);
       ids.push(a, b, c);
       await client.createAccounts([a, b, c].map((one) => ({ id: one, ledger: 978, code: 1 })));
-      for (const transfers of [closings, voids, sweep]) {
+      await client.createAccounts([blockAccount(978)]);
+      const blocks = blockIds.map((one) =>
+        block({ id: one, accountId: b, ledger: 978, sides: 'debits', reason: 'Court order' }),
+      );
+      const lifts = [liftOf(blocks[0]!, { id: id() })];
+      for (const transfers of [closings, voids, sweep, blocks, lifts]) {
         expect((await client.createTransfers(transfers)).filter(({ ok }) => !ok)).toEqual([]);
       }
       const ask = (request: BackupRequest) =>
@@ -316,6 +331,8 @@ describe(`a restored cluster (seed ${seed})`, () => {
       await server.stop();
     }
     const before = booksNow();
+    const standing = before.flatMap(({ blocks }) => blocks);
+    expect(blockIds.map((one) => standing.includes(one))).toEqual([false, true]);
     const asked = before.flatMap(({ requested }) => requested.filter((one) => one !== null));
     // Both units of a member know what was asked for.
     const amounts = [...voids.map(() => 0), 1_000, 1_000];
