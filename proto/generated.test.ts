@@ -64,7 +64,9 @@ function plain(schema: protobuf.Root): unknown {
   return JSON.parse(text, (_, value) => (value?.fields && value.nested ? withMaps(value) : value));
 }
 
-function withMaps({ fields, nested, options: _, ...rest }: protobuf.IType): object {
+function withMaps({ fields, nested, ...rest }: protobuf.IType): object {
+  // protobufjs also gives the option of a map's entry to the message around it.
+  delete rest.options;
   const others: Record<string, unknown> = { ...nested };
   for (const [name, { id, type }] of Object.entries(fields)) {
     const entryName = type.split('.').at(-1)!;

@@ -8,7 +8,7 @@ import { parse, type Sources } from '../sources.ts';
 
 /** The methods in the order in which a new user meets them. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
-  'Accounts and transfers': ['createAccounts', 'transfer', 'createTransfers'],
+  'Accounts and transfers': ['createAccounts', 'transfer', 'createTransfers', 'eraseNotes'],
   Reading: [
     'lookupAccounts',
     'lookupTransfers',

@@ -5,11 +5,12 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { contentOf, NOTE_HEAD_WORDS, NoteForm, NoteWord } from '../../../ledger/note.ts';
+import { contentOf, fitsHash, NOTE_HEAD_WORDS, NoteForm, NoteWord } from '../../../ledger/note.ts';
 import { Random } from '../../../ledger/testing/random.ts';
 import { isNoteCharacter } from '../../../proto/note.ts';
 import { field } from '../books/notes.fixture.ts';
 import { splitBundle } from '../gateway/bundle.ts';
+import { joinTransfers, RequestNotes, saltNotes } from '../gateway/noted-records.ts';
 import { Slab } from '../gateway/slab.ts';
 import { decodeQueryTransfers, decodeStatements } from './read-requests.ts';
 import { encodeTransfers } from './read-responses.ts';
@@ -43,7 +44,7 @@ const LARGEST = {
   partyName: 'ü'.repeat(140),
   partyAccount: 'x'.repeat(34),
   metadata: Object.fromEntries(
-    [...'abcdefgh'].map((key, i) => [key, 'v'.repeat(i === 0 ? 135 : 1)]),
+    Array.from('abcdefgh').map((key, i) => [key, 'v'.repeat(i === 0 ? 135 : 1)]),
   ),
   valueDay: '2024-02-29',
 };
@@ -98,7 +99,7 @@ it.each<[string, Uint8Array[]]>([
   ['.metadata.value: character 1 is U+0000', [pair('a', '\0')]],
   ['.metadata: a key is empty', [pair('', 'a')]],
   ['.metadata: two pairs have the same key', [pair('a', '1'), pair('b', '1'), pair('a', '2')]],
-  ['.metadata: more than 8 pairs', [...'abcdefghi'].map((key) => pair(key, '1'))],
+  ['.metadata: more than 8 pairs', Array.from('abcdefghi').map((key) => pair(key, '1'))],
   [': 1025 bytes of UTF-8 in all, at most 1024', [field(1, 'r'), pair('a', 'v'.repeat(1_023))]],
   ['.value_day: not a date; write it as YYYY-MM-DD', [field(6, '2026-02-29')]],
   ['.value_day: not a date', [field(6, '2026-1-31')]],
@@ -129,7 +130,7 @@ it('agrees with a strict decoder on what is UTF-8', () => {
       ),
     );
     const isText = passes(() =>
-      [...strict.decode(bytes)].every((one) => isNoteCharacter(one.codePointAt(0)!)),
+      Array.from(strict.decode(bytes)).every((one) => isNoteCharacter(one.codePointAt(0)!)),
     );
     expect(
       passes(() => packed(raw(field(2, bytes))).length > 0),
@@ -149,6 +150,22 @@ it('takes 750 of the largest notes, refuses a request beyond an entry, and split
   const parts = splitBundle(records, count, 0, new Uint16Array(1_024).fill(1), new Slab());
   expect(parts.map((part) => part.records.byteLength <= 1 << 20)).toEqual([true, true]);
   expect(parts.flatMap(({ numbers }) => numbers)).toEqual([...Array(900).keys()]);
+});
+
+it('gives each note of joined messages a nonce of its own, from one draw, and its hash', () => {
+  const singles = [{ text: 'a' }, {}, { text: 'a' }].map((note) =>
+    decodeCreateTransfers(request([note])),
+  );
+  const records = joinTransfers(singles, new Slab());
+  saltNotes(records, 3, (length) => Uint32Array.from({ length }, (_, i) => 1 + i));
+  const notes = [0, 2].map((event) => new RequestNotes(records, 3).noteOf(event));
+  expect(notes.map((note) => note.subarray(NoteWord.nonce, NoteWord.content).join())).toEqual([
+    '1,2,3,4',
+    '5,6,7,8',
+  ]);
+  expect(notes.map((note) => [fitsHash(note, 0), shown(note)])).toEqual(
+    Array(2).fill([true, { text: 'a' }]),
+  );
 });
 
 it('bounds the reads with notes', () => {

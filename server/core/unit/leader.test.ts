@@ -59,6 +59,11 @@ it.each([
   expect(proposedRules(before, peerKnows)).toEqual(after);
 });
 
+it('a unit does not take notes while any server of the cluster is older', () => {
+  const before = RuleVersion.notes - 1;
+  expect(proposedRules(RuleVersion.common, RuleVersion.last, before)).toEqual([before]);
+});
+
 it('a unit does not become serializable while any server of the cluster is older', () => {
   const before = RuleVersion.serializable - 1;
   expect(proposedRules(RuleVersion.common, RuleVersion.last, before)).toEqual([before]);

@@ -115,6 +115,14 @@ it('finishes a transfer that had begun and waits, though an earlier message is r
   expect(numbersOf(call)).toEqual([2, 1]);
 });
 
+it('shares a request among noted messages only as far as an entry holds them', async () => {
+  const note = { metadata: { key: 'v'.repeat(1_000) } };
+  const call = submit(Array.from({ length: 900 }, (_, i) => message(1 + (i % 200), { note })));
+  expect(await finish(call)).toBe(status.OK);
+  const sizes = server.gateway.transferRequests.map(({ length }) => length);
+  expect([call.answers.length, Math.max(...sizes) * 1_236 <= 1 << 20]).toEqual([900, true]);
+});
+
 it('does not claim that nothing was done of a transfer that it has sent twice', async () => {
   server.gateway.holding = true;
   server.gateway.slowIds.add(2);
