@@ -30,7 +30,7 @@ it('has examples that compile', () => {
   const given = 'client: EvenkeelClient, alice: bigint, fee: NewTransfer, payment: NewTransfer';
   const examples = examplesOf(PAGE);
   const text = [
-    `import { block, blockAccount, liftOf, ${NAMES.join(', ')} } from '${join(ROOT, 'client/index.ts')}';`,
+    `import { ${NAMES.join(', ')} } from '${join(ROOT, 'client/index.ts')}';`,
     ...examples.map(
       (example, i) => `export async function example${i}(${given}) {\n{${example}}\n}`,
     ),
@@ -46,6 +46,9 @@ it('has examples that compile', () => {
 
 const NAMES = [
   'accountId',
+  'block',
+  'blockAccount',
+  'liftOf',
   'chain',
   'ClientError',
   'EvenkeelClient',

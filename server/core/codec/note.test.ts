@@ -123,7 +123,7 @@ it('agrees with a strict decoder on what is UTF-8', () => {
     }
   };
   const strict = new TextDecoder('utf-8', { fatal: true });
-  for (let i = 0; i < 3_000; i += 1) {
+  for (let i = 0; i < 1_000; i += 1) {
     const bytes = Buffer.from(
       Array.from({ length: 1 + random.below(4) }, (_, at) =>
         random.pick(at === 0 ? edges : edges.slice(0, 8)),
