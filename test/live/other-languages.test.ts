@@ -5,13 +5,14 @@ import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
+import { Institution, Loan, openInstitution, parseCharter, standingOf } from '../../bank/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
 import { checkoutFiles } from '../sources.ts';
 import { connect, UNITS } from './support/cluster.ts';
-import { tempFolder } from './support/defer.ts';
+import { forFile, tempFolder } from './support/defer.ts';
 import { guard } from './support/guard.ts';
 import { groupMembers } from './support/processes.ts';
 
@@ -30,9 +31,9 @@ const LANGUAGES = [
 
 const succeeds = (line: string) => spawnSync('sh', ['-c', line]).status === 0;
 
-/** Gives the first block of code below a heading of the page. */
-function blockOf(heading: string): string {
-  return /```\w+\n(.*?)\n```/s.exec(PAGE.split(`# ${heading}\n`)[1]!)![1]!;
+/** Gives a block of code below a heading of the page, by default the first. */
+function blockOf(heading: string, index = 0, page = PAGE): string {
+  return [...page.split(`# ${heading}\n`)[1]!.matchAll(/```\w+\n(.*?)\n```/gs)][index]![1]!;
 }
 
 /** Starts three zones of which the first leads all units, so that its loss hits any account. */
@@ -66,13 +67,25 @@ async function linkTo(address: string) {
   return link;
 }
 
-/** Runs the page's commands in a copy of the files that they need, where nothing is built yet. */
-function runExample(language: string, addresses: readonly string[]) {
-  const cwd = tempFolder(onTestFinished);
+/** The examples of a language share a copy of the files that they need, where nothing is built yet. */
+const copies = new Map<string, string>();
+const afterFile = forFile();
+
+function copyFor(language: string): string {
+  if (copies.has(language)) return copies.get(language)!;
+  const folder = tempFolder(afterFile);
   for (const path of checkoutFiles(ROOT, 'all')) {
-    if (/^(docs\/clients|proto)\//.test(path)) cpSync(join(ROOT, path), join(cwd, path));
+    if (/^(docs\/clients|proto)\//.test(path)) cpSync(join(ROOT, path), join(folder, path));
   }
-  const script = blockOf(language).replace(ADDRESSES_OF_UP, addresses.join(','));
+  copies.set(language, folder);
+  return folder;
+}
+
+/** Runs the page's commands, without the line of the other program. */
+function runExample(language: string, program: 'pay' | 'lend', addresses: readonly string[]) {
+  const cwd = copyFor(language);
+  const other = program === 'pay' ? /^.*\blend\b.*$/im : /^.*\bpay\b.*$/im;
+  const script = blockOf(language).replace(other, '').replace(ADDRESSES_OF_UP, addresses.join(','));
   const child = spawn('sh', ['-ec', script], { cwd, detached: true });
   const guarded = guard('kill -9 "-$1"', String(child.pid));
   onTestFinished(() => {
@@ -96,7 +109,7 @@ function runExample(language: string, addresses: readonly string[]) {
   };
   const pay = (cents: number) => {
     child.stdin.write(`${cents}\n`);
-    return says('pay ');
+    return says(program === 'pay' ? 'pay ' : 'repay ');
   };
   const end = async () => {
     child.stdin.end();
@@ -120,7 +133,7 @@ test.for(LANGUAGES)(
     );
     const { cluster, client } = await start();
     const link = await linkTo(cluster.addresses[0]!);
-    const example = runExample(language, [link.address, ...cluster.addresses]);
+    const example = runExample(language, 'pay', [link.address, ...cluster.addresses]);
     const wallet = BigInt((await example.says('wallet 0x')).split(' ')[1]!);
     const said = [await example.says('deposit'), await example.pay(2500), await example.pay(9000)];
 
@@ -140,6 +153,46 @@ test.for(LANGUAGES)(
     expect(await client.lookupAccounts([wallet])).toMatchObject([
       { creditsPosted: 10_000n, debitsPosted: 4_000n },
     ]);
+  },
+);
+
+test.for(LANGUAGES)(
+  'the example in %s opens a loan, draws with a note, and repays once though its server is killed',
+  { timeout: BUDGET_MS },
+  async ([language, probe], { skip }) => {
+    skip(
+      !succeeds(probe),
+      `this machine lacks the ${language} that docs/develop/clients.md asks for`,
+    );
+    const { cluster, client } = await start();
+    const tutorial = readFileSync(join(ROOT, 'docs/start.md'), 'utf8');
+    const charter = parseCharter(JSON.parse(blockOf('Give a loan', 0, tutorial)));
+    await openInstitution(client, charter);
+    const link = await linkTo(cluster.addresses[0]!);
+    // A slow answer sends the example to its next address, so the first few all lead to server 1.
+    const example = runExample(language, 'lend', [
+      ...new Array<string>(5).fill(link.address),
+      cluster.addresses[1]!,
+    ]);
+    const borrower = BigInt((await example.says('borrower ')).split(' ')[1]!);
+    const said = [await example.says('draw'), await example.pay(10_000)];
+    expect(said[1]).toContain('owes 350000');
+    const institution = await Institution.load(client, charter.ledger);
+    const standing = async () => standingOf(await Loan.load(institution, borrower));
+
+    link.losesAnswers = true;
+    const unanswered = example.pay(20_000);
+    await until('the repayment', 60_000, async () => (await standing()).principal === 330_000n);
+    cluster.kill(1, 'SIGKILL', { hold: true });
+    said.push(await unanswered, await example.pay(30_000));
+
+    expect(said[2]).toContain('booked by an earlier try');
+    const printed = blockOf('The examples', 1).split('\n').slice(1);
+    expect(said.map(byAnyTry)).toEqual(printed.map(byAnyTry));
+    expect(await example.end()).toEqual({ code: 0, output: expect.stringContaining(link.address) });
+    expect(await standing()).toMatchObject({ principal: 300_000n, current: 300_000n });
+    const { rows } = await client.transferPage({ reference: 'INV-1042', notes: true });
+    expect(rows).toMatchObject([{ amount: 360_000n, note: { text: 'Delivery van' } }]);
   },
 );
 

@@ -1,7 +1,9 @@
 version: v2
 inputs:
   - directory: ../../../proto
-    paths: [../../../proto/evenkeel/v1/ledger.proto]
+    paths:
+      - ../../../proto/evenkeel/v1/ledger.proto
+      - ../../../proto/evenkeel/v1/bank.proto
 plugins:
   - local: [go, tool, protoc-gen-go]
     out: .

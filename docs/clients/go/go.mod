@@ -1,4 +1,4 @@
-module example/pay
+module example
 
 go 1.26.0
 

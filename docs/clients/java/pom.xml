@@ -2,7 +2,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId>
-  <artifactId>pay</artifactId>
+  <artifactId>examples</artifactId>
   <version>1</version>
 
   <properties>
@@ -49,6 +49,7 @@
           </sourceDirectories>
           <includes>
             <include>evenkeel/v1/ledger.proto</include>
+            <include>evenkeel/v1/bank.proto</include>
           </includes>
           <binaryMavenPlugins>
             <binaryMavenPlugin>

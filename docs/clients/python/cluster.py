@@ -6,8 +6,6 @@ import time
 
 import grpc
 
-from evenkeel.v1.ledger_pb2_grpc import LedgerStub
-
 ATTEMPT_S = 3
 RETRY_WINDOW_S = 60
 PAUSE_S_MIN = 0.05
@@ -20,10 +18,10 @@ RETRIED = {
 
 
 class Cluster:
-    def __init__(self, addresses):
+    def __init__(self, addresses, stub):
         self._addresses = addresses
         self._channels = [grpc.insecure_channel(address) for address in addresses]
-        self._stubs = [LedgerStub(channel) for channel in self._channels]
+        self._stubs = [stub(channel) for channel in self._channels]
         self._current = 0
 
     def call(self, method, request):

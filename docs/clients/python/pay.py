@@ -7,6 +7,7 @@ from contextlib import closing
 
 from cluster import Cluster
 from evenkeel.v1 import ledger_pb2 as pb
+from evenkeel.v1.ledger_pb2_grpc import LedgerStub
 
 EUR = 978
 
@@ -57,7 +58,7 @@ def balance(cluster, account):
 def main():
     if len(sys.argv) != 2:
         sys.exit("usage: pay.py HOST:PORT,HOST:PORT,...")
-    with closing(Cluster(sys.argv[1].split(","))) as cluster:
+    with closing(Cluster(sys.argv[1].split(","), LedgerStub)) as cluster:
         bank = open_account(cluster, pb.ACCOUNT_FLAG_NONE)
         wallet = open_account(cluster, pb.ACCOUNT_FLAG_DEBITS_MUST_NOT_EXCEED_CREDITS)
         print(f"wallet 0x{wallet.hex()}")

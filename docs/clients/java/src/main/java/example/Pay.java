@@ -6,6 +6,8 @@ import evenkeel.v1.AccountFlag;
 import evenkeel.v1.CreateAccountsRequest;
 import evenkeel.v1.CreateTransfersRequest;
 import evenkeel.v1.GetAccountBalanceRequest;
+import evenkeel.v1.LedgerGrpc;
+import evenkeel.v1.LedgerGrpc.LedgerBlockingStub;
 import evenkeel.v1.Transfer;
 import java.math.BigInteger;
 import java.security.SecureRandom;
@@ -41,7 +43,8 @@ public final class Pay {
     return bytesOf(nowMs.shiftLeft(80).or(new BigInteger(80, RANDOM)));
   }
 
-  static ByteString openAccount(Cluster cluster, AccountFlag flag) throws InterruptedException {
+  static ByteString openAccount(Cluster<LedgerBlockingStub> cluster, AccountFlag flag)
+      throws InterruptedException {
     var account = Account.newBuilder().setId(accountId()).setLedger(EUR).setCode(1);
     account.setFlags(flag.getNumber());
     var request = CreateAccountsRequest.newBuilder().addAccounts(account).build();
@@ -52,7 +55,8 @@ public final class Pay {
     };
   }
 
-  static String book(Cluster cluster, ByteString debit, ByteString credit, BigInteger cents)
+  static String book(
+      Cluster<LedgerBlockingStub> cluster, ByteString debit, ByteString credit, BigInteger cents)
       throws InterruptedException {
     // The id is made once, before the first try, so that no retry can book twice.
     var transfer =
@@ -72,7 +76,8 @@ public final class Pay {
     };
   }
 
-  static BigInteger balance(Cluster cluster, ByteString account) throws InterruptedException {
+  static BigInteger balance(Cluster<LedgerBlockingStub> cluster, ByteString account)
+      throws InterruptedException {
     var request = GetAccountBalanceRequest.newBuilder().setAccountId(account).build();
     var sums = cluster.call(ledger -> ledger.getAccountBalance(request)).getBalances();
     return numberOf(sums.getCreditsPosted()).subtract(numberOf(sums.getDebitsPosted()));
@@ -82,7 +87,7 @@ public final class Pay {
     if (args.length != 1) {
       exit("usage: Pay HOST:PORT,HOST:PORT,...");
     }
-    try (var cluster = new Cluster(List.of(args[0].split(",")))) {
+    try (var cluster = new Cluster<>(List.of(args[0].split(",")), LedgerGrpc::newBlockingStub)) {
       var bank = openAccount(cluster, AccountFlag.ACCOUNT_FLAG_NONE);
       var wallet = openAccount(cluster, AccountFlag.ACCOUNT_FLAG_DEBITS_MUST_NOT_EXCEED_CREDITS);
       String deposit = book(cluster, bank, wallet, BigInteger.valueOf(10_000));

@@ -1,4 +1,5 @@
-package main
+// Package cluster lets generated clients fail over between servers.
+package cluster
 
 import (
 	"context"
@@ -31,8 +32,8 @@ type Cluster struct {
 	current atomic.Int64
 }
 
-// NewCluster connects to each server only when it is first called.
-func NewCluster(addresses []string) (*Cluster, error) {
+// New connects to each server only when it is first called.
+func New(addresses []string) (*Cluster, error) {
 	c := &Cluster{}
 	for _, address := range addresses {
 		server, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	pb "example/pay/evenkeel/v1"
+	"example/cluster"
+	pb "example/evenkeel/v1"
 )
 
 const eur = 978
@@ -86,12 +87,12 @@ func balance(ctx context.Context, ledger pb.LedgerClient, account []byte) (*big.
 }
 
 func run(ctx context.Context, addresses []string) error {
-	cluster, err := NewCluster(addresses)
+	servers, err := cluster.New(addresses)
 	if err != nil {
 		return err
 	}
-	defer cluster.Close()
-	ledger := pb.NewLedgerClient(cluster)
+	defer servers.Close()
+	ledger := pb.NewLedgerClient(servers)
 
 	bank, err := openAccount(ctx, ledger, pb.AccountFlag_ACCOUNT_FLAG_NONE)
 	if err != nil {
