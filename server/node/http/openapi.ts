@@ -3,7 +3,6 @@ import type { DescEnum, DescField, DescMessage, DescMethod } from '@bufbuild/pro
 import protobuf from 'protobufjs';
 import { BANK_PROTO, LEDGER_PROTO } from '../../../package/files.ts';
 import { ruleOf } from '../access/rules.ts';
-import { VERSION } from '../process/version.ts';
 import { CALLS, SERVICES } from './calls.ts';
 import { type Form, fieldsOf, formOf, numberFormOf, statusOf, wordOf } from './forms.ts';
 import { isAlwaysSent } from './response.ts';
@@ -68,7 +67,7 @@ const CLUSTER_HEADER: Schema = {
 };
 
 /** Describes all calls in OpenAPI 3.0, with the comments of the .proto files. */
-export function openApiDocument(): object {
+export function openApiDocument(version: string): object {
   const components = new Components();
   const paths = [...CALLS].map(([path, method]) => [path, { post: components.operation(method) }]);
   const errors = Object.entries(ERRORS).map(([status, description]) => {
@@ -79,7 +78,7 @@ export function openApiDocument(): object {
   });
   return {
     openapi: '3.0.3',
-    info: { title: 'Evenkeel', version: VERSION, description: INTRODUCTION },
+    info: { title: 'Evenkeel', version, description: INTRODUCTION },
     tags: SERVICES.map(({ name, typeName }) => ({
       name,
       // That section is about `bytes`, which JSON does not have.

@@ -21,6 +21,7 @@ import type { Translation } from './translate.ts';
 
 export interface JsonPortDeps {
   readonly config: ServerConfig;
+  readonly version: string;
   readonly lineRules: LineRules | null;
   readonly gate: Gate;
   readonly lineage: Lineage;
@@ -175,7 +176,7 @@ class JsonApi {
       (_, reply) => reply(null, nothing),
     );
     if (!Buffer.isBuffer(outcome)) return outcome;
-    this.#document ??= await this.#translate({ kind: 'openapi' });
+    this.#document ??= await this.#translate({ kind: 'openapi', version: this.#deps.version });
     return this.#document;
   }
 

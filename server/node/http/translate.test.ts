@@ -161,7 +161,7 @@ describe('a response', () => {
 });
 
 it('the OpenAPI document has every call with its comment, and no dangling reference', () => {
-  const text = JSON.stringify(openApiDocument());
+  const text = JSON.stringify(openApiDocument('1.0.0'));
   const { paths, components } = JSON.parse(text);
   expect(Object.keys(paths)).toEqual([...CALLS.keys()]);
   expect(Object.keys(paths)).not.toContain('/v1/Ledger/WatchEvents');

@@ -13,7 +13,7 @@ export interface Problem {
 export type Translation =
   | { readonly kind: 'request' | 'response'; readonly path: string; readonly bytes: Uint8Array }
   | { readonly kind: 'problem'; readonly problem: Problem }
-  | { readonly kind: 'openapi' };
+  | { readonly kind: 'openapi'; readonly version: string };
 
 /** Gives protobuf for a request, and JSON for all else. Rejects with `invalid_request`. */
 export async function translate(job: Translation): Promise<Uint8Array> {
@@ -26,7 +26,9 @@ export async function translate(job: Translation): Promise<Uint8Array> {
       // The refusal of a post without an amount tells gRPC's callers how to send 0.
       return bytesOf(JSON.stringify(job.problem).replace('0 as one zero byte', '\\"0\\"'));
     case 'openapi':
-      return bytesOf(JSON.stringify((await import('./openapi.ts')).openApiDocument(), null, 1));
+      return bytesOf(
+        JSON.stringify((await import('./openapi.ts')).openApiDocument(job.version), null, 1),
+      );
   }
 }
 

@@ -59,6 +59,7 @@ import { ServerPeers } from './server-peers.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 import { databaseBytes, usageOf } from './usage.ts';
+import { VERSION } from './version.ts';
 
 /**
  * A stopping server waits at most this long for another leader, for the last answers, and for the
@@ -437,6 +438,7 @@ export class ServerProcess {
     const tls = this.#tls;
     this.#http = await serveJson(httpListen, {
       config: this.#config,
+      version: VERSION,
       lineRules: tls === null ? null : { tls, members: () => this.#peers.members },
       gate: this.#gate,
       lineage: this.#lineage(),
