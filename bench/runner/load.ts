@@ -23,6 +23,7 @@ interface LoadOptions extends Partial<Pick<Load, 'batch'>> {
 }
 
 export const BATCH_MAX = 8_190;
+export const NOTED_BATCH_MAX = 3_000;
 /** This many requests over all clients are unanswered while the most is asked for. */
 export const IN_FLIGHT_SINGLE = 6_000;
 export const IN_FLIGHT_BATCHES = 12;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { BATCH_MAX } from '../../bench/runner/load.ts';
+import { BATCH_MAX, NOTED_BATCH_MAX } from '../../bench/runner/load.ts';
 import { type BenchReport, benchTransfers } from '../../bench/transfers.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
@@ -56,6 +56,11 @@ const transfers = preset({
     if (latencyPerSecond !== null && latencyPerSecond * seconds < batch) {
       throw new MisuseError(
         `--rate ${latencyPerSecond} fills no request of ${batch} in ${seconds} s; raise it, or lower --batch`,
+      );
+    }
+    if (options.notes && batch > NOTED_BATCH_MAX) {
+      throw new MisuseError(
+        `a request holds ${NOTED_BATCH_MAX} transfers with such notes; lower --batch`,
       );
     }
     return benchTransfers(options);

@@ -6,6 +6,7 @@ import {
   EventRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
+import { addSums } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import {
   chunks,
@@ -77,11 +78,17 @@ export class BulkTables {
     }
   }
 
-  insertEvents(rows: Uint32Array): void {
+  /** Gives the sum of their CRC-32s, as `eventsSum` does. */
+  insertEvents(rows: Uint32Array): number {
     const sealed = sealRows(rows, EVENT_ROW_WORDS);
     for (const [from, count] of chunks(rows.length / EVENT_ROW_WORDS, NUMBERS)) {
       const first = u64At(rows, from * EVENT_ROW_WORDS + EventRowWord.sequence);
       this.#events.run({ first, rows: slice(sealed, EVENT_ROW_WORDS + 1, from, count), count });
     }
+    let sum = 0;
+    for (let at = EVENT_ROW_WORDS; at < sealed.length; at += EVENT_ROW_WORDS + 1) {
+      sum = addSums(sum, sealed[at]!);
+    }
+    return sum;
   }
 }

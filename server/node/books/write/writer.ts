@@ -19,7 +19,7 @@ import {
   wrongIndex,
 } from '../../../core/books/fold.ts';
 import { hasAskedErasure } from '../../../core/books/notes.ts';
-import { addSums, burntSum, eventsSum, historySum, requestedSum } from '../../../core/books/sum.ts';
+import { addSums, burntSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
 import {
@@ -151,7 +151,7 @@ export class BooksWriter {
     const { seals, slots } = fold;
     if (seals.length > 0) this.#writeSeals(seals);
     assertDenseEvents(fold, meta.eventCount);
-    this.#bulk.insertEvents(fold.events);
+    const eventsSum = this.#bulk.insertEvents(fold.events);
     if (fold.notes.length > 0) {
       putNotes(this.#database, fold.notes);
       if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
@@ -176,7 +176,7 @@ export class BooksWriter {
         sum,
         requestedSum(fold.requested),
         historySum(fold.history),
-        eventsSum(fold.events),
+        eventsSum,
       ),
       burntSum: addSums(meta.burntSum, burntSum(fold.burnt)),
       membership: fold.membership ?? meta.membership,
