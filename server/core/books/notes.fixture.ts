@@ -1,11 +1,13 @@
 import {
+  contentOf,
   ERASURE_REASON_WORD,
   ErasureReason,
   NOTE_HEAD_WORDS,
   NoteForm,
   NoteWord,
+  noteWords,
+  writeNoteHash,
 } from '../../../ledger/note.ts';
-import { packNote } from '../../../ledger/testing/notes.ts';
 import { putU64 } from '../words.ts';
 import { NOTE_KEY_WORDS } from './notes.ts';
 
@@ -18,7 +20,12 @@ export function field(number: number, value: string | Uint8Array): Buffer {
 }
 
 export function madeNote(id: number, timestamp: bigint, reference: string, text = ''): Uint32Array {
-  return keyed(packNote(Buffer.concat([field(1, reference), field(2, text)])), id, timestamp);
+  const content = Buffer.concat([field(1, reference), field(2, text)]);
+  const note = new Uint32Array(noteWords(content.length)).fill(1, NoteWord.nonce, NoteWord.content);
+  note[NoteWord.contentBytes] = content.length;
+  contentOf(note, 0).set(content);
+  writeNoteHash(note, 0);
+  return keyed(note, id, timestamp);
 }
 
 export function keyed(note: Uint32Array, id: number, timestamp: bigint): Uint32Array {
