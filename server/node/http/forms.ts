@@ -57,6 +57,16 @@ export function numberFormOf(field: DescField): 'id' | 'u128' | null {
   return field.name === 'amount' || field.name === 'limit' ? 'u128' : null;
 }
 
+/** Lists the fields without which the bank would refuse a request. */
+export function requiredOf({ fields, file }: DescMessage): DescField[] {
+  const isOfBank = file.name.endsWith('/bank');
+  return fields.filter(
+    (field) =>
+      field.fieldKind === 'scalar' &&
+      (numberFormOf(field) !== null || (isOfBank && field.name === 'ledger')),
+  );
+}
+
 export function fieldsOf({ fields }: DescMessage): DescField[] {
   return fields.filter((field) => !STREAM_ONLY.includes(nameOf(field)));
 }

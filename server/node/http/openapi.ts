@@ -4,7 +4,15 @@ import protobuf from 'protobufjs';
 import { BANK_PROTO, LEDGER_PROTO } from '../../../package/files.ts';
 import { ruleOf } from '../access/rules.ts';
 import { CALLS, SERVICES } from './calls.ts';
-import { type Form, fieldsOf, formOf, numberFormOf, statusOf, wordOf } from './forms.ts';
+import {
+  type Form,
+  fieldsOf,
+  formOf,
+  numberFormOf,
+  requiredOf,
+  statusOf,
+  wordOf,
+} from './forms.ts';
 import { isAlwaysSent } from './response.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
@@ -32,6 +40,12 @@ const FORMS: Readonly<Record<Form, Schema>> = {
   token: { type: 'string' },
   text: { type: 'string' },
   bool: { type: 'boolean' },
+};
+
+/** Tools that send a schema's examples then reach the books. */
+const EXAMPLES: Readonly<Record<string, string | number>> = {
+  ...{ ledger: 978, code: 1, product: 1 },
+  ...{ amount: '1250', limit: '500000', credit_account_id: '2', day: '2026-01-01' },
 };
 
 const ERRORS: Readonly<Record<number, string>> = {
@@ -136,7 +150,9 @@ class Components {
     const properties = Object.fromEntries(
       fields.map((field) => [field.jsonName, this.#field(field, isInput)]),
     );
-    const required = fields.filter(isAlwaysSent).map(({ jsonName }) => jsonName);
+    const required = (isInput ? requiredOf(message) : fields.filter(isAlwaysSent)).map(
+      ({ jsonName }) => jsonName,
+    );
     if (!isInput && statusOf(message) !== undefined) {
       properties.ok = { type: 'boolean', description: 'False if `status` is a refusal.' };
       required.push('ok');
@@ -144,7 +160,8 @@ class Components {
     this.schemas[name] = {
       ...described({ type: 'object' }, this.commentOf(message.typeName)),
       properties,
-      ...(isInput ? { additionalProperties: false } : required.length > 0 && { required }),
+      ...(required.length > 0 && { required }),
+      ...(isInput && { additionalProperties: false }),
     };
     return refTo(name);
   }
@@ -161,7 +178,7 @@ class Components {
       ? this.#message(field.message, isInput)
       : field.enum
         ? this.#enum(field.enum)
-        : FORMS[numberFormOf(field) ?? formOf(field)];
+        : { ...FORMS[numberFormOf(field) ?? formOf(field)], ...exampleOf(field) };
     if (field.fieldKind === 'list') return described({ type: 'array', items: value }, comment);
     if (field.fieldKind !== 'map') return described(value, comment);
     return described({ type: 'object', additionalProperties: value }, comment);
@@ -192,6 +209,12 @@ function sourceOf(files: readonly URL[]): protobuf.Root {
   root.resolvePath = (_, path) => fileURLToPath(new URL(path.split('/').at(-1)!, files[0]));
   const paths = files.map(({ pathname }) => pathname);
   return root.loadSync(paths, { keepCase: true, alternateCommentMode: true });
+}
+
+function exampleOf(field: DescField): Schema {
+  const example = EXAMPLES[field.name];
+  const type = FORMS[formOf(field)].type === 'integer' ? 'number' : 'string';
+  return typeof example === type ? { example } : {};
 }
 
 /** OpenAPI 3.0 ignores whatever stands beside a reference. */

@@ -10,6 +10,7 @@ import {
   isIgnored,
   numberFormOf,
   perMessage,
+  requiredOf,
   wordOf,
 } from './forms.ts';
 
@@ -27,6 +28,7 @@ const RANGES: Readonly<Record<Integer | 'u128', Range>> = {
   u128: [0n, 2n ** 128n - 1n, '0 to 2^128-1'],
 };
 
+const required = perMessage(requiredOf);
 const fieldsByName = perMessage(
   (message) =>
     new Map(
@@ -94,6 +96,10 @@ class Translation {
       this.#field(field, this.#next());
       this.#path.pop();
     }
+    const missing = required(schema).find((field) => !given.has(field));
+    if (missing === undefined) return;
+    this.#path.push(missing.jsonName);
+    this.#fail('missing; this call needs it');
   }
 
   #field(field: DescField, first: string): void {

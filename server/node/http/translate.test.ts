@@ -41,9 +41,13 @@ describe('a request', () => {
   });
 
   it("has the bank's numbers in the same forms", () => {
-    const draw = read(DrawRequestSchema, '{"borrower": "0xff", "id": "7", "amount": "0"}');
+    const draw = read(
+      DrawRequestSchema,
+      '{"ledger": 1, "borrower": "0xff", "id": "7", "amount": "0"}',
+    );
     expect(draw).toMatchObject({ borrower: '255', id: '7', amount: '0' });
     expect(() => read(DrawRequestSchema, '{"amount": 12.5}')).toThrow('amount: a JSON number');
+    expect(() => read(DrawRequestSchema, '{"ledger": 1}')).toThrow('borrower: missing');
   });
 
   it('keeps a post of "0" apart from a post without an amount', () => {
