@@ -1,6 +1,7 @@
+import { blockedBy } from '../../ledger/block.ts';
 import { ACCOUNT_ROW_WORDS, PendingState, TransferRowWord } from '../../ledger/layout.ts';
 import { isTransfer } from '../../ledger/leg.ts';
-import { AccountBit, type AccountFields, has } from '../../ledger/model/fields.ts';
+import { AccountBit, type AccountFields } from '../../ledger/model/fields.ts';
 import type { ModelLedger } from '../../ledger/model/ledger.ts';
 import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
@@ -10,9 +11,10 @@ import { accountText, idText } from './serial/story.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 const SUMS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
+const STATES = AccountBit.closed | AccountBit.debitsBlocked | AccountBit.creditsBlocked;
 
 /**
- * After the order that explains the history, the model has the balances, closed accounts and states
+ * After the order that explains the history, the model has the balances, closed and blocked accounts and states
  * of holds that the books have. Other checks compare the copies of the books with each other.
  */
 export const agrees: Checker<CheckedHistory> = {
@@ -28,21 +30,31 @@ export const agrees: Checker<CheckedHistory> = {
 };
 
 function otherAccounts({ world }: CheckedHistory, ledger: ModelLedger): string[] {
-  const stored = unitNumbers(world)
-    .flatMap((unit) => [...(copiesOf(world, unit)[0]?.unit.books.load().accounts ?? [])])
+  const images = unitNumbers(world).flatMap(
+    (unit) => copiesOf(world, unit)[0]?.unit.books.load() ?? [],
+  );
+  // The books have the blocks that stand, and no flags for them.
+  const blocks = images.flatMap((image) => [...image.blocks]);
+  const blockedOf = (id: bigint) =>
+    blocks.reduce(
+      (all, row) => all | (unpackTransfer(row, 0).debit === id ? blockedBy(row) : 0),
+      0,
+    );
+  const stored = images
+    .flatMap(({ accounts }) => [...accounts])
     .flatMap((piece) =>
       Array.from({ length: piece.length / ACCOUNT_ROW_WORDS }, (_, i) =>
         unpackAccount(piece, i * ACCOUNT_ROW_WORDS),
       ),
-    );
+    )
+    .map((account) => ({ ...account, flags: account.flags | blockedOf(account.id) }));
   // A spread account has a part in each unit.
   const parts = Map.groupBy(stored, ({ id }) => id);
   return [...ledger.accounts.values()].flatMap((must) => {
     const is = parts.get(must.id)?.reduce(added);
     if (is === undefined) return [`account ${must.id} is missing`];
     const isSame =
-      SUMS.every((sum) => is[sum] === must[sum]) &&
-      has(is, AccountBit.closed) === has(must, AccountBit.closed);
+      SUMS.every((sum) => is[sum] === must[sum]) && (is.flags & STATES) === (must.flags & STATES);
     return isSame ? [] : [`in the books ${accountText(is)}; in one ledger ${accountText(must)}`];
   });
 }

@@ -2,11 +2,13 @@ import { agrees } from './agrees.ts';
 import { audit } from './audit.ts';
 import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
 import { copies } from './copies.ts';
+import { erasedEverywhere } from './erased.ts';
 import { found } from './found.ts';
 import { kept } from './kept.ts';
 import { consistentReads, linearizable } from './linearizable.ts';
 import { members } from './members.ts';
 import { money } from './money.ts';
+import { notesKept } from './notes.ts';
 import { once } from './once.ts';
 import { nowhereElse } from './places.ts';
 import { reads } from './reads.ts';
@@ -63,6 +65,8 @@ export const CHECKERS: readonly Checker[] = [
   once,
   ...CHECKERS_OF_HISTORY,
   sweepsEnd,
+  notesKept,
+  erasedEverywhere,
 ];
 
 /** These checks need no more than the books of every copy. */

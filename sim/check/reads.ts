@@ -1,6 +1,6 @@
 import { TransferWord } from '../../ledger/layout.ts';
 import { isTransfer } from '../../ledger/leg.ts';
-import { AccountBit, type AccountFields, has } from '../../ledger/model/fields.ts';
+import { AccountBit, type AccountFields, Flag, has } from '../../ledger/model/fields.ts';
 import { getWords } from '../../ledger/model/unpack.ts';
 import { STATEMENT_ROWS } from '../load/calls.ts';
 import type { SeenAccount } from '../load/readings.ts';
@@ -32,7 +32,8 @@ export const reads: Checker<CheckedHistory> = {
     const wrong: string[] = [];
     const plain: Read[] = [];
     for (const { row, accounts } of readings) {
-      if (requests.kind[row] === RequestKind.find) continue;
+      const kind = requests.kind[row];
+      if (kind !== RequestKind.look && kind !== RequestKind.statement) continue;
       const read = {
         client: requests.client[row]!,
         fromMs: requests.dueMs[row]!,
@@ -114,7 +115,7 @@ function wrongReads(
 }
 
 function shows(seen: SeenAccount, versions: readonly Version[], at: number): boolean {
-  if (!hasBalances(seen, versions[at]!)) return false;
+  if (!hasBalances(seen, versions[at]!) || !hasBlocks(seen, versions[at]!)) return false;
   if (seen.transfers === null) return true;
   let listed = 0;
   for (let version = at; version > 0 && listed < STATEMENT_ROWS; version -= 1) {
@@ -137,13 +138,23 @@ function hasBalances(seen: SeenAccount, version: Version): boolean {
   );
 }
 
+function hasBlocks(seen: SeenAccount, { blocks }: Version): boolean {
+  const isBlocked = (side: number) => blocks.some((block) => has(block, side));
+  return (
+    has(seen, AccountBit.debitsBlocked) === isBlocked(Flag.blockingDebit) &&
+    has(seen, AccountBit.creditsBlocked) === isBlocked(Flag.blockingCredit)
+  );
+}
+
 function reasonOf({ seen }: Read, versions: readonly Version[], floor: number): string {
   const at = versions.findIndex((_, version) => shows(seen, versions, version));
   if (at >= floor) return 'which has a transfer that was asked for later';
   if (at >= 0)
     return `which lacks ${idText(versions[floor]!.row!.id)}, though that was acknowledged or read before`;
   const hadBalances = versions.some((version) => hasBalances(seen, version));
-  return hadBalances ? 'with other transfers than these balances have' : 'which it never had';
+  return hadBalances
+    ? 'with other transfers or blocks than these balances have'
+    : 'which it never had';
 }
 
 function nameOf(read: Omit<Read, 'seen'>): string {

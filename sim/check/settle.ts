@@ -74,9 +74,17 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
       done: () => allRun(world) && membersAreThere(world) && settled(world),
       amiss: () => misplaced(world),
     },
+    ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
   ];
   world.followRegistry();
   return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
+}
+
+/** Each server's metric says that its files have no erased note. */
+function erasuresDone(world: World): Step {
+  const isDone = () => world.members.every(({ server }) => server?.erasuresPending === 0);
+  const done = () => isDone() && membersAreThere(world) && settled(world);
+  return { what: 'all erasures done', seconds: SETTLED_SECONDS, done };
 }
 
 /**

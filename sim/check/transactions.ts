@@ -1,4 +1,4 @@
-import { RECORD_WORDS } from '../../ledger/layout.ts';
+import { RECORD_WORDS, TransferFlag } from '../../ledger/layout.ts';
 import { Flag, has, type TransferFields, U128_MAX } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { Outcome } from '../load/request-log.ts';
@@ -107,12 +107,13 @@ export function namesAny({ events }: Transaction, ids: ReadonlySet<bigint>): boo
   return ids.size > 0 && events.some(({ id, pendingId }) => ids.has(id) || ids.has(pendingId));
 }
 
-/** A post or void may leave fields to its hold, and a balancing transfer may book less. */
+/** A post or void may leave fields to its hold, and a balancing transfer may book less. Notes are judged apart. */
 export function isBookedAs(event: TransferFields, stored: TransferFields): boolean {
   const isEnd = has(event, Flag.post | Flag.void);
   const isMost = has(event, Flag.balancingDebit | Flag.balancingCredit);
   const isAll = isEnd && event.amount === (has(event, Flag.post) ? U128_MAX : 0n);
   return (
+    event.flags === (stored.flags & ~TransferFlag.noted) &&
     SAME_FIELDS.every((field) => event[field] === stored[field] || (isEnd && !event[field])) &&
     (event.amount === stored.amount || isAll || (isMost && stored.amount < event.amount))
   );
@@ -129,5 +130,4 @@ const SAME_FIELDS = [
   'timeout',
   'ledger',
   'code',
-  'flags',
 ] as const;

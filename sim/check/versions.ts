@@ -1,6 +1,6 @@
 import { Leg, TransferWord } from '../../ledger/layout.ts';
 import { clearsCredit, clearsDebit, hadHold, isExpiry, isTransfer } from '../../ledger/leg.ts';
-import { Flag, has } from '../../ledger/model/fields.ts';
+import { BLOCKS, Flag, has, type TransferFields } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import type { Balances } from '../load/readings.ts';
 import type { RunHistory } from './history-of-run.ts';
@@ -9,6 +9,8 @@ import type { Row } from './rows.ts';
 /** An account as it is after one of its rows, or before the first. */
 export interface Version extends Balances {
   readonly row: Row | null;
+  /** These blocks stand. */
+  readonly blocks: readonly TransferFields[];
 }
 
 const EMPTY = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
@@ -22,7 +24,9 @@ export function versionsOf(
   ids: Iterable<bigint>,
   reservesUntilMs: number,
 ): ReadonlyMap<bigint, readonly Version[]> {
-  const all = new Map<bigint, Version[]>([...ids].map((id) => [id, [{ ...EMPTY, row: null }]]));
+  const all = new Map<bigint, Version[]>(
+    [...ids].map((id) => [id, [{ ...EMPTY, row: null, blocks: [] }]]),
+  );
   for (const row of history.rows) {
     const { words } = row;
     const debit = clearsDebit(words)
@@ -39,6 +43,7 @@ export function versionsOf(
         ...last,
         debitsPending: last.debitsPending + pending,
         debitsPosted: last.debitsPosted + posted,
+        blocks: blocksAfter(last.blocks, row),
         row,
       });
     }
@@ -53,6 +58,15 @@ export function versionsOf(
     }
   }
   return all;
+}
+
+function blocksAfter(blocks: Version['blocks'], { words }: Row): Version['blocks'] {
+  const record = unpackTransfer(words, 0);
+  if (!has(record, BLOCKS)) return blocks;
+  if (isExpiry(words)) return blocks.filter(({ id }) => id !== record.id);
+  if (!isTransfer(words)) return blocks;
+  if (has(record, Flag.pending)) return [...blocks, record];
+  return blocks.filter(({ id }) => id !== record.pendingId);
 }
 
 function movedBy(

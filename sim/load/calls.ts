@@ -1,10 +1,16 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { RESULT_WORDS, ResultWord } from '../../ledger/layout.ts';
+import { RECORD_WORDS, RESULT_WORDS, ResultWord, TRANSFER_ROW_WORDS } from '../../ledger/layout.ts';
+import { unpackTransfer } from '../../ledger/model/unpack.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { readU64 } from '../../ledger/words.ts';
 import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type { Gateway, GatewayDone, RequestHandle } from '../../server/core/gateway/api.ts';
+import type {
+  Gateway,
+  GatewayDone,
+  NotesDone,
+  RequestHandle,
+} from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import { concat } from '../../server/core/words.ts';
 import { newAccountRecords } from './new-accounts.ts';
@@ -28,6 +34,9 @@ const NEWEST_ROWS = {
   fromTimestamp: 0n,
   toTimestamp: (1n << 63n) - 1n,
 };
+
+/** More transfers than this never share a reference. */
+const REFERENCE_ROWS = { ...NEWEST_ROWS, limit: 1_000 };
 
 interface Call {
   readonly row: number;
@@ -160,17 +169,21 @@ export class Calls {
     }
   }
 
-  #hand(call: Call, attempt: Attempt): void {
+  #hand(
+    call: Call,
+    attempt: Attempt,
+    ask = (gateway: Gateway): RequestHandle => this.#ask(gateway, call, attempt),
+  ): void {
     const host = this.#options.world.host(attempt.to);
     if (call.attempt !== attempt || host.server !== attempt.process) return;
     const read = (gateway: Gateway) => {
-      if (call.attempt === attempt) attempt.handle = this.#ask(gateway, call, attempt);
+      if (call.attempt === attempt) attempt.handle = ask(gateway);
     };
     host.serve(read, { peer: this.#options.peer, isStream: false });
   }
 
   #ask(gateway: Gateway, call: Call, attempt: Attempt): RequestHandle {
-    const { requests, wire } = this.#options;
+    const { notes, requests, wire } = this.#options;
     const { row } = call;
     const done = (error: EvenkeelError | null, words: Uint32Array) =>
       this.#answered(call, attempt, error, () => this.#written(row, words));
@@ -179,6 +192,21 @@ export class Calls {
         this.#readings.push({ row, accounts: [], transfers: [], ...seen() });
         return Outcome.ok;
       });
+    // The services read the rows first, and then their notes.
+    const withNotes = (error: EvenkeelError | null, words: Uint32Array) => {
+      if (error !== null) return read(error, () => ({}));
+      const rows = Array.from({ length: words.length / TRANSFER_ROW_WORDS }, (_, i) =>
+        words.slice(i * TRANSFER_ROW_WORDS, (i + 1) * TRANSFER_ROW_WORDS),
+      );
+      const shown: NotesDone = (failure, found) =>
+        read(failure, () => ({
+          noted: rows.map((one, i) => ({
+            transfer: unpackTransfer(one, 0),
+            note: found[i]?.slice() ?? null,
+          })),
+        }));
+      this.#hand(call, attempt, (later) => later.readNotes(rows, shown));
+    };
     const accountIds = requests.accountsRead(row).map((one) => Uint32Array.of(one + 1, 0, 0, 0));
     const isConsistent = requests.isConsistent(row);
     switch (requests.kind[row]) {
@@ -203,12 +231,40 @@ export class Calls {
           read(error, () => ({ transfers: seenTransfers(rows) }));
         return gateway.lookupTransfers(ids, ids.length / 4, shown, isConsistent);
       }
+      case RequestKind.notesById: {
+        const ids = wire.ids(requests.of[row]!);
+        return gateway.lookupTransfers(ids, ids.length / 4, withNotes);
+      }
+      case RequestKind.notesOfAccount:
+        return gateway.accountTransfers(
+          { accountId: accountIds[0]!, ...NEWEST_ROWS },
+          (error, words) => withNotes(error, words.subarray(RECORD_WORDS)),
+        );
+      case RequestKind.byReference: {
+        const reference = Buffer.from(notes.referenceOf(requests.of[row]!));
+        return gateway.queryTransfers({ ...REFERENCE_ROWS, reference }, withNotes);
+      }
+      case RequestKind.erasure: {
+        const request = {
+          ids: wire.ids(requests.of[row]!),
+          isAllowed: () => true,
+          isDryRun: false,
+        };
+        return gateway.eraseNotes(request, (error, results) =>
+          read(error, () => ({ erasures: results.map(({ status }) => status) })),
+        );
+      }
       case RequestKind.accounts: {
         const records = newAccountRecords(requests, row);
         return gateway.createAccounts(records, requests.amount[row]!, done);
       }
       default:
-        return gateway.createTransfers(wire.records(row), requests.transfers[row]!, false, done);
+        return gateway.createTransfers(
+          notes.request([row]),
+          requests.transfers[row]!,
+          false,
+          (error, words) => done(error, error === null ? notes.answered(row, words) : words),
+        );
     }
   }
 
@@ -218,9 +274,14 @@ export class Calls {
     attempt.handle = null;
     const { row } = call;
     if (error !== null) {
+      this.#options.notes.failed(error);
       if (FINAL_ERRORS.has(error.code)) {
         this.#end(call, true);
-        this.#options.settle(row, Outcome.undone, attempt.delayUs);
+        this.#options.settle(
+          row,
+          call.mayBeDone ? Outcome.failed : Outcome.undone,
+          attempt.delayUs,
+        );
       } else this.#failed(call, 2 * attempt.delayUs, error);
       return;
     }

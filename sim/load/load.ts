@@ -10,6 +10,7 @@ import { BankDayArrivals } from './bank-day.ts';
 import { Calls } from './calls.ts';
 import { CLIENTS, SURGING_CLIENTS, zoneOfClient } from './clients.ts';
 import { mixOf, type RequestSource } from './mix.ts';
+import { LoadNotes } from './notes.ts';
 import { Opening } from './opening.ts';
 import { RETRY_WINDOW_MS } from './policy.ts';
 import type { Reading } from './readings.ts';
@@ -32,6 +33,7 @@ export interface RunningLoad {
   readonly requests: Requests;
   readonly accounts: Accounts;
   readonly wire: Wire;
+  readonly notes: LoadNotes;
   /** In the order of their answers. */
   readonly readings: readonly Reading[];
   /**
@@ -94,6 +96,7 @@ class Load implements RunningLoad {
   readonly requests = new Requests();
   readonly accounts: Accounts;
   readonly wire: Wire;
+  readonly notes: LoadNotes;
   readonly readings: Reading[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
@@ -125,6 +128,7 @@ class Load implements RunningLoad {
     this.accounts = accounts;
     this.startUs = world.scheduler.nowUs;
     this.wire = new Wire(this.requests, accounts, this.startUs / MS_US, seed);
+    this.notes = new LoadNotes(plan, this.requests, this.wire);
     this.#arrivals = arrivalsOf(plan);
     this.#nextUsualMs = this.#arrivals.next();
     this.#surge = surgeOf(plan);
@@ -141,6 +145,7 @@ class Load implements RunningLoad {
         world,
         requests: this.requests,
         wire: this.wire,
+        notes: this.notes,
         random,
         retryWindowMs: load.patienceMs ?? RETRY_WINDOW_MS,
         balances: load.balances ?? 0,

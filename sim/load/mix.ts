@@ -2,6 +2,7 @@ import type { LoadPlan, Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { Accounts } from './accounts.ts';
 import { CLIENTS } from './clients.ts';
+import { ComplianceMix } from './compliance.ts';
 import { ContendedMix } from './contended.ts';
 import { NEW_ACCOUNTS_MAX } from './new-accounts.ts';
 import { Pendings } from './pendings.ts';
@@ -56,7 +57,8 @@ interface PendingTransfer {
 export type RequestSource = Pick<Mix, 'next' | 'booked'>;
 
 export function mixOf(plan: Plan, accounts: Accounts, requests: Requests): RequestSource {
-  return new (plan.load.contended === true ? ContendedMix : Mix)(plan, accounts, requests);
+  const mix = new (plan.load.contended === true ? ContendedMix : Mix)(plan, accounts, requests);
+  return (plan.load.notes ?? 0) > 0 ? new ComplianceMix(mix, plan, accounts, requests) : mix;
 }
 
 export class Mix {
@@ -99,8 +101,8 @@ export class Mix {
   }
 
   #hasOwnId(row: number): boolean {
-    const { again, idOf, transfers } = this.#requests;
-    return transfers[row]! > 0 && again[row] === NONE && idOf[row] === row;
+    const { again, asked, idOf, transfers } = this.#requests;
+    return !asked.has(row) && transfers[row]! > 0 && again[row] === NONE && idOf[row] === row;
   }
 
   #draw(dueMs: number): NewRequest {

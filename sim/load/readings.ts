@@ -26,6 +26,13 @@ export interface Reading {
   readonly row: number;
   readonly accounts: readonly SeenAccount[];
   readonly transfers: readonly SeenTransfer[];
+  /** A read of notes has these instead, each with its packed note. */
+  readonly noted?: readonly {
+    readonly transfer: TransferFields;
+    readonly note: Uint32Array | null;
+  }[];
+  /** An erasure has an ErasureStatus for each id. */
+  readonly erasures?: readonly number[];
 }
 
 /** Unpacks the answer to a look-up of accounts. */

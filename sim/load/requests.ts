@@ -31,8 +31,20 @@ export const RequestKind = {
   bothPhases: 15,
   /** The request lists its own `events`. */
   events: 16,
+  /** These read notes: of the transfers of `of`, of a statement, or by the reference of `of`. */
+  notesById: 17,
+  notesOfAccount: 18,
+  byReference: 19,
+  /** A client erases the notes of the request `of`. */
+  erasure: 20,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
+
+export const NOTE_READS = [
+  RequestKind.notesById,
+  RequestKind.notesOfAccount,
+  RequestKind.byReference,
+] as const;
 
 /** An event is named by the row of its request and its place in that. */
 export interface EventPlace {

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { RECORD_WORDS, ResultWord } from '../../ledger/layout.ts';
+import { ResultWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import { Pace } from '../../proto/flow/pace.ts';
 import type { Rhythm } from '../../proto/flow/rhythm.ts';
@@ -8,6 +8,7 @@ import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
+import type { LoadNotes } from './notes.ts';
 import {
   connectTimeoutUs,
   FINAL_ERRORS,
@@ -34,6 +35,7 @@ export interface ClientOptions {
   readonly world: World;
   readonly requests: Requests;
   readonly wire: Wire;
+  readonly notes: LoadNotes;
   readonly random: Random;
   /** A client tries a request for so long before it gives it up. */
   readonly retryWindowMs: number;
@@ -266,10 +268,10 @@ export class Stream {
   }
 
   #submit(gateway: Gateway, connection: Connection, batch: readonly Sent[]): void {
-    const { balances, batchMs, random, wire } = this.#options;
+    const { balances, batchMs, random, notes } = this.#options;
     for (const request of batchMs > 1 ? this.#byPast(batch) : batch.map((sent) => [sent])) {
       const wantsBalances = balances > 0 && random.chance(balances);
-      const records = joined(request.map(({ row }) => wire.records(row)));
+      const records = notes.request(request.map(({ row }) => row));
       const count = request.length;
       request[0]!.handle = gateway.createTransfers(
         records,
@@ -302,15 +304,16 @@ export class Stream {
     words: Uint32Array,
   ): void {
     if (this.#connection !== connection || !this.#options.addresses.includes(connection.to)) return;
-    const { requests, world } = this.#options;
+    const { notes, requests, world } = this.#options;
     sent.handle = null;
     if (error !== null) {
+      notes.failed(error);
       this.#ended(sent, error);
       return;
     }
     const { row } = sent;
     if (Number.isNaN(requests.answeredMs[row])) {
-      requests.status[row] = words[ResultWord.status]!;
+      requests.status[row] = notes.answered(row, words)[ResultWord.status]!;
       requests.timestampLo[row] = words[ResultWord.timestamp]!;
       requests.timestampHi[row] = words[ResultWord.timestamp + 1]!;
     }
@@ -336,7 +339,7 @@ export class Stream {
   /** The error names the message that the server could not take. */
   #ended(sent: Sent, error: EvenkeelError): void {
     if (FINAL_ERRORS.has(error.code)) {
-      this.#take(sent, Outcome.undone, 0);
+      this.#take(sent, this.#mayBeDone.has(sent.row) ? Outcome.failed : Outcome.undone, 0);
       this.#pace.cap(CAUTIOUS_WINDOW);
       this.#reconnect(0);
       return;
@@ -372,15 +375,6 @@ export class Stream {
       this.#options.settle(row, outcome, 0);
     }
   }
-}
-
-function joined(records: readonly Uint32Array[]): Uint32Array {
-  if (records.length === 1) return records[0]!;
-  const all = new Uint32Array(records.length * RECORD_WORDS);
-  records.forEach((record, i) => {
-    all.set(record, i * RECORD_WORDS);
-  });
-  return all;
 }
 
 /** A server that lives may have been silent for longer than a second, as often of late. */

@@ -86,7 +86,7 @@ export class Wire {
     }
     const at = this.#used * RECORD_WORDS;
     this.#used += count;
-    const events = this.#requests.asked.get(row)?.events;
+    const events = this.#requests.asked.get(this.#requests.origin(row))?.events;
     for (let member = 0; member < count; member += 1) {
       if (events === undefined) this.put(row, this.#slab, at + member * RECORD_WORDS, member);
       else this.#putEvent(row, member, events[member]!, at + member * RECORD_WORDS);

@@ -22,6 +22,8 @@ const MUCH_READ_SHARE = 0.3;
 /** These shares of plans end with a promotion, and with a split of two cities that have an arbiter. */
 const PROMOTION_SHARE = 0.12;
 const SPLIT_SHARE = 0.12;
+/** This share of plans has notes, and most of those have erasures and blocks. */
+const NOTES_SHARE = 0.5;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -31,6 +33,10 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
+  return withNotes(drawAnyPlan(seed));
+}
+
+function drawAnyPlan(seed: number): Plan {
   const plan = drawWithinCluster(seed);
   if (plan.faults.length === 0 || plan.load.shape !== 'steady') return plan;
   const random = new Random(seed, 'two cities');
@@ -47,11 +53,25 @@ export function drawPlan(seed: number): Plan {
 
 /** The swarm has these modes of small runs, so that there can be thousands of them. */
 export const SMALL_PLANS = {
-  contended: drawContendedPlan,
-  promotions: drawPromotionPlan,
-  splits: drawSplitPlan,
+  contended: (seed: number) => withNotes(drawContendedPlan(seed)),
+  promotions: (seed: number) => withNotes(drawPromotionPlan(seed)),
+  splits: (seed: number) => withNotes(drawSplitPlan(seed)),
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
+
+/** Notes and blocks are drawn last and apart, so that the rest of a plan does not depend on them. */
+function withNotes(plan: Plan): Plan {
+  const random = new Random(plan.seed, 'notes');
+  const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
+  if (isLarge || !random.chance(NOTES_SHARE)) return plan;
+  const notes = oneOf(random, [0.1, 0.5, 1]);
+  const [erasures, blocks] = [oneOf(random, [0, 0.02, 0.1]), oneOf(random, [0, 0.05, 0.15])];
+  return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
+}
+
+export function withoutNotes(plan: Plan): Plan {
+  return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
+}
 
 function drawPromotionPlan(seed: number): Plan {
   const random = new Random(seed, 'promotion plan');
@@ -128,7 +148,7 @@ function drawWithinCluster(seed: number): Plan {
  * A few accounts in several units, under any faults. These runs are small, so that there can be
  * thousands of them.
  */
-export function drawContendedPlan(seed: number): Plan {
+function drawContendedPlan(seed: number): Plan {
   const random = new Random(seed, 'contended plan');
   // Each concern is missing from some loads, so that it can't hide another.
   const share = (most: number) => (random.chance(0.2) ? 0 : (most * (20 + random.below(81))) / 100);

@@ -54,6 +54,9 @@ const loadPlan = z.strictObject({
   readBacks: SHARE.optional(),
   batchMs: z.int().min(1).max(1_000).optional(),
   imports: SHARE.optional(),
+  notes: SHARE.optional(),
+  erasures: SHARE.optional(),
+  blocks: SHARE.optional(),
   repeats: SHARE,
   shape: z.enum(['steady', 'bank day']),
   surge: z
@@ -118,6 +121,10 @@ export function planProblems(checked: Plan): string[] {
   const { twoPhase, chains, reads, special = 0, newAccounts = 0 } = load;
   const shares = twoPhase + chains + reads + special + newAccounts;
   problems.push(...contentionProblems(load));
+  for (const part of ['erasures', 'blocks'] as const) {
+    if ((load[part] ?? 0) > 0 && (load.notes ?? 0) === 0)
+      problems.push(`load.${part}: it needs "notes" above 0`);
+  }
   if (shares > 1 && load.contended !== true)
     problems.push(
       `load: twoPhase, chains, reads, special and newAccounts are ${shares} together, more than all`,

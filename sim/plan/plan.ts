@@ -86,6 +86,11 @@ export interface LoadPlan {
   readonly batchMs?: number;
   /** Transfers of the past are brought in during this share of the run, before all others. */
   readonly imports?: number;
+  /** This share of transfers has a note, and some requests read notes (load/compliance.ts). */
+  readonly notes?: number;
+  /** With `notes`, these shares of requests erase notes, and set or lift a block. */
+  readonly erasures?: number;
+  readonly blocks?: number;
   /** This share of answered transfers is sent again with the same id. */
   readonly repeats: number;
   /**

@@ -81,6 +81,9 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'imports',
       'batches',
       'consistent',
+      'erasures',
+      'blocks',
+      'notes',
       'repeats',
       'crossings',
     ] as const

@@ -17,6 +17,7 @@ export const RARE_PATHS = [
   'log rotten, fetched from peers',
   'newer rules in force',
   'copy deleted',
+  'erased notes removed',
   OLDER_REFUSED,
   ENDED_OVER_UNITS,
 ] as const;
@@ -34,6 +35,7 @@ const SAID: readonly [RarePath, RegExp][] = [
   ['log rotten, fetched from peers', /; the lost entries are fetched from the other servers/],
   ['newer rules in force', /^unit \d+: all replicas support a newer cluster version$/],
   ['copy deleted', /^unit \d+: this server's replica was deleted$/],
+  ['erased notes removed', /^unit \d+: no file of this server has an erased note$/],
   [OLDER_REFUSED, /^release_too_old/],
 ];
 

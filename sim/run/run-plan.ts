@@ -10,6 +10,7 @@ import {
   settle,
   Watch,
 } from '../check/index.ts';
+import { refusedByOlder } from '../check/releases.ts';
 import { loseIdleLeader } from '../check/settle.ts';
 import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
@@ -182,7 +183,8 @@ class Run {
 
   *check(): Generator<RunProgress, void> {
     const run = this.#checked;
-    for (const checker of [...CHECKERS, ...(this.#cities?.checkers ?? [])]) {
+    const ofPlan = [refusedByOlder(this.#plan), ...(this.#cities?.checkers ?? [])];
+    for (const checker of [...CHECKERS, ...ofPlan]) {
       if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
       const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));

@@ -43,6 +43,8 @@ export interface SwarmBug extends Bug {
   readonly firstSeed?: number;
   /** The hunt has the small plans that `drill swarm` draws with this flag. */
   readonly plans?: SmallPlans;
+  /** The hunt has only plans with notes. In all other hunts the plans lose their notes and blocks. */
+  readonly notes?: true;
 }
 
 type ByTopic<T> = Readonly<Record<string, readonly T[]>>;

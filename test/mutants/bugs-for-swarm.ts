@@ -1,5 +1,6 @@
 import { allOf, type SwarmBug } from './bug.ts';
 import { CITY_SWARM_BUGS } from './bugs-of-cities.ts';
+import { NOTE_SWARM_BUGS } from './bugs-of-notes.ts';
 
 /**
  * A tired engineer could write any of these. Each needs a situation or a check that no other one
@@ -568,4 +569,5 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     },
   ],
   'the loss of a city': CITY_SWARM_BUGS,
+  'notes and blocks': NOTE_SWARM_BUGS,
 });

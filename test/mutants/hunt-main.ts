@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Finding } from '../../sim/check/checker.ts';
-import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
+import { drawPlan, SMALL_PLANS, type SmallPlans, withoutNotes } from '../../sim/plan/draw.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
@@ -12,6 +12,7 @@ export interface HuntRun {
   readonly seed: number;
   readonly calm: boolean;
   readonly plans: SmallPlans | null;
+  readonly notes: boolean;
 }
 
 export interface Caught {
@@ -29,8 +30,10 @@ for (const run of runs) {
 }
 
 /** Returns what the run's first check saw, or null. */
-function hunt({ seed, calm, plans }: HuntRun): Caught | null {
-  const plan = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
+function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
+  const drawn = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
+  if (notes && drawn.load.notes === undefined) return null;
+  const plan = notes ? drawn : withoutNotes(drawn);
   const [first] = findingsOf(calm ? { ...plan, faults: [] } : plan);
   if (first === undefined) return null;
   const [text = ''] = first.text.split('\n');

@@ -46,7 +46,7 @@ export async function huntOne(
     return { bug, verdict: 'not_applicable', ...none };
   }
   const mend = await plant(place, copy);
-  const runs = runsOf({ ...options, firstSeed: bug.firstSeed ?? options.firstSeed }, bug.plans);
+  const runs = runsOf({ ...options, firstSeed: bug.firstSeed ?? options.firstSeed }, bug);
   const hunted = await runUntilCaught(copy, runs, options.budgetMs);
   await mend();
   if (hunted.run === null) return { bug, verdict: 'survived', ...hunted };
@@ -61,9 +61,10 @@ export async function huntNone(copy: string, options: HuntOptions): Promise<Hunt
   return { bug: null, verdict, ...hunted };
 }
 
-function runsOf({ firstSeed, calmSeeds }: HuntOptions, plans: HuntRun['plans'] = null): HuntRun[] {
+function runsOf({ firstSeed, calmSeeds }: HuntOptions, bug?: SwarmBug): HuntRun[] {
+  const [plans, notes] = [bug?.plans ?? null, bug?.notes === true];
   const all = (seeds: number, calm: boolean) =>
-    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, plans }));
+    Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, plans, notes }));
   return [...all(calmSeeds, true), ...all(SEEDS_MAX, false)];
 }
 

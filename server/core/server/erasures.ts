@@ -8,6 +8,15 @@ export type ErasingUnit = Pick<
   'unit' | 'books' | 'hasUnfoldedErasure' | 'compactThrough'
 >;
 
+/** See ERASURE_ROUND_MS. */
+export interface ErasureTimes {
+  readonly roundMs: number;
+  readonly waitMs: number;
+  readonly stepMs: number;
+}
+
+const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERASURE_STEP_MS };
+
 /** The texts that were erased up to this index of a unit's log are being removed. */
 interface Task {
   readonly index: number;
@@ -29,6 +38,7 @@ export class Erasures {
   readonly #units: readonly ErasingUnit[];
   readonly #log: Log;
   readonly #env: Pick<Environment, 'log' | 'fatal'>;
+  readonly #times: ErasureTimes;
   /** Each replica's erasures are done up to this index. */
   readonly #done = new WeakMap<ErasingUnit, number>();
   readonly #tasks = new WeakMap<ErasingUnit, Task>();
@@ -41,7 +51,13 @@ export class Erasures {
   #emptiedIn = 0;
 
   /** The list of units changes in place. */
-  constructor(units: readonly ErasingUnit[], log: Log, env: Pick<Environment, 'log' | 'fatal'>) {
+  constructor(
+    units: readonly ErasingUnit[],
+    log: Log,
+    env: Pick<Environment, 'log' | 'fatal'>,
+    times: ErasureTimes = TIMES,
+  ) {
+    this.#times = times;
     this.#units = units;
     this.#log = log;
     this.#env = env;
@@ -56,7 +72,7 @@ export class Erasures {
   /** Call this every tick. */
   step(nowMs: number): void {
     if (nowMs < this.#stepDueMs) return;
-    this.#stepDueMs = nowMs + ERASURE_STEP_MS;
+    this.#stepDueMs = nowMs + this.#times.stepMs;
     this.#beginRoundIfDue(nowMs);
     let segment = this.#emptiedIn;
     let areAllCompacted = true;
@@ -84,11 +100,12 @@ export class Erasures {
     const waiting = this.#units.filter((unit) => this.#isBehind(unit) && !this.#tasks.has(unit));
     const { emptiedIn } = this.#log;
     if (waiting.length === 0 && emptiedIn <= this.#emptiedIn) return;
-    this.#roundDueMs ??= Math.max(nowMs + ERASURE_WAIT_MS, this.#roundMs + ERASURE_ROUND_MS);
+    const { roundMs, waitMs } = this.#times;
+    this.#roundDueMs ??= Math.max(nowMs + waitMs, this.#roundMs + roundMs);
     if (nowMs < this.#roundDueMs) return;
     this.#roundDueMs = null;
     this.#roundMs = nowMs;
-    this.#purgeDueMs = nowMs + 2 * ERASURE_WAIT_MS;
+    this.#purgeDueMs = nowMs + 2 * waitMs;
     this.#emptiedIn = emptiedIn;
     for (const unit of waiting) {
       const index = unit.books.erasedIndex;

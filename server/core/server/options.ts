@@ -2,6 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { ArbiterTimes } from '../arbiter/arbiter.ts';
 import type { Release } from '../release.ts';
 import type { Topology } from '../topology.ts';
+import type { ErasureTimes } from './erasures.ts';
 
 export interface ServerOptions {
   readonly self: ServerId;
@@ -41,6 +42,7 @@ export interface ServerOptions {
   readonly shrinkAfterMs: number;
   /** The defaults are in limits.ts; simulated runs use less. */
   readonly arbiterTimes?: ArbiterTimes;
+  readonly erasureTimes?: ErasureTimes;
   /** The default is ID_FILTER_WINDOW_IDS; simulated runs use less. */
   readonly idFilterWindow?: number;
   /** The default is COPY_PART_ROWS; simulated runs use less. */

@@ -197,7 +197,7 @@ export class Server implements PeerHandlers {
       this.#log.recovering.flatMap(({ id }) => replicas.group(id) ?? []),
       log,
     );
-    this.#erasures = new Erasures(replicas.units, this.#log, env);
+    this.#erasures = new Erasures(replicas.units, this.#log, env, options.erasureTimes);
     const onWork = (unit: number) => this.#rounds.mark(unit);
     this.#leadership = new Leadership({ self, units: replicas.all, health, log, onWork });
     const ledgers = new RegistryLedgers(

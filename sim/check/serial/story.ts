@@ -116,9 +116,9 @@ export function accountText(
   account: Omit<AccountFields, `userData${string}` | 'reserved' | 'ledger' | 'code' | 'timestamp'>,
 ): string {
   const { id, debitsPosted, debitsPending, creditsPosted, creditsPending } = account;
-  const notes = (['debitsLimited', 'creditsLimited', 'closed'] as const).filter((name) =>
-    has(account, AccountBit[name]),
-  );
+  const notes = (
+    ['debitsLimited', 'creditsLimited', 'closed', 'debitsBlocked', 'creditsBlocked'] as const
+  ).filter((name) => has(account, AccountBit[name]));
   const sums = [
     `debits ${debitsPosted}+${debitsPending}`,
     `credits ${creditsPosted}+${creditsPending}`,

@@ -1,0 +1,249 @@
+import { Leg, RECORD_WORDS } from '../../ledger/layout.ts';
+import { isTransfer } from '../../ledger/leg.ts';
+import type { TransferFields } from '../../ledger/model/fields.ts';
+import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { contentOf, isErased, NoteWord, noteEnd } from '../../ledger/note.ts';
+import { TransferStatus } from '../../ledger/status.ts';
+import { ErasureStatus } from '../../server/core/gateway/api.ts';
+import { noteName, noteNamesIn } from '../load/notes.ts';
+import type { Reading } from '../load/readings.ts';
+import { Outcome } from '../load/request-log.ts';
+import { RequestKind } from '../load/requests.ts';
+import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+import { judgementOf } from './judge.ts';
+import { idText } from './serial/story.ts';
+import { acknowledgedMs, idsIn, isBookedAs } from './transactions.ts';
+import { copiesOf, unitNumbers } from './unit-copies.ts';
+
+/**
+ * A booked transfer has one of the notes that were sent with it, and the same one in every answer,
+ * read and replica. It shows as erased only once somebody has asked for that, and always once that
+ * was acknowledged. The books have no text of a transfer that is not booked.
+ */
+export const notesKept: Checker<CheckedRun> = {
+  name: 'notes as written',
+  appliesTo: ({ load }) => load.notes.share > 0 && load.requests.transfers.some(Boolean),
+  check(run) {
+    const judge = new NotesJudge(run);
+    judge.books();
+    for (const reading of run.load.readings) judge.reading(reading);
+    judge.answers();
+    return resultOf(this.name, judge.made, judge.wrong);
+  },
+};
+
+/** Tells when the erasure of each id was first acknowledged. */
+export function erasedTimes({ load }: CheckedRun): ReadonlyMap<bigint, number> {
+  const { readings, requests, wire } = load;
+  const times = new Map<bigint, number>();
+  for (const { row, erasures } of readings) {
+    if (erasures === undefined) continue;
+    for (const [i, id] of idsIn(wire.ids(requests.of[row]!)).entries())
+      if (isErasing(erasures[i]!)) keepLeast(times, id, requests.answeredMs[row]!);
+  }
+  return times;
+}
+
+export function isErasing(status: number): boolean {
+  return status === ErasureStatus.erased || status === ErasureStatus.alreadyErased;
+}
+
+interface Written {
+  readonly event: TransferFields;
+  readonly author: number;
+  readonly member: number;
+}
+
+class NotesJudge {
+  readonly wrong: string[] = [];
+  made = 0;
+  readonly #run: CheckedRun;
+  /** Several transfers may be booked with each of these ids, so less is known of them. */
+  readonly #shared: ReadonlySet<bigint>;
+  /** All notes that were sent, by their names. */
+  readonly #written = new Map<string, Written>();
+  /** These maps go by the ids of transfers. Only those with a note have a reference. */
+  readonly #references = new Map<bigint, string>();
+  readonly #acknowledgedMs = new Map<bigint, number>();
+  readonly #askedMs = new Map<bigint, number>();
+  readonly #erasedMs: ReadonlyMap<bigint, number>;
+  readonly #names = new Map<bigint, string>();
+
+  constructor(run: CheckedRun) {
+    const { requests, wire, notes } = run.load;
+    const { history } = judgementOf(run);
+    this.#run = run;
+    this.#shared = history.sharedIds;
+    this.#erasedMs = erasedTimes(run);
+    for (let row = 0; row < requests.count; row += 1) {
+      if (requests.kind[row] === RequestKind.erasure)
+        for (const id of idsIn(wire.ids(requests.of[row]!)))
+          keepLeast(this.#askedMs, id, requests.dueMs[row]!);
+      for (const member of notes.notedMembers(row)) {
+        const event = unpackTransfer(wire.records(row), member * RECORD_WORDS);
+        const author = notes.authorOf(row);
+        this.#written.set(noteName(author, member), { event, author, member });
+        this.#references.set(event.id, notes.referenceOf(row));
+      }
+    }
+    for (const [{ id }, sent] of history.senders) {
+      if (!this.#shared.has(id)) this.#acknowledgedMs.set(id, acknowledgedMs(sent));
+      // Of two transfers with one id, the booked one tells the reference.
+      if (this.#references.has(id)) this.#references.set(id, notes.referenceOf(sent.row));
+    }
+  }
+
+  books(): void {
+    const stored = Map.groupBy(this.#storedNotes(), (note) =>
+      keyOf(getWords(note, NoteWord.id, 4), getWords(note, NoteWord.timestamp, 2)),
+    );
+    const booked = new Set<string>();
+    for (const { words, leg } of judgementOf(this.#run).history.rows) {
+      if (!isTransfer(words) || leg === Leg.far) continue;
+      const transfer = unpackTransfer(words, 0);
+      const key = keyOf(transfer.id, transfer.timestamp);
+      booked.add(key);
+      // An attempt at an import that gave way has left an erased note with the same timestamp.
+      const all = stored.get(key) ?? [];
+      const note = all.find((one) => !isErased(one, 0)) ?? all[0] ?? null;
+      this.#judge('the books', transfer.id, transfer, note, Infinity, Infinity);
+    }
+    this.made += 1;
+    for (const [key, all] of stored) {
+      if (!booked.has(key) && all.some((note) => !isErased(note, 0)))
+        this.wrong.push(`the books have a text for ${key}, which is not booked`);
+    }
+  }
+
+  #storedNotes(): Uint32Array[] {
+    const { world } = this.#run;
+    const notes: Uint32Array[] = [];
+    for (const unit of unitNumbers(world)) {
+      const copies = copiesOf(world, unit);
+      const all = copies.map((copy) => copy.unit.books.notesBetween(0, Infinity, Infinity));
+      const words = all[0] ?? new Uint32Array(0);
+      for (const [i, { server }] of copies.entries()) {
+        if (all[i]!.join() !== words.join())
+          this.wrong.push(
+            `unit ${unit}: servers ${copies[0]!.server} and ${server} differ in notes`,
+          );
+      }
+      for (let at = 0; at < words.length; at = noteEnd(words, at))
+        notes.push(words.subarray(at, noteEnd(words, at)));
+    }
+    return notes;
+  }
+
+  reading({ row, noted, erasures }: Reading): void {
+    const { requests, wire, notes } = this.#run.load;
+    const [fromMs, toMs, of] = [requests.dueMs[row]!, requests.answeredMs[row]!, requests.of[row]!];
+    const where = `request #${row + 1} at ${fromMs.toFixed(1)}..${toMs.toFixed(1)} ms`;
+    const isKnown = (id: bigint) => (this.#acknowledgedMs.get(id) ?? Infinity) < fromMs;
+    for (const [i, status] of erasures?.entries() ?? []) {
+      const id = idsIn(wire.ids(of))[i]!;
+      const fits = this.#references.has(id) ? isErasing(status) : status === ErasureStatus.noNote;
+      if (isKnown(id) && !fits)
+        this.wrong.push(`${where}: the erasure of ${idText(id)} has the status ${status}`);
+    }
+    if (noted === undefined) return;
+    for (const { transfer, note } of noted) {
+      const { id, pendingId } = transfer;
+      const isOwn = this.#references.has(id) || pendingId === 0n;
+      this.#judge(where, isOwn ? id : pendingId, isOwn ? transfer : null, note, fromMs, toMs);
+    }
+    if (requests.kind[row] !== RequestKind.byReference) return;
+    const found = noted.map(({ transfer }) => transfer.id).filter((id) => !this.#shared.has(id));
+    const reference = notes.referenceOf(of);
+    for (const [i, id] of found.entries()) {
+      const isErased = (this.#erasedMs.get(id) ?? Infinity) < fromMs;
+      if (isErased || this.#references.get(id) !== reference || found.indexOf(id) !== i)
+        this.wrong.push(`${where}: '${reference}' wrongly finds ${idText(id)}`);
+    }
+    for (const [id, its] of this.#references) {
+      if (its === reference && isKnown(id) && !this.#isAsked(id, toMs) && !found.includes(id))
+        this.wrong.push(`${where}: '${reference}' does not find ${idText(id)}`);
+    }
+  }
+
+  /** `created` and `exists` say that the request's note is the stored one, unless that is erased. */
+  answers(): void {
+    const { requests, notes } = this.#run.load;
+    const denials: { readonly where: string; readonly id: bigint; readonly name: string }[] = [];
+    for (let row = 0; row < requests.count; row += 1) {
+      if (requests.outcome[row] !== Outcome.ok && requests.outcome[row] !== Outcome.refused)
+        continue;
+      if (requests.succession?.countsWhole(row) === false) continue;
+      const where = `the answer to request #${row + 1}`;
+      const [noted, differing] = [notes.notedMembers(row), notes.differing.get(row) ?? []];
+      if (differing.some((member) => !noted.includes(member)))
+        this.wrong.push(`${where} speaks of a note, and none was sent`);
+      for (const member of noted) {
+        const name = noteName(notes.authorOf(row), member);
+        const { id } = this.#written.get(name)!.event;
+        const status = requests.statuses.get(row)?.[member] ?? requests.status[row];
+        if (this.#shared.has(id)) continue;
+        if (differing.includes(member)) {
+          denials.push({ where, id, name });
+          if ((this.#erasedMs.get(id) ?? Infinity) < requests.dueMs[row]!)
+            this.wrong.push(`${where} has compared a note with the erased one of ${idText(id)}`);
+        } else if (status === TransferStatus.created) this.#claim(where, id, name);
+        else if (status === TransferStatus.exists && !this.#isAsked(id, requests.answeredMs[row]!))
+          this.#claim(where, id, name);
+      }
+    }
+    for (const { where, id, name } of denials)
+      if (this.#names.get(id) === name)
+        this.wrong.push(`${where} calls ${name} different from itself`);
+  }
+
+  /** `note` was shown as that of `id`. The transfer is null if only its post or void was shown. */
+  #judge(
+    where: string,
+    id: bigint,
+    transfer: TransferFields | null,
+    note: Uint32Array | null,
+    fromMs: number,
+    toMs: number,
+  ): void {
+    const say = (text: string) => this.wrong.push(`${where}: ${idText(id)} ${text}`);
+    this.made += 1;
+    if (note === null) {
+      if (this.#references.has(id)) say('lacks its note');
+      return;
+    }
+    if (isErased(note, 0)) {
+      if (!this.#isAsked(id, toMs)) say('has an erased note, and nobody asked for that');
+      return;
+    }
+    const [name = ''] = noteNamesIn(contentOf(note, 0));
+    const written = this.#written.get(name);
+    if (written?.event.id !== id || (transfer !== null && !isBookedAs(written.event, transfer))) {
+      say(`has the note of another transfer, '${name}'`);
+      return;
+    }
+    const sent = this.#run.load.notes.packed(written.author, written.member);
+    const isSame = Buffer.compare(contentOf(note, 0), contentOf(sent, 0)) === 0;
+    if (!isSame || note[NoteWord.valueDay] !== sent[NoteWord.valueDay]) say('has a changed note');
+    if (this.#shared.has(id)) return;
+    if ((this.#erasedMs.get(id) ?? Infinity) < fromMs) say('has its text after the erasure');
+    this.#claim(where, id, name);
+  }
+
+  #claim(where: string, id: bigint, name: string): void {
+    const known = this.#names.get(id) ?? name;
+    this.#names.set(id, known);
+    if (known !== name) this.wrong.push(`${where}: ${idText(id)} has both ${known} and ${name}`);
+  }
+
+  #isAsked(id: bigint, byMs: number): boolean {
+    return this.#askedMs.has(id) && this.#askedMs.get(id)! <= byMs;
+  }
+}
+
+function keyOf(id: bigint, timestamp: bigint): string {
+  return `${idText(id)} at ${timestamp}`;
+}
+
+function keepLeast(times: Map<bigint, number>, id: bigint, ms: number): void {
+  times.set(id, Math.min(ms, times.get(id) ?? Infinity));
+}

@@ -1,0 +1,132 @@
+import { TransferFlag as Flag } from '../../ledger/layout.ts';
+import type { Plan } from '../plan/plan.ts';
+import { Random } from '../world/random.ts';
+import type { Accounts } from './accounts.ts';
+import type { RequestSource } from './mix.ts';
+import {
+  type EventPlace,
+  type NewEvent,
+  type NewRequest,
+  NOTE_READS,
+  RequestKind,
+  type Requests,
+} from './requests.ts';
+
+/** This share of requests reads notes. */
+const READS = 0.15;
+/** Most requests are about one of so many newest writes, which may still be under way. */
+const RECENT = 6;
+const BLOCKS_MAX = 2;
+const TIMEOUT_S = 1;
+const SIDES = [Flag.blockingDebit, Flag.blockingCredit, Flag.blockingDebit | Flag.blockingCredit];
+
+interface Block extends NewEvent {
+  readonly place: EventPlace;
+}
+
+/** Mixes blocks, erasures and reads of notes into the requests of another source. */
+export class ComplianceMix implements RequestSource {
+  readonly #inner: RequestSource;
+  readonly #plan: Plan;
+  readonly #accounts: Accounts;
+  readonly #requests: Requests;
+  readonly #random: Random;
+  /** These lists hold rows. */
+  readonly #writes: number[] = [];
+  readonly #erased: number[] = [];
+  readonly #blocks: Block[] = [];
+
+  constructor(inner: RequestSource, plan: Plan, accounts: Accounts, requests: Requests) {
+    this.#inner = inner;
+    this.#plan = plan;
+    this.#accounts = accounts;
+    this.#requests = requests;
+    this.#random = new Random(plan.seed, 'notes and blocks');
+  }
+
+  next(dueMs: number): NewRequest {
+    const request = this.#own(dueMs) ?? this.#inner.next(dueMs);
+    if (request.transfers !== 0) this.#writes.push(request.again ?? this.#requests.count);
+    return request;
+  }
+
+  booked(row: number): void {
+    this.#inner.booked(row);
+  }
+
+  #own(dueMs: number): NewRequest | null {
+    if (this.#writes.length === 0) return null;
+    const { erasures = 0, blocks = 0, imports = 0 } = this.#plan.load;
+    const random = this.#random;
+    if (random.chance(erasures)) {
+      this.#erased.push(this.#write());
+      return this.#about(RequestKind.erasure, this.#erased.at(-1)!);
+    }
+    if (random.chance(READS)) {
+      const isErased = this.#erased.length > 0 && random.chance(0.3);
+      const of = isErased ? this.#oneOf(this.#erased.slice(-RECENT)) : this.#write();
+      return this.#about(this.#oneOf(NOTE_READS), of);
+    }
+    const isPast = dueMs < imports * this.#plan.durationMs;
+    return !isPast && random.chance(blocks) ? this.#blockOrLift() : null;
+  }
+
+  #write(): number {
+    return this.#oneOf(this.#random.chance(0.6) ? this.#writes.slice(-RECENT) : this.#writes);
+  }
+
+  #about(kind: RequestKind, of: number): NewRequest {
+    const debit = this.#accountOf(of);
+    return { kind, debit, credit: debit, amount: 0, transfers: 0, of };
+  }
+
+  /** Gives an account of that request, unless it is none that everybody may use. */
+  #accountOf(row: number): number {
+    const { debit, credit } = this.#requests;
+    const { shared, count } = this.#accounts;
+    return this.#oneOf([debit[row]!, credit[row]!]) % (shared.length || count);
+  }
+
+  /** A block is lifted, perhaps before it is answered or twice, or it is left to expire. */
+  #blockOrLift(): NewRequest {
+    const random = this.#random;
+    const blocks = this.#blocks;
+    if (random.below(BLOCKS_MAX) >= blocks.length)
+      return requestOf([this.#block(this.#accountOf(this.#write()), 0)]);
+    const { place, flags, ...block } = random.chance(0.15) ? blocks[0]! : blocks.shift()!;
+    const lift = {
+      ...block,
+      flags: (flags & ~Flag.pending) | Flag.voidPendingTransfer,
+      timeout: 0,
+      ends: place,
+      isUnnamed: random.chance(this.#plan.load.unnamed ?? 0),
+    };
+    const [debit, credit] = [block.debit, this.#accountOf(this.#write())];
+    if (debit === credit || random.chance(0.7)) return requestOf([lift]);
+    // A seizure lifts the block, pays a creditor in any unit, and blocks the account again.
+    const payment = { debit, credit, amount: 10, flags: Flag.linked, timeout: 0 };
+    return requestOf([
+      { ...lift, flags: lift.flags | Flag.linked },
+      payment,
+      this.#block(debit, 2),
+    ]);
+  }
+
+  #block(debit: number, member: number): NewEvent {
+    const credit = this.#accounts.partIn(this.#accounts.unitOf[debit]!);
+    const timeout = this.#random.chance(0.8) ? TIMEOUT_S : 0;
+    const block = { debit, credit, amount: 0, flags: Flag.pending | this.#oneOf(SIDES), timeout };
+    if (timeout === 0 || this.#random.chance(0.8))
+      this.#blocks.push({ ...block, place: { row: this.#requests.count, member } });
+    return block;
+  }
+
+  #oneOf<Value>(values: readonly Value[]): Value {
+    return values[this.#random.below(values.length)]!;
+  }
+}
+
+function requestOf(events: readonly NewEvent[]): NewRequest {
+  const { debit, credit } = events[0]!;
+  return { kind: RequestKind.events, debit, credit, amount: 0, transfers: events.length, events };
+}

@@ -1,0 +1,41 @@
+import type { SwarmBug } from './bug.ts';
+
+/** The swarm's plans with notes and blocks find these bugs. */
+export const NOTE_SWARM_BUGS: readonly SwarmBug[] = [
+  {
+    name: 'refused-keeps-note',
+    fault: 'A transfer that the other unit refuses leaves its note in the books.',
+    in: 'dropNote',
+    find: 'kindOf(words, row) === CrossingKind.account',
+    replace: 'kindOf(words, row) !== CrossingKind.account',
+    plans: 'contended',
+    notes: true,
+  },
+  {
+    name: 'erased-once-folded',
+    fault: 'Reads give an erased text until the erasure has reached the books.',
+    in: 'applyNotes',
+    find: 'if (!hasKey(notes, at, keys, i * NOTE_KEY_WORDS)) continue',
+    replace:
+      'if (!hasKey(notes, at, keys, i * NOTE_KEY_WORDS) || notes[at + NoteWord.form] === NoteForm.erasure) continue',
+    plans: 'contended',
+    notes: true,
+  },
+  {
+    name: 'erased-in-one-log',
+    fault: 'Only the unit that stores a note clears its log, though others have seen attempts.',
+    in: 'NoteErasure.#erase',
+    find: 'const units = this.#context.units()',
+    replace: 'const units = [...byUnit.keys()]',
+    plans: 'contended',
+    notes: true,
+  },
+  {
+    name: 'start-lifts-blocks',
+    fault: 'A replica that loads its books forgets the blocks that stand.',
+    in: 'loadState',
+    find: 'state.blocks.change(',
+    plans: 'promotions',
+    notes: true,
+  },
+];
