@@ -74,7 +74,9 @@ export function timeZoneEntries(timeZone: string): Entry[] {
 }
 
 /** `page` is the set-up page, in the order of booking. The newest name holds. */
-export function timeZoneOf(page: readonly Transfer[]): string {
+export function timeZoneOf(
+  page: readonly Pick<Transfer, 'code' | 'userData32' | 'userData128'>[],
+): string {
   const all = page.filter(({ code }) => code === TransferCode.timeZone);
   const parts = all.slice(all.findLastIndex(({ userData32 }) => userData32 === 0));
   const hex = parts.map(({ userData128 }) =>

@@ -107,13 +107,27 @@ export async function claimsInForce(
   return [...oldest.values()];
 }
 
+/** True if a transfer with the code of claims has the rest of their form too. */
+export function isClaim(
+  row: Pick<Transfer, 'amount' | 'flags' | 'debitAccountId' | 'ledger'>,
+): boolean {
+  const isPlain = row.amount === 0n && (row.flags & ~TransferFlag.noted) === 0;
+  return isPlain && hasOwnId(row.debitAccountId, row.ledger, NameCode.names);
+}
+
+/** Gives null if the claim's note is erased, or has another text than the name. */
+export function nameIn({ note, userData64 }: Pick<Transfer, 'note' | 'userData64'>): string | null {
+  const text = note?.text ?? '';
+  return /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
+}
+
 async function* listed(
   client: NameReader,
   query: TransferQuery,
   options: CallOptions,
 ): AsyncGenerator<ClaimedName> {
   for await (const claim of genuine(client, { ...query, notes: true }, options)) {
-    const { id, ledger, userData64, userData32, timestamp, note } = claim;
+    const { id, ledger, userData64, userData32, timestamp } = claim;
     const key = { userData64, userData32 };
     // Only a claim with another id than the derived one can have come second.
     if (
@@ -121,8 +135,7 @@ async function* listed(
       (await claimsInForce(client, key, ledger, options))[0]?.id !== id
     )
       continue;
-    const text = note?.text ?? '';
-    const name = /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
+    const name = nameIn(claim);
     yield { name, ledger, accountId: claim.userData128, transferId: id, timestamp };
   }
 }
@@ -145,8 +158,7 @@ async function* genuine(
   };
   const claims: Transfer[] = [];
   for await (const row of rowsOf(client, query, options)) {
-    const isPlain = row.amount === 0n && (row.flags & ~TransferFlag.noted) === 0;
-    if (isPlain && hasOwnId(row.debitAccountId, row.ledger, NameCode.names)) claims.push(row);
+    if (isClaim(row)) claims.push(row);
     if (claims.length === CLAIMS_AT_ONCE) yield* await checked(claims.splice(0));
   }
   yield* await checked(claims);

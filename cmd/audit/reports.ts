@@ -2,21 +2,29 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { type Bundle, openBundle } from '../../tools/audit-reports/bundle/bundle.ts';
 import { survey } from '../../tools/audit-reports/bundle/transfers.ts';
+import {
+  type BankRecords,
+  recordsAt,
+  recordsIn,
+} from '../../tools/audit-reports/formats/bank-records.ts';
 import { camt053 } from '../../tools/audit-reports/formats/camt053.ts';
 import { checkScope, indexPostings } from '../../tools/audit-reports/formats/camt053-scope.ts';
 import { csv } from '../../tools/audit-reports/formats/csv.ts';
 import { journal } from '../../tools/audit-reports/formats/journal.ts';
-import { ValueDays } from '../../tools/audit-reports/formats/value-days.ts';
 import { writeReport } from '../../tools/audit-reports/formats/write-report.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { parseId, parseLedger } from '../../tools/terminal/parse.ts';
+import { parseLedger } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { type AccountArg, parseAccount } from '../ledger/account-arg.ts';
 
 interface Flags {
   readonly output?: string;
 }
 
-interface CamtFlags extends Flags {
+interface CamtFlags extends Flags, ConnectionFlags {
+  readonly lookUp?: true;
   readonly account?: string;
   readonly ledger?: string;
   readonly currency?: string;
@@ -31,6 +39,7 @@ interface Report {
   /** `pieces` is the text, and `count` tells roughly how many pieces there are. */
   readonly pieces: Iterable<string>;
   readonly count: number;
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -52,16 +61,17 @@ export function register(audit: Command): void {
       return { pieces: csv(bundle, found), count: found.transfers };
     }),
   );
-  report(audit, 'camt053')
-    .option('--account <id>', 'only this account')
+  const camt = report(audit, 'camt053')
+    .option('--account <id>', 'only this account, by id or name')
     .option('--ledger <ledger>', 'only the accounts of this ledger, by number or currency')
     .option(
       '--currency <code>',
       'the currency, such as CNY, of a ledger that is not named after one',
     )
-    .action((folder: string, flags: CamtFlags) =>
-      write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
-    );
+    .option('--look-up', "ask the running cluster for accounts' names and for business days");
+  withConnection(camt).action((folder: string, flags: CamtFlags) =>
+    write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
+  );
 }
 
 function report(audit: Command, name: string): Command {
@@ -71,18 +81,53 @@ function report(audit: Command, name: string): Command {
 }
 
 async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promise<Report> {
-  const scope = {
-    account: flags.account === undefined ? null : parseId('--account', flags.account),
+  const arg = flags.account === undefined ? null : parseAccount('--account', flags.account);
+  const asked = {
+    account: arg?.id ?? null,
     ledger:
       flags.ledger === undefined
         ? null
         : parseLedger([...bundle.ledgers.values()], flags.ledger).number,
     ...(flags.currency !== undefined && { currency: flags.currency.toUpperCase() }),
   };
-  checkScope(bundle, scope);
-  const valueDays = await ValueDays.read(bundle, begin('looking for business days'));
+  const isByName = arg?.id === null;
+  const ledgers = isByName
+    ? new Set(asked.ledger === null ? bundle.ledgers.keys() : [asked.ledger])
+    : checkScope(bundle, asked);
+  const pause = begin('looking for names and business days');
+  let records!: BankRecords;
+  if (!flags.lookUp) records = await recordsIn(bundle, pause);
+  else
+    await withClient(flags, async (client) => {
+      records = await recordsAt(client, bundle, ledgers, pause);
+    });
+  const scope = isByName ? { ...asked, account: named(records, ledgers, arg) } : asked;
+  if (isByName) checkScope(bundle, scope);
   const postings = await indexPostings(bundle, scope, begin('sorting entries by account'));
-  return { pieces: camt053(bundle, scope, postings, valueDays), count: postings.count };
+  const pieces = camt053(bundle, scope, postings, records);
+  return { pieces, count: postings.count, warnings: warningsOf(bundle, flags) };
+}
+
+function named({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: AccountArg): bigint {
+  const found = [...ledgers].flatMap((ledger) => names.find(ledger, name!) ?? []);
+  if (found.length === 1) return found[0]!;
+  throw new MisuseError(
+    found.length === 0
+      ? `--account: the bundle shows no account with the name ${name}; give its id, or add --look-up`
+      : `--account: ${name} is a name in several ledgers; choose one with --ledger`,
+  );
+}
+
+function warningsOf({ noteFolders, isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): string[] {
+  const noNotes =
+    'the bundle has no notes, and so no references, texts, parties or IBANs; export it with --notes';
+  const partial = isWhole
+    ? 'the bundle lacks the names and control records from outside its period'
+    : 'a bundle of one account has no names and no business days';
+  return [
+    ...(noteFolders === null ? [noNotes] : []),
+    ...(lookUp || (isWhole && fromTime === 0n) ? [] : [`${partial}; --look-up adds them`]),
+  ];
 }
 
 async function write(
@@ -102,8 +147,9 @@ async function write(
           signal.throwIfAborted();
         };
       };
-      const { pieces, count } = await make(openBundle(folder), begin);
+      const { pieces, count, warnings = [] } = await make(openBundle(folder), begin);
       await writeReport(pieces, output, begin('writing', count));
+      for (const warning of warnings) progress.note(`warning: ${warning}`);
     });
     progress.done();
   } finally {

@@ -49,10 +49,12 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   transfer: [
     'book a transfer, or post or void a pending one',
-    'Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id.',
+    "Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id. Each kind takes a note, and 'transfer show ID' prints a transfer with its note.",
     'transfer 1 2 12.34 --ledger EUR',
     'transfer 2 1 5.00 --ledger EUR --pending --timeout 600 --id 100',
     'transfer --post 100 --amount 4.50',
+    "transfer 1 2 800 --ledger EUR --reference INV-17 --text 'Rent for March'",
+    'transfer show 100',
   ],
   block: [
     "block an account's debits or credits",
@@ -87,10 +89,11 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'note erase 100 101',
   ],
   statement: [
-    "list an account's transfers",
-    'List the latest transfers of an account, oldest first, each with the balance after it.',
+    "print an account's statement",
+    "Print a statement for the account's holder, with the opening and closing balance, and the dates, reference, other party and text of each booking. It has the latest bookings, or all of --month, --day or --from. In an institution dates are business days, except that --json and --details read --from and --to in UTC.",
     'statement 2',
-    'statement 2 --all --from 2026-01-01 --to 2026-01-31',
+    'statement 2 --from 2026-01-01 --to 2026-01-31',
+    'statement 2 --month 2026-01 --camt053',
   ],
   balance: [
     "show an account's balance at any time",
@@ -112,6 +115,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'List the transfers that meet every given condition, in the order in which they were booked.',
     'query transfers --pending-state pending',
     'query transfers --user-data-64 4711',
+    'query transfers --reference INV-17',
   ],
   'query accounts': [
     'search accounts',

@@ -140,7 +140,7 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   'audit camt053': [
     'convert a bundle to ISO 20022 statements',
-    'Write the account statements of a bundle as ISO 20022 camt.053.001.08.',
+    "Write the account statements of a bundle as ISO 20022 camt.053.001.08. Export the bundle with --notes. For one customer, 'statement --camt053' needs no bundle.",
     'audit camt053 books --account 2 --output statement.xml',
   ],
   'audit rotate-keys': [

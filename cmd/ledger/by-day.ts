@@ -26,40 +26,60 @@ export async function balancesOn(
   return closingBalances(await institutionWith(client, account), account, day);
 }
 
-/**
- * Gives an account's transfers of a closed business day, or those of the open one so far. The
- * result comes once the day is known to be one of these.
- */
-export async function statementOn(
+type Query = AccountTransfersQuery & { readonly limit?: number };
+
+/** A span of an account's history. */
+export interface Period {
+  readonly rows: (query: Query) => AsyncIterable<AccountTransfer>;
+  readonly opening: () => Promise<Balances>;
+  readonly closing: () => Promise<Balances>;
+}
+
+/** Both times are included. */
+export function periodOfTimes(
   client: EvenkeelClient,
+  { id, timestamp }: Account,
+  range: Pick<Query, 'from' | 'to'>,
+): Period {
+  const at = (time: bigint) =>
+    time < timestamp ? Promise.resolve(NOTHING) : client.accountBalance(id, time);
+  return {
+    rows: (query) => client.statement(id, { ...query, ...range }),
+    opening: () => at((range.from ?? 1n) - 1n),
+    closing: () => (range.to === undefined ? client.accountBalance(id) : at(range.to)),
+  };
+}
+
+/** Gives an account's business days from `first` to `last`, which have begun. `today` is the open one. */
+export async function businessDays(
+  institution: Institution,
   account: Account,
-  day: Day,
-  query: AccountTransfersQuery,
-): Promise<AsyncIterable<AccountTransfer>> {
-  const institution = await institutionWith(client, account);
-  const isOpen = day === (await institution.today());
+  today: Day,
+  first: Day,
+  last: Day,
+): Promise<Period> {
+  const { client, diary, firstDay } = institution;
+  const endOf = async (day: Day, unit: number) => {
+    if (day < firstDay) return 0n;
+    return day < today ? diary.cutOf(day, unit) : (lastMomentOf(institution, day) ?? NEVER);
+  };
   const units = isSpread(account) ? institution.units : [institution.unitOf(account.id)];
   const spans = new Map<number, Span>();
-  for (const unit of units) {
-    const to = isOpen
-      ? (lastMomentOf(institution, day) ?? NEVER)
-      : await institution.diary.cutOf(day, unit);
-    spans.set(unit, { from: (await institution.startOf(day, unit)) + 1n, to });
-  }
+  for (const unit of units)
+    spans.set(unit, { from: (await endOf(first - 1, unit)) + 1n, to: await endOf(last, unit) });
   const from = [...spans.values()].reduce((a, b) => (b.from < a ? b.from : a), NEVER);
   const to = [...spans.values()].reduce((a, b) => (b.to > a ? b.to : a), 0n);
-  const range = to === NEVER ? { from } : { from, to };
+  const times = periodOfTimes(client, account, to === NEVER ? { from } : { from, to });
+  // Each unit was cut at a time of its own, but a day that is not closed ends for all at midnight.
+  const balancesAt = (day: Day, otherwise: () => Promise<Balances>) => () =>
+    isSpread(account) && day >= firstDay && day < today
+      ? closingBalances(institution, account, day)
+      : otherwise();
+  const opening = balancesAt(first - 1, times.opening);
 
-  async function* rows(): AsyncGenerator<AccountTransfer, void, undefined> {
-    // A date that was missed shares its cut with the day before, and so has no transfers.
-    if (from > to) return;
-    if (!isSpread(account)) {
-      yield* client.statement(account.id, { ...query, ...range });
-      return;
-    }
-    let balances =
-      day > institution.firstDay ? await closingBalances(institution, account, day - 1) : NOTHING;
-    for await (const row of client.statement(account.id, range)) {
+  async function* spreadRows(query: Query): AsyncGenerator<AccountTransfer, void, undefined> {
+    let balances = await opening();
+    for await (const row of times.rows({})) {
       const isDebit = row.debitAccountId === account.id;
       const span = spans.get(
         institution.unitOf(isDebit ? row.creditAccountId : row.debitAccountId),
@@ -71,7 +91,19 @@ export async function statementOn(
         yield { ...row, balances };
     }
   }
-  return rows();
+  async function* rows(query: Query): AsyncGenerator<AccountTransfer, void, undefined> {
+    // A date that was missed shares its cut with the day before, and so has no transfers.
+    if (from > to) return;
+    if (!isSpread(account)) yield* times.rows(query);
+    else if (!query.reversed) yield* spreadRows(query);
+    else {
+      const latest: AccountTransfer[] = [];
+      for await (const row of spreadRows(query))
+        if (latest.push(row) > (query.limit ?? Infinity)) latest.shift();
+      yield* latest.reverse();
+    }
+  }
+  return { rows, opening, closing: balancesAt(last, times.closing) };
 }
 
 /** A unit booked a day's transfers within these times, both included. */

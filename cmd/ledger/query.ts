@@ -8,14 +8,17 @@ import type {
   TransferQuery,
 } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
+import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseAmount, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { noteOf } from '../options/note.ts';
 import { together } from './accounts-together.ts';
 import { type FilterFlags, filterOf, withFilter } from './filter.ts';
+import { withNotes } from './noted-rows.ts';
 import { kindText } from './transfer-text.ts';
 
 interface AccountFlags extends ConnectionFlags, FilterFlags {
@@ -27,6 +30,7 @@ interface TransferFlags extends ConnectionFlags, FilterFlags {
   readonly amountMin?: string;
   readonly amountMax?: string;
   readonly pendingState?: string;
+  readonly reference?: string;
 }
 
 const STATES = ['pending', 'posted', 'voided', 'expired'] as const;
@@ -37,6 +41,7 @@ export function register(program: Command): void {
     withFilter(asList(query.command('transfers')))
       .option('--amount-min <amount>', 'the smallest amount, such as 12.34; needs --ledger')
       .option('--amount-max <amount>', 'the largest amount; needs --ledger')
+      .option('--reference <text>', 'with exactly this reference in its note')
       .option('--pending-state <state>', `pending transfers that are ${STATES.join(', ')}`),
   ).action((flags: TransferFlags) =>
     withClient(flags, (client) => printing((signal) => printTransfers(client, flags, signal))),
@@ -59,8 +64,18 @@ async function printTransfers(
   signal: AbortSignal,
 ): Promise<void> {
   const ledgers = await client.ledgers();
-  const query = { ...filterOf(flags, ledgers), ...transferFilterOf(flags, ledgers) };
-  const transfers = client.queryTransfers(query);
+  const { limit, ...query } = {
+    ...filterOf(flags, ledgers),
+    ...transferFilterOf(flags, ledgers),
+    ...referenceOf(flags),
+  };
+  // Whatever has a reference has a note.
+  const transfers =
+    query.reference === undefined
+      ? withNotes(client.queryTransfers({ ...query, limit }), (range, options) =>
+          client.queryTransfers({ ...query, ...range }, options),
+        )
+      : client.queryTransfers({ ...query, limit, notes: true });
   if (flags.json) {
     for await (const transfer of transfers) await printLine(toJson(transfer), signal);
     return;
@@ -73,8 +88,17 @@ async function printTransfers(
     'credit account',
     'amount',
     'code',
+    'note',
   ];
   await printTable(header, transferLines(ledgers, transfers), signal);
+}
+
+function referenceOf({ reference }: TransferFlags): Pick<TransferQuery, 'reference'> {
+  if (reference === undefined) return {};
+  // An empty one would be no condition, and so find all transfers.
+  if (noteOf({ reference }) === undefined)
+    throw new MisuseError('--reference: it is empty; give the reference to search for');
+  return { reference };
 }
 
 /** Gives the conditions that only transfers can meet. */
@@ -115,6 +139,7 @@ async function* transferLines(
       formatId(transfer.creditAccountId),
       amountText({ ledgers }, transfer.ledger, transfer.amount),
       `${transfer.code}`,
+      noteLine(transfer.note ?? {}),
     ];
   }
 }

@@ -1,46 +1,75 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
-import {
-  type AccountTransfer,
-  type AccountTransfersQuery,
-  type EvenkeelClient,
-  type Ledger,
-  TransferFlag,
+import { wordsOf } from '../../bank/statements/line.ts';
+import type {
+  AccountTransfer,
+  AccountTransfersQuery,
+  EvenkeelClient,
+  Ledger,
 } from '../../client/index.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
-import { statementOn } from './by-day.ts';
-import { parseLimit, type TimeFlags, timesOf, withTimes } from './filter.ts';
+import { datesOf, printStatement } from './customer-statement.ts';
+import { parseLimit, timesOf, withTimes } from './filter.ts';
+import { withNotes } from './noted-rows.ts';
 import { noAccount } from './refusal.ts';
-import { kindText } from './transfer-text.ts';
+import { printCamt053 } from './statement-camt.ts';
+import { calendarOf, type PeriodFlags, parseMonth, periodOf } from './statement-period.ts';
+import { kindText, seenBy } from './transfer-text.ts';
 
-interface Flags extends ConnectionFlags, NameFlags, TimeFlags {
-  readonly limit: string;
-  readonly day?: string;
+interface Flags extends ConnectionFlags, NameFlags, PeriodFlags {
+  readonly limit?: string;
   readonly all?: true;
   readonly code?: string;
   readonly debits?: true;
   readonly credits?: true;
+  readonly details?: true;
+  readonly camt053?: true;
 }
+
+const LIMIT = 20;
+/** The search for the latest lines passes over at most so many rows that move no money. */
+const SKIPPED_MAX = 2_000;
 
 export function register(program: Command): void {
   withConnection(
     withTimes(asList(withNameLedger(program.command('statement <account>'))))
-      .option('--limit <n>', 'how many', '20')
+      .option('--limit <n>', `how many (default: ${LIMIT})`)
       .option('--all', 'list all transfers, not only the latest')
       .addOption(
         new Option('--day <date>', "list all transfers of an institution's business day").conflicts(
           ['from', 'to', 'limit'],
         ),
       )
+      .addOption(
+        new Option('--month <month>', 'list all transfers of a month, such as 2026-01').conflicts([
+          'from',
+          'to',
+          'limit',
+          'day',
+        ]),
+      )
       .option('--code <code>', 'only transfers with this code')
       .option('--debits', 'only those that debit the account')
-      .option('--credits', 'only those that credit it'),
+      .option('--credits', 'only those that credit it')
+      .option('--details', 'show ids, times, pending transfers and transfers of 0')
+      .addOption(
+        new Option('--camt053', 'write the whole period as ISO 20022 camt.053').conflicts([
+          'limit',
+          'code',
+          'debits',
+          'credits',
+          'details',
+          'json',
+          'jsonl',
+        ]),
+      ),
   ).action((account: string, flags: Flags) =>
     withClient(flags, (client) => printing((signal) => print(client, account, flags, signal))),
   );
@@ -48,30 +77,68 @@ export function register(program: Command): void {
 
 async function print(
   client: EvenkeelClient,
-  account: string,
+  typed: string,
   flags: Flags,
   signal: AbortSignal,
 ): Promise<void> {
-  const arg = parseAccount('account', account);
+  const arg = parseAccount('account', typed);
   const query = queryOf(flags);
-  const limit = parseLimit(flags.limit);
-  const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
+  const isForCustomer = !flags.json && !flags.details;
+  const limit = limitOf(flags, isForCustomer);
   const accountId = await accountIdOf(client, arg, flags.ledger);
-  const [owner] = await client.lookupAccounts([accountId]);
-  if (owner === undefined) throw noAccount([accountId]);
-  let transfers: AsyncIterable<AccountTransfer>;
-  if (day !== undefined) transfers = await statementOn(client, owner, day, query);
-  else if (flags.all) transfers = client.statement(accountId, query);
-  else transfers = latest(client.statement(accountId, { ...query, reversed: true, limit }));
-  if (flags.json) {
-    for await (const transfer of transfers) {
-      await printLine(jsonOf(accountId, transfer), signal);
-    }
-    return;
+  const [account] = await client.lookupAccounts([accountId]);
+  if (account === undefined) throw noAccount([accountId]);
+  const ledger = (await client.ledgers()).find(({ number }) => number === account.ledger);
+  if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
+  const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
+  const calendar = await calendarOf(client, account, ledger, needsDays);
+  const period = await periodOf(client, account, calendar, flags, isForCustomer);
+
+  const isLine = (row: AccountTransfer) => !isForCustomer || seenBy(accountId, row).change !== 0n;
+  const spare = isForCustomer ? SKIPPED_MAX + 1 : 0;
+  const found =
+    limit === null
+      ? { rows: period.rows(query), isCut: false }
+      : await latest(
+          period.rows({
+            ...query,
+            reversed: true,
+            limit: Math.min(limit + spare, Number.MAX_SAFE_INTEGER),
+          }),
+          limit,
+          isLine,
+        );
+  async function* shown(): AsyncGenerator<AccountTransfer, void, undefined> {
+    for await (const row of found.rows) if (isLine(row)) yield row;
   }
-  const ledgers = await client.ledgers();
-  const header = ['booked', 'transfer', 'kind', 'other account', 'change', 'balance', 'pending'];
-  await printTable(header, lines(accountId, owner.ledger, ledgers, transfers), signal);
+  const rows = withNotes(shown(), (range, options) =>
+    client.statement(accountId, { ...query, ...range, balances: false }, options),
+  );
+  if (flags.json) {
+    for await (const row of rows) {
+      const dates = calendar && (await datesOf(calendar, account, row));
+      const description = wordsOf(row) ?? undefined;
+      await printLine(toJson({ ...row, ...seenBy(accountId, row), ...dates, description }), signal);
+    }
+  } else if (flags.details) {
+    const header = ['booked', 'transfer', 'kind', 'other account', 'change', 'balance', 'pending'];
+    await printTable([...header, 'note'], lines(accountId, ledger.number, [ledger], rows), signal);
+  } else {
+    const only =
+      [query.side, query.code && `code ${query.code}`].filter(Boolean).join(', ') || null;
+    const statement = { account, ledger, calendar, period, rows, only, isCut: found.isCut };
+    await (flags.camt053 ? printCamt053 : printStatement)(client, statement, signal);
+  }
+}
+
+/** Gives null for all rows, and checks the period's flags. A customer's statement from a day is whole. */
+function limitOf(flags: Flags, isForCustomer: boolean): number | null {
+  const limit = flags.limit === undefined ? null : parseLimit(flags.limit);
+  timesOf(flags);
+  if (flags.day !== undefined) parseDay('--day', flags.day);
+  if (flags.month !== undefined) parseMonth(flags.month);
+  if ((flags.all ?? flags.day ?? flags.month ?? flags.camt053) !== undefined) return null;
+  return limit ?? (isForCustomer && flags.from !== undefined ? null : LIMIT);
 }
 
 function queryOf(flags: Flags): AccountTransfersQuery {
@@ -79,7 +146,6 @@ function queryOf(flags: Flags): AccountTransfersQuery {
     throw new MisuseError('--debits and --credits exclude each other; without them both are shown');
   }
   return {
-    ...timesOf(flags),
     balances: true,
     ...(flags.debits ? { side: 'debits' as const } : {}),
     ...(flags.credits ? { side: 'credits' as const } : {}),
@@ -87,13 +153,21 @@ function queryOf(flags: Flags): AccountTransfersQuery {
   };
 }
 
-/** Gives transfers that came newest first in the order of booking. */
-async function* latest(
+/** Gives the latest lines in the order of booking, and whether there may be earlier ones. */
+async function latest(
   newestFirst: AsyncIterable<AccountTransfer>,
-): AsyncGenerator<AccountTransfer, void, undefined> {
-  const transfers: AccountTransfer[] = [];
-  for await (const transfer of newestFirst) transfers.push(transfer);
-  yield* transfers.reverse();
+  limit: number,
+  isLine: (row: AccountTransfer) => boolean,
+): Promise<{ rows: AccountTransfer[]; isCut: boolean }> {
+  const rows: AccountTransfer[] = [];
+  let skipped = 0;
+  for await (const row of newestFirst) {
+    if (isLine(row)) rows.push(row);
+    else skipped += 1;
+    if (rows.length > limit || skipped > SKIPPED_MAX) break;
+  }
+  const isCut = rows.length > limit || skipped > SKIPPED_MAX;
+  return { rows: rows.slice(0, limit).reverse(), isCut };
 }
 
 /**
@@ -117,27 +191,7 @@ export async function* lines(
       amount(change),
       amount(balance),
       pending === 0n ? '' : amount(pending),
+      noteLine(transfer.note ?? {}),
     ];
   }
-}
-
-function jsonOf(accountId: bigint, transfer: AccountTransfer): string {
-  return toJson({ ...transfer, ...seenBy(accountId, transfer) });
-}
-
-/** Gives the transfer from the account's side, where credits are positive and debits negative. */
-export function seenBy(accountId: bigint, transfer: AccountTransfer) {
-  const isDebit = transfer.debitAccountId === accountId;
-  const signed = isDebit ? -transfer.amount : transfer.amount;
-  const unposted = TransferFlag.pending | TransferFlag.voidPendingTransfer;
-  const { balances } = transfer;
-  return {
-    isDebit,
-    /** The amount that the transfer added to credits - debits posted. */
-    change: (transfer.flags & unposted) === 0 ? signed : 0n,
-    /** The credits - debits posted after the transfer. */
-    balance: balances === undefined ? 0n : balances.creditsPosted - balances.debitsPosted,
-    /** The credits - debits pending after the transfer. */
-    pending: balances === undefined ? 0n : balances.creditsPending - balances.debitsPending,
-  };
 }

@@ -22,14 +22,16 @@ import {
 } from '../../tools/terminal/parse.ts';
 import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
 import { type AccountArg, accountIdOf, parseAccount } from './account-arg.ts';
 import { type FoundPending, pendingFinder } from './pending.ts';
 import { readableIn } from './readable.ts';
 import { refusalOf } from './refusal.ts';
 import { type KindFlags, kindOf, type TransferKind } from './transfer-kind.ts';
+import { showTransfer } from './transfer-show.ts';
 import { type UserData, type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
 
-interface Flags extends ConnectionFlags, KindFlags, UserDataFlags {
+interface Flags extends ConnectionFlags, KindFlags, NoteFlags, UserDataFlags {
   readonly id?: string;
   readonly amount?: string;
 }
@@ -40,6 +42,9 @@ const LEDGER_DECIDES =
   TransferFlag.balancingCredit |
   TransferFlag.postPendingTransfer |
   TransferFlag.voidPendingTransfer;
+
+/** A transfer's own data, which a post or void may have too. */
+type Extras = Partial<UserData> & Pick<NewTransfer, 'note'>;
 
 type Args = readonly [debit?: string, credit?: string, amount?: string];
 
@@ -75,6 +80,10 @@ export function register(program: Command): void {
       '--imported-at <time>',
       'import a transfer that was made at this day or time, such as 2020-02-15T12:00:00+08:00',
     );
+  withNote(command).option(
+    '--value-day <date>',
+    'the value date, such as 2026-01-31; it affects no balance',
+  );
   withConnection(withUserData(command, 'a number of your own')).action(
     (debit, credit, amount, flags: Flags) => run([debit, credit, amount], flags),
   );
@@ -82,9 +91,18 @@ export function register(program: Command): void {
 
 /** Mistakes in the command line alone are reported before any server is asked. */
 async function run(args: Args, flags: Flags): Promise<void> {
+  // No account has this name, since names have at least five characters.
+  if (args[0] === 'show') {
+    if (args[1] === undefined || args[2] !== undefined)
+      throw new MisuseError("'transfer show' takes the id of one transfer");
+    const shown = parseId('id', args[1]);
+    await withClient(flags, (client) => showTransfer(client, shown, flags.json === true));
+    return;
+  }
   const kind = kindOf(flags);
   const transferId = flags.id === undefined ? id() : parseId('--id', flags.id);
-  const userData = userDataOf(flags);
+  const note = noteOf(flags);
+  const extras: Extras = { ...userDataOf(flags), ...(note && { note }) };
   if (kind.kind === 'resolution') {
     if (args[0] !== undefined) {
       throw new MisuseError('--post and --void take no accounts: they are those of the transfer');
@@ -94,7 +112,7 @@ async function run(args: Args, flags: Flags): Promise<void> {
     }
     const find = pendingFinder(kind.pendingId, flags);
     await withClient(flags, async (client) =>
-      resolve(client, transferId, await find(client), userData, flags),
+      resolve(client, transferId, await find(client), extras, flags),
     );
     return;
   }
@@ -108,7 +126,7 @@ async function run(args: Args, flags: Flags): Promise<void> {
     throw new MisuseError("--ledger is missing: add, for example, '--ledger EUR'");
   const accounts = {
     id: transferId,
-    ...userData,
+    ...extras,
     sides: [parseAccount('debit', debit), parseAccount('credit', credit)],
     code: parseWhole('--code', flags.code ?? '1', 65_535, 1),
   };
@@ -120,7 +138,7 @@ async function book(
   {
     sides,
     ...accounts
-  }: Pick<NewTransfer, 'id' | 'code' | keyof UserData> & { readonly sides: readonly AccountArg[] },
+  }: Pick<NewTransfer, 'id' | 'code' | keyof Extras> & { readonly sides: readonly AccountArg[] },
   { flags, timeout, timestamp }: TransferKind & { kind: 'new' },
   amount: string,
   ledgerText: string,
@@ -145,7 +163,7 @@ async function resolve(
   client: EvenkeelClient,
   transferId: bigint,
   { pending, ledger }: FoundPending,
-  userData: Partial<UserData>,
+  extras: Extras,
   options: Flags,
 ): Promise<void> {
   const amount = options.amount === undefined ? AMOUNT_ALL : parseAmount(options.amount, ledger);
@@ -155,7 +173,7 @@ async function resolve(
       : post(pending, { id: transferId, amount });
   // A wrong --ledger would give the amount another scale, so the server is to compare it.
   const claimed = options.ledger === undefined ? {} : { ledger: ledger.number };
-  await report(client, { ...transfer, ...userData, ...claimed }, ledger, options);
+  await report(client, { ...transfer, ...extras, ...claimed }, ledger, options);
 }
 
 export async function submit(

@@ -7,7 +7,14 @@ import { BundleFixture } from '../../tools/audit-reports/testing/bundle-fixture.
 import { randomBooks } from '../../tools/audit-reports/testing/random-books.ts';
 import { readStatements } from '../../tools/audit-reports/testing/read-statements.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { checkJournal, checkStatements, journalBalances, lackOf } from './support/auditor-tools.ts';
+import {
+  checkJournal,
+  checkStatements,
+  journalBalances,
+  lackOf,
+  lackOfCamtTools,
+  parseStatements,
+} from './support/auditor-tools.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
@@ -54,8 +61,8 @@ describe.skipIf(noHledger !== null)(`hledger ${noHledger ?? ''}`, { timeout: 60_
   });
 });
 
-const noXmllint = lackOf('xmllint');
-describe.skipIf(noXmllint !== null)(`xmllint ${noXmllint ?? ''}`, { timeout: 60_000 }, () => {
+const noTools = lackOfCamtTools();
+describe.skipIf(noTools !== null)(`ISO's schema ${noTools ?? ''}`, { timeout: 60_000 }, () => {
   it('accepts statements, and they have every balance as it is', async () => {
     const file = await report('camt053');
     expect(checkStatements(file)).toMatchObject({ accepted: true });
@@ -66,11 +73,14 @@ describe.skipIf(noXmllint !== null)(`xmllint ${noXmllint ?? ''}`, { timeout: 60_
       expect(closing).toBe(-balances.get(BigInt(account))!);
     }
     expect(statements.length).toBe(balances.size - (balances.has(0n) ? 1 : 0));
+    const parsed = parseStatements(file);
+    expect(parsed.statements).toHaveLength(statements.length);
+    expect(parsed.entries).toHaveLength(statements.reduce((sum, one) => sum + one.entries, 0));
   });
 
   it.each([
     ['six decimals', /(<Amt Ccy="EUR">\d+\.\d\d)/, '$10001'],
-    ['no closing balance', /<Bal>.*CLBD.*<\/Bal>/, ''],
+    ['no balances', /<Bal>.*<\/Bal>/g, ''],
     ['a name of an account that is too long', /<Id>(\d+)<\/Id>/, `<Id>$1${'0'.repeat(34)}</Id>`],
   ])('refuses statements with %s', async (_, from, to) => {
     const file = await report('camt053');
@@ -88,6 +98,11 @@ it('makes no statement of balances that the entries do not lead to', async () =>
     stderr: expect.stringContaining('do not lead'),
   });
   expect(stdout).not.toContain('</Document>');
+});
+
+it('says that a bundle has no notes', async () => {
+  const { stderr } = await run(defer, ['audit', 'camt053', bundle]);
+  expect(stderr).toContain('warning: the bundle has no notes');
 });
 
 it('tells what is wrong with a folder, and leaves with 2', async () => {

@@ -107,7 +107,7 @@ test('the command line adds a ledger and books every kind of transfer in it, and
   const fee = await ok('transfer', hex(elsewhere()), fees, '0.25', ...inGold);
   expect(fee).toContain(`balance of ${fees} is now 1.250 ${GOLD}\n`);
   expect(await ok('balance', fees)).toContain(`1.250 ${GOLD}`);
-  const statement = (await ok('statement', fees)).trim().split('\n');
+  const statement = (await ok('statement', fees, '--details')).trim().split('\n');
   expect(statement.map((line) => line.includes(`1.250 ${GOLD}`))).toEqual([false, false, true]);
 
   const client = connect(onTestFinished, addresses);

@@ -69,7 +69,8 @@ describe('reading by command', { timeout: 60_000 }, () => {
     ]);
     const text = await evenkeel('statement', formatId(alice), '--limit', '1');
     expect(text.stdout).toMatch(/-0\.75 EUR +-13\.25 EUR/);
-    expect(text.stdout).not.toContain('12.50 EUR');
+    expect(text.stdout).toContain('Opening balance  -12.50 EUR');
+    expect(text.stdout.match(/^\d{4}-/gm)).toHaveLength(1);
   });
 
   it('finds transfers and accounts by what they carry', async () => {

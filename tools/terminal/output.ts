@@ -45,13 +45,14 @@ export async function printTable(
   header: readonly string[],
   rows: AsyncIterable<readonly string[]>,
   signal: AbortSignal,
+  right: readonly number[] = [],
 ): Promise<void> {
   let chunk: (readonly string[])[] = [header];
   for await (const row of rows) {
     chunk.push(row);
     if (chunk.length < ROWS_AT_ONCE) continue;
-    await printLine(table(chunk), signal);
+    await printLine(table(chunk, right), signal);
     chunk = [];
   }
-  if (chunk.length > 0) await printLine(table(chunk), signal);
+  if (chunk.length > 0) await printLine(table(chunk, right), signal);
 }

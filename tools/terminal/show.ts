@@ -39,15 +39,20 @@ export function pendingTexts(
   ];
 }
 
-const WIDE = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\u3000-\u303f\uff01-\uff60]/gu;
+const WIDE =
+  /(?![\uff61-\uffdc])[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u33ff\ufe30-\ufe4f\uff01-\uff60\uffe0-\uffe6]/gu;
+const NO_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/gu;
 
 /** Counts the columns that a text takes in a terminal, where East Asian characters take two. */
 export function widthOf(text: string): number {
-  return text.replace(WIDE, '  ').length;
+  return text
+    .replace(NO_WIDTH, '')
+    .replace(WIDE, '  ')
+    .replace(/[\u{10000}-\u{10ffff}]/gu, ' ').length;
 }
 
-/** Writes a table with columns that are aligned to the left. */
-export function table(rows: readonly (readonly string[])[]): string {
+/** Writes a table with columns that are aligned to the left, except those with an index in `right`. */
+export function table(rows: readonly (readonly string[])[], right: readonly number[] = []): string {
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, i) => {
@@ -57,7 +62,10 @@ export function table(rows: readonly (readonly string[])[]): string {
   return rows
     .map((row) =>
       row
-        .map((cell, i) => cell + ' '.repeat(widths[i]! - widthOf(cell)))
+        .map((cell, i) => {
+          const space = ' '.repeat(widths[i]! - widthOf(cell));
+          return right.includes(i) ? space + cell : cell + space;
+        })
         .join('  ')
         .trimEnd(),
     )

@@ -1,4 +1,6 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parseId } from '../../../tools/terminal/parse.ts';
 
@@ -9,7 +11,16 @@ import { parseId } from '../../../tools/terminal/parse.ts';
 const TOOLS = { hledger: 'hledger', xmllint: 'libxml2-utils' } as const;
 type Tool = keyof typeof TOOLS;
 
-const SCHEMA = process.env.EVENKEEL_CAMT053_XSD ?? join(import.meta.dirname, 'camt053.xsd');
+/** camt-fetch.sh installs ISO's schema and the parser pycamt here. */
+const CAMT_TOOLS = join(
+  process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
+  'evenkeel-ci/camt',
+);
+const SCHEMA = process.env.EVENKEEL_CAMT053_XSD ?? join(CAMT_TOOLS, 'camt.053.001.08.xsd');
+const PARSE = `import json, sys
+from pycamt.parser import Camt053Parser
+parser = Camt053Parser.from_file(sys.argv[1])
+print(json.dumps({'statements': parser.get_statement_info(), 'entries': parser.get_transactions()}))`;
 
 /**
  * Tells why a test that needs the tool can't run here. Null if it can, as it must where CI runs.
@@ -18,6 +29,12 @@ export function lackOf(tool: Tool): string | null {
   const isThere = spawnSync(tool, ['--version']).status === 0;
   if (isThere || process.env.CI !== undefined) return null;
   return `needs ${tool}: apt-get install ${TOOLS[tool]}`;
+}
+
+export function lackOfCamtTools(): string | null {
+  if (existsSync(join(CAMT_TOOLS, 'installed')) || process.env.CI !== undefined)
+    return lackOf('xmllint');
+  return 'needs the schema and a parser: test/live/support/camt-fetch.sh';
 }
 
 export interface Verdict {
@@ -50,6 +67,19 @@ export function journalBalances(path: string): Map<bigint, bigint> {
   return balances;
 }
 
+export function journalTags(path: string): string[] {
+  return runTool('hledger', ['-f', path, 'tags']).stdout.trim().split('\n');
+}
+
+/** Gives what pycamt reads from a camt.053 file. */
+export function parseStatements(
+  path: string,
+): Record<'statements' | 'entries', Record<string, string | null>[]> {
+  const { status, stdout, stderr } = runTool(join(CAMT_TOOLS, 'bin/python'), ['-c', PARSE, path]);
+  if (status !== 0) throw new Error(`pycamt refuses ${path}: ${stderr}`);
+  return JSON.parse(stdout) as ReturnType<typeof parseStatements>;
+}
+
 export function checkStatements(path: string): Verdict {
   return verdictOf('xmllint', ['--noout', '--schema', SCHEMA, path]);
 }
@@ -59,7 +89,7 @@ function verdictOf(tool: Tool, args: readonly string[]): Verdict {
   return { accepted: status === 0, message: stderr };
 }
 
-function runTool(tool: Tool, args: readonly string[]) {
+function runTool(tool: string, args: readonly string[]) {
   // Names of ledgers may be in any script, which hledger reads only so.
   const env = { ...process.env, LC_ALL: 'C.UTF-8' };
   const run = spawnSync(tool, args, { encoding: 'utf8', env, maxBuffer: 1 << 28 });

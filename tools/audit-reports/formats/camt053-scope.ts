@@ -1,6 +1,5 @@
 import type { Ledger } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { currencyCodeOf } from '../../../proto/currency.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
@@ -8,12 +7,9 @@ import { formatId } from '../../terminal/parse.ts';
 import { type Account, accountsOf } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
+import { CURRENCY, currencyOf, MINOR_MAX, SCALE_MAX } from './camt053-xml.ts';
 import { PostingIndex } from './posting-index.ts';
 
-// The schema gives amounts these limits in ActiveOrHistoricCurrencyAndAmount.
-const MINOR_MAX = 10n ** 18n - 1n;
-const SCALE_MAX = 5;
-const CURRENCY = /^[A-Z]{3}$/;
 const ID_BYTES = 16;
 
 /** The statements are those of one account, of a ledger, or of all accounts. */
@@ -22,11 +18,6 @@ export interface CamtScope {
   readonly ledger: number | null;
   /** The currency of the scope's only ledger, if its name does not tell it. */
   readonly currency?: string;
-}
-
-/** The schema takes any three capitals, such as XAU. Gives null for a ledger without a currency. */
-export function currencyOf(ledger: Ledger): string | null {
-  return currencyCodeOf(ledger) ?? (CURRENCY.test(ledger.currency) ? ledger.currency : null);
 }
 
 /** Nobody owns a clearing account, so it gets no statement. */
@@ -41,8 +32,8 @@ export function* camtAccounts(
   }
 }
 
-/** Refuses accounts that the format can't express, before anything is written. */
-export function checkScope(bundle: Bundle, scope: CamtScope): void {
+/** Refuses accounts that the format can't express, before anything is written. Gives their ledgers. */
+export function checkScope(bundle: Bundle, scope: CamtScope): ReadonlySet<number> {
   const ledgers = new Set<number>();
   for (const account of camtAccounts(bundle, scope)) {
     if (!ledgers.has(account.ledger)) {
@@ -56,7 +47,7 @@ export function checkScope(bundle: Bundle, scope: CamtScope): void {
       );
     }
   }
-  if (ledgers.size > 0) return;
+  if (ledgers.size > 0) return ledgers;
   const { account, ledger } = scope;
   const what = account === null ? 'account' : `account ${formatId(account)}`;
   throw new MisuseError(
@@ -92,7 +83,7 @@ function largestOf({ opening, closing }: Account): bigint {
   );
 }
 
-/** Finds the posted entries of all accounts in the scope. */
+/** Finds the posted entries of all accounts in the scope. Transfers of 0 are none. */
 export async function indexPostings(
   bundle: Bundle,
   { account, ledger }: CamtScope,
@@ -106,7 +97,7 @@ export async function indexPostings(
     if (only !== null && !only.equals(id)) return;
     const minor = u128At(words, body + TransferWord.amount);
     if (minor > MINOR_MAX) throw contradiction(u128At(words, body + at));
-    postings.add(id, { unit, entry, isCredit }, minor);
+    if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor);
   };
   let legs = 0;
   for (const leg of legsByTime(bundle)) {

@@ -11,9 +11,9 @@ import { openBundle } from '../bundle/bundle.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
 import { randomBooks } from '../testing/random-books.ts';
 import { readStatements } from '../testing/read-statements.ts';
+import { recordsIn } from './bank-records.ts';
 import { camt053 } from './camt053.ts';
 import { type CamtScope, checkScope, indexPostings } from './camt053-scope.ts';
-import { ValueDays } from './value-days.ts';
 
 const ALL: CamtScope = { account: null, ledger: null };
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-camt-'));
@@ -23,8 +23,8 @@ async function written(scope: CamtScope): Promise<string> {
   const bundle = openBundle(folder);
   checkScope(bundle, scope);
   const postings = await indexPostings(bundle, scope, async () => {});
-  const valueDays = await ValueDays.read(bundle, async () => {});
-  return [...camt053(bundle, scope, postings, valueDays)].join('');
+  const records = await recordsIn(bundle, async () => {});
+  return [...camt053(bundle, scope, postings, records)].join('');
 }
 
 /** Writes books whose last entry is one transfer. `currency` and `scale` belong to ledger 1. */

@@ -1,7 +1,10 @@
+import type { Note } from '../../../client/index.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
+import { validText } from '../../terminal/text.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
+import { BundleNotes } from '../bundle/notes.ts';
 import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
 import { Times } from './times.ts';
 
@@ -26,6 +29,16 @@ const COLUMNS = [
   'user_data_32',
   'flags',
 ];
+/** Only a bundle that was exported with notes has these. */
+const NOTE_COLUMNS = [
+  'reference',
+  'text',
+  'party_name',
+  'party_account',
+  'metadata',
+  'value_day',
+  'note_erased',
+];
 const LINE_END = '\r\n';
 
 /**
@@ -34,8 +47,19 @@ const LINE_END = '\r\n';
  */
 export function* csv(bundle: Bundle, survey: Survey): Generator<string, void, undefined> {
   const times = new Times();
-  yield COLUMNS.join(',') + LINE_END;
-  for (const transfer of transfersOf(bundle, survey)) yield row(bundle, transfer, times);
+  const notes = bundle.noteFolders === null ? null : new BundleNotes(bundle);
+  yield [...COLUMNS, ...(notes === null ? [] : NOTE_COLUMNS)].join(',') + LINE_END;
+  for (const transfer of transfersOf(bundle, survey)) {
+    const note = notes === null ? '' : `,${noteCells(notes.of(transfer.leg) ?? {})}`;
+    yield row(bundle, transfer, times) + note + LINE_END;
+  }
+}
+
+export function noteCells(note: Note): string {
+  const { reference, text, partyName, partyAccount, metadata = {}, valueDay, erased } = note;
+  const pairs = Object.keys(metadata).length === 0 ? '' : JSON.stringify(metadata);
+  const texts = [reference, text, partyName, partyAccount, pairs, valueDay];
+  return [...texts.map((one) => quoted(one ?? '')), erased ? 'true' : ''].join(',');
 }
 
 function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: Times): string {
@@ -64,7 +88,7 @@ function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: 
     words[body + TransferWord.userData32]!,
     codeAndFlags >>> 16,
   ];
-  return cells.join(',') + LINE_END;
+  return cells.join(',');
 }
 
 /**
@@ -81,10 +105,10 @@ function kindOf(flags: number): string {
 }
 
 /**
- * A currency's name is the only text that somebody has chosen. Spreadsheets run a text that begins
- * like a formula, unless an apostrophe stands before it.
+ * Spreadsheets run a text that begins like a formula, unless an apostrophe stands before it. Some
+ * trim a cell first, and some begin a new one after a semicolon.
  */
-function quoted(name: string): string {
-  const text = /^[=+\-@＝＋－＠]/u.test(name) ? `'${name}` : name;
-  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+function quoted(chosen: string): string {
+  const text = validText(chosen).replace(/(?<=^|;)(?=[\s"]*[=+\-@＝＋－＠])/gu, "'");
+  return /[",;]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

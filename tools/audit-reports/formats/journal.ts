@@ -1,10 +1,12 @@
-import type { Balances } from '../../../client/index.ts';
+import type { Balances, Note } from '../../../client/index.ts';
 import { formatAmount } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
+import { validText } from '../../terminal/text.ts';
 import { accountsOf } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
+import { BundleNotes } from '../bundle/notes.ts';
 import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
 import { beginOf } from '../bundle/unit-transfers.ts';
 import { Chart } from './chart.ts';
@@ -35,6 +37,7 @@ export function* journal(
 class JournalWriter {
   readonly #bundle: Bundle;
   readonly #chart: Chart;
+  readonly #notes: BundleNotes;
   readonly #times = new Times();
   /**
    * Maps an account to its balance so far. Null means that balances are asserted only at the end.
@@ -44,6 +47,7 @@ class JournalWriter {
   constructor(bundle: Bundle, isRunning: boolean) {
     this.#bundle = bundle;
     this.#chart = new Chart(bundle);
+    this.#notes = new BundleNotes(bundle);
     this.#running = isRunning ? new Map() : null;
   }
 
@@ -93,7 +97,8 @@ decimal-mark .
     const debit = account(movesDebit, TransferWord.debitAccountId);
     const credit = account(movesCredit, TransferWord.creditAccountId);
     const head = `${this.#times.day(leg.booked)} (${code}) ${formatId(u128At(words, body))}`;
-    return `\n${head}\n${this.#posting(ledger, debit, amount)}${this.#posting(ledger, credit, -amount)}`;
+    const note = this.#notes.of(leg);
+    return `\n${head}\n${note === null ? '' : noteComments(note)}${this.#posting(ledger, debit, amount)}${this.#posting(ledger, credit, -amount)}`;
   }
 
   *closing(): Generator<string, void, undefined> {
@@ -123,6 +128,24 @@ decimal-mark .
     const { scale } = ledgerOf(this.#bundle, ledger);
     return `${formatAmount(minor, scale)} ${this.#chart.commodity(ledger)}`;
   }
+}
+
+/**
+ * Writes a note as tags in a transaction's comment, which ends only with its line. A comma ends a tag's
+ * value, so one that a colon follows is escaped: the text would otherwise make tags of its own.
+ */
+export function noteComments(note: Note): string {
+  const tags = [
+    ['reference', note.reference],
+    ['text', note.text],
+    ['party-name', note.partyName],
+    ['party-account', note.partyAccount],
+    ...Object.entries(note.metadata ?? {}).map((pair) => ['metadata', pair.join('=')]),
+    ['value-day', note.valueDay],
+    ['note', note.erased ? 'erased' : ''],
+  ];
+  const escaped = (text: string) => validText(text).replace(/,(?=.*:)/g, '\\u002c');
+  return tags.map(([tag, text]) => (text ? `    ; ${tag}: ${escaped(text)}\n` : '')).join('');
 }
 
 function postedOf({ debitsPosted, creditsPosted }: Balances): bigint {

@@ -1,16 +1,11 @@
 import Database from 'better-sqlite3';
+import type { Side } from './camt053-xml.ts';
 
 /** The place of an entry: the unit whose records have it, and its number there. */
 export interface Posting {
   readonly unit: number;
   readonly entry: number;
   readonly isCredit: 0 | 1;
-}
-
-/** The sum of all credits, or of all debits, of an account. */
-export interface Side {
-  readonly count: number;
-  readonly minor: bigint;
 }
 
 /**

@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest';
+import { BorrowerCode, borrowerAccountId, TransferCode } from '../basics/chart.ts';
+import { type Booking, partiesOf, valueDayOf, wordsOf } from './line.ts';
+
+const account = (name: keyof typeof BorrowerCode, party = 7n) =>
+  borrowerAccountId(1, party, BorrowerCode[name]);
+const PAYMENT: Booking = {
+  id: 9n,
+  debitAccountId: account('current'),
+  creditAccountId: account('interestDue'),
+  amount: 5n,
+  ledger: 1,
+  code: TransferCode.payment,
+  userData32: 0,
+  timestamp: 1n,
+};
+
+it("has words for the bank's bookings, and none for another transfer with their code", () => {
+  const to = (creditAccountId: bigint) => wordsOf({ ...PAYMENT, creditAccountId });
+  expect(to(account('interestDue'))).toBe('Interest');
+  expect(to(account('principal'))).toBe('Repayment of principal');
+  expect(to(account('current', 8n))).toBeNull();
+  expect(to(BigInt(BorrowerCode.principal))).toBeNull();
+});
+
+it("prefers a note's value day to the business day, also once the note is erased", () => {
+  const note = { erased: true, valueDay: '2026-01-31' };
+  expect(valueDayOf({ ...PAYMENT, note }, 1, 1)).toBe('2026-01-31');
+  expect(valueDayOf(PAYMENT, 1, 1)).toBe('1970-01-02');
+  expect(valueDayOf(PAYMENT, null, 0)).toBeNull();
+});
+
+it('does not show a payee to itself as the other party', () => {
+  const note = { partyName: 'Bob', partyAccount: 'bob 22222' };
+  const names = (id: bigint) => [id === PAYMENT.creditAccountId ? 'BOB22222' : 'ALICE111'];
+  const seenBy = (isCredit: boolean) => partiesOf({ ...PAYMENT, note }, isCredit, names);
+  expect(seenBy(false).other).toMatchObject({ name: 'Bob', number: 'bob 22222' });
+  expect(seenBy(true)).toMatchObject({
+    holder: { name: 'Bob' },
+    other: { name: null, number: 'ALICE111' },
+  });
+});

@@ -1,0 +1,122 @@
+import type { Transfer } from '../../client/index.ts';
+import {
+  BorrowerCode,
+  hasBankId,
+  hasOwnId,
+  OVER_LIMIT,
+  OwnCode,
+  TransferCode,
+} from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { isIban, plainName } from '../names/name.ts';
+
+// Statements for customers and camt.053 take their words, dates and parties from here.
+
+export type Booking = Pick<
+  Transfer,
+  | 'id'
+  | 'debitAccountId'
+  | 'creditAccountId'
+  | 'amount'
+  | 'ledger'
+  | 'code'
+  | 'userData32'
+  | 'timestamp'
+  | 'note'
+>;
+
+export interface Party {
+  readonly accountId: bigint;
+  /** An IBAN or account number. */
+  readonly number: string | null;
+  readonly name: string | null;
+}
+
+const { principal, interestDue, feesDue, undrawn } = BorrowerCode;
+const { cash, accrued, corrections, interestIncome } = OwnCode;
+
+/**
+ * The words for the bank's bookings, by transfer code and by the code of an account that the transfer
+ * passes. Any program may use these transfer codes, so the code alone does not tell.
+ */
+const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
+  [TransferCode.limit]: { [undrawn]: 'Credit line', [OVER_LIMIT]: 'Credit line' },
+  [TransferCode.draw]: { [principal]: 'Loan drawn' },
+  [TransferCode.fee]: { [feesDue]: 'Fee' },
+  [TransferCode.repayment]: { [cash]: 'Paid in' },
+  [TransferCode.payment]: {
+    [principal]: 'Repayment of principal',
+    [interestDue]: 'Interest',
+    [feesDue]: 'Fee',
+  },
+  [TransferCode.charge]: { [interestDue]: 'Interest' },
+  [TransferCode.refund]: { [accrued]: 'Interest refunded' },
+  [TransferCode.total]: { [interestIncome]: 'Interest accrued' },
+  [TransferCode.backdatedDraw]: { [cash]: 'Loan drawn' },
+  [TransferCode.backdatedRepayment]: { [cash]: 'Paid in' },
+  [TransferCode.correction]: { [corrections]: 'Correction' },
+  [TransferCode.backdatedCharge]: { [interestDue]: 'Interest' },
+  [TransferCode.returned]: { [cash]: 'Payment returned' },
+};
+
+/** A transfer with one of these codes names its day, if it passes this account of the institution. */
+const BACKDATED: Readonly<Record<number, number>> = {
+  [TransferCode.backdatedDraw]: cash,
+  [TransferCode.backdatedRepayment]: cash,
+  [TransferCode.correction]: corrections,
+};
+
+/** This is 9999-12-31. Another program may have put any number where a correction has its day. */
+const DAY_MAX = 2_932_896;
+
+/** Says what one of the bank's own bookings is. Gives null for any other transfer. */
+export function wordsOf({ code, ledger, debitAccountId, creditAccountId }: Booking): string | null {
+  for (const id of [debitAccountId, creditAccountId]) {
+    const account = Number(BigInt.asUintN(16, id));
+    const words = WORDS[code]?.[account];
+    if (words !== undefined && hasBankId(id, ledger, account)) return words;
+  }
+  return null;
+}
+
+/**
+ * Gives the note's value day, the day of a correction, or else `booked`, the business day of the
+ * booking. `booked` is null where that is not known, and `firstDay` then 0.
+ */
+export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
+  const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
+  if (note?.valueDay) return note.valueDay;
+  const account = BACKDATED[code];
+  const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
+  if (!passes(debitAccountId) && !passes(creditAccountId))
+    return booked === null ? null : formatDay(booked);
+  // The day that a correction names may be a first day that was corrected since.
+  return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
+}
+
+/** Of an account's names, oldest first, statements show the first IBAN, or else the first name. */
+export function shownName(names: readonly string[]): string | null {
+  return names.find(isIban) ?? names[0] ?? null;
+}
+
+/**
+ * Gives both parties as one side's statement shows them. A note's party is the other one, unless it
+ * has a name of this side's account: both customers of a transfer see the same note.
+ */
+export function partiesOf(
+  { debitAccountId, creditAccountId, note }: Booking,
+  isCredit: boolean,
+  namesOf: (accountId: bigint) => readonly string[],
+): { readonly holder: Party; readonly other: Party } {
+  const party = (accountId: bigint): Party => ({
+    accountId,
+    number: shownName(namesOf(accountId)),
+    name: null,
+  });
+  const holder = party(isCredit ? creditAccountId : debitAccountId);
+  const other = party(isCredit ? debitAccountId : creditAccountId);
+  const [name, number] = [note?.partyName || null, note?.partyAccount || null];
+  if (number !== null && namesOf(holder.accountId).includes(plainName(number) ?? ''))
+    return { holder: { ...holder, name }, other };
+  return { holder, other: { ...other, name, number: number ?? other.number } };
+}

@@ -1,0 +1,57 @@
+import { isTooOld } from '../../bank/basics/too-old.ts';
+import {
+  type BookedTransfer,
+  type CallOptions,
+  ClientError,
+  TransferFlag,
+} from '../../client/index.ts';
+
+// Rows are read as they were before there were notes, and read again only if some may have one. So a
+// list without notes needs neither a newer server nor a further unit.
+
+type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true };
+
+const ROWS_AT_ONCE = 500;
+/** Only the unit of a hold knows whether it has a note. A list goes on without it after this time. */
+const HOLDS_WAIT_MS = 2_000;
+const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
+
+export async function* inChunks<Row>(rows: AsyncIterable<Row>): AsyncGenerator<Row[]> {
+  const chunk: Row[] = [];
+  for await (const row of rows) if (chunk.push(row) === ROWS_AT_ONCE) yield chunk.splice(0);
+  if (chunk.length > 0) yield chunk;
+}
+
+/** Adds their notes to rows. `read` repeats the read that gave them, for a part of its time. */
+export async function* withNotes<Row extends BookedTransfer>(
+  rows: AsyncIterable<Row>,
+  read: (range: Range, options: CallOptions) => AsyncIterable<BookedTransfer>,
+): AsyncGenerator<Row, void, undefined> {
+  const keyOf = (row: BookedTransfer) => `${row.id}/${row.timestamp}`;
+  let asksForHolds = true;
+  for await (const chunk of inChunks(rows)) {
+    const isNeeded = chunk.some(({ flags }) => (flags & TransferFlag.noted) !== 0);
+    const mask = TransferFlag.noted | (isNeeded || asksForHolds ? RESOLVES : 0);
+    const wanted = chunk.filter(({ flags }) => (flags & mask) !== 0);
+    const notes = new Map<string, BookedTransfer['note']>();
+    if (wanted.length > 0) {
+      const times = wanted.map((row) => row.bookedTimestamp).sort((a, b) => Number(a - b));
+      const range = { from: times[0]!, to: times.at(-1)!, notes: true } as const;
+      try {
+        for await (const row of read(range, isNeeded ? {} : { timeoutMs: HOLDS_WAIT_MS }))
+          if (row.note !== undefined) notes.set(keyOf(row), row.note);
+      } catch (error) {
+        if (isNeeded || !(error instanceof ClientError)) throw error;
+        asksForHolds = false;
+        if (!isTooOld(error))
+          console.error(
+            "warning: not all units answer, so posts and voids lack their holds' notes",
+          );
+      }
+    }
+    for (const row of chunk) {
+      const note = notes.get(keyOf(row));
+      yield note === undefined ? row : { ...row, note };
+    }
+  }
+}

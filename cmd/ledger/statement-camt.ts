@@ -1,0 +1,71 @@
+import type { EvenkeelClient } from '../../client/index.ts';
+import {
+  currencyOf,
+  DOCUMENT_END,
+  documentHead,
+  type Entry,
+  identification,
+  MINOR_MAX,
+  SCALE_MAX,
+  STATEMENT_END,
+  StatementWriter,
+} from '../../tools/audit-reports/formats/camt053-xml.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { printText } from '../../tools/terminal/output.ts';
+import { AccountNames, balanceOf, daysOf, otherOf, type Statement } from './customer-statement.ts';
+import { seenBy } from './transfer-text.ts';
+
+/** The format has its sums before its entries, so these are kept in memory. */
+const ENTRIES_MAX = 100_000;
+
+/** Prints nothing unless all of the statement could be read. */
+export async function printCamt053(
+  client: EvenkeelClient,
+  { account, ledger, calendar, period, rows }: Statement,
+  signal: AbortSignal,
+): Promise<void> {
+  const currency = currencyOf(ledger);
+  if (currency === null || ledger.scale > SCALE_MAX) {
+    throw new MisuseError(
+      `--camt053 needs a currency of three letters with up to ${SCALE_MAX} decimals, and ledger ${ledger.number} is ${ledger.currency} with ${ledger.scale}; 'evenkeel audit camt053' takes --currency`,
+    );
+  }
+  const entries: Entry[] = [];
+  const others = [account.id];
+  let opening: bigint | null = null;
+  for await (const row of rows) {
+    if (entries.length === ENTRIES_MAX) {
+      throw new MisuseError(
+        `--camt053 takes ${ENTRIES_MAX} entries at most; choose a shorter period, or use 'evenkeel audit camt053'`,
+      );
+    }
+    const { isDebit, balance, change } = seenBy(account.id, row);
+    opening ??= balance - change;
+    const days = await daysOf(calendar, account, row);
+    entries.push({ booking: row, isCredit: !isDebit, booked: row.bookedTimestamp, ...days });
+    others.push(otherOf(account, row));
+  }
+  opening ??= balanceOf(await period.opening());
+  const side = (isCredit: boolean) => {
+    const own = entries.filter((entry) => entry.isCredit === isCredit);
+    return { count: own.length, minor: own.reduce((sum, { booking }) => sum + booking.amount, 0n) };
+  };
+  const [credits, debits] = [side(true), side(false)];
+  const sums = [opening, opening + credits.minor - debits.minor, credits.minor + debits.minor];
+  if (sums.some((minor) => minor > MINOR_MAX || -minor > MINOR_MAX))
+    throw new MisuseError('--camt053 cannot represent amounts of more than 18 digits; use --json');
+  const names = new AccountNames(client, ledger.number);
+  await names.read(others);
+
+  const { from, to } = period;
+  // The same period with the same bookings has the same ids, so that an importer sees a duplicate.
+  const subject = `${account.id} ${account.timestamp} ${from} ${to} ${sums.join(' ')}`;
+  const made = new Date().toISOString();
+  const writer = new StatementWriter(currency, ledger.scale, names.of);
+  const id = identification(`statement ${subject}`);
+  const summary = { id, made, accountId: account.id, from, to, opening, credits, debits };
+  await printText(documentHead(identification(`message ${subject}`), made), signal);
+  await printText(writer.head(summary), signal);
+  for (const entry of entries) await printText(writer.entry(entry), signal);
+  await printText(STATEMENT_END + DOCUMENT_END, signal);
+}

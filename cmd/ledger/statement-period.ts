@@ -1,0 +1,123 @@
+import { hasBankId } from '../../bank/basics/chart.ts';
+import { DAY_MS } from '../../bank/basics/dates.ts';
+import { isOfOlderServer } from '../../bank/basics/own-fault.ts';
+import { diaryUnitOf } from '../../bank/diary/diary.ts';
+import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
+import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
+import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
+import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { timeText } from '../../tools/terminal/show.ts';
+import { ifReadable } from './account-arg.ts';
+import { businessDays, type Period, periodOfTimes } from './by-day.ts';
+import { type TimeFlags, timesOf } from './filter.ts';
+
+export interface PeriodFlags extends TimeFlags {
+  readonly day?: string;
+  readonly month?: string;
+}
+
+/** An institution dates by its business days, and any other ledger by UTC. */
+export type Calendar = { readonly institution: Institution; readonly today: Day } | 'utc';
+
+/** The ends of a period as a statement names them: days such as 2026-01-31, or times. */
+export interface NamedPeriod extends Period {
+  readonly from: string;
+  readonly to: string;
+}
+
+const DATE = /^(\d{4}-\d\d-\d\d|\d{8})$/;
+
+export function utcDayOf(timestamp: bigint): Day {
+  return Number(timestamp / MS_NS / BigInt(DAY_MS));
+}
+
+export function parseMonth(text: string): [first: Day, last: Day] {
+  const [, year = 0, month = 0] = /^(\d{4})-(\d\d)$/.exec(text)?.map(Number) ?? [];
+  if (year <= 1970 || year > 2261 || month < 1 || month > 12)
+    throw new MisuseError(`--month: ${JSON.stringify(text)} is not a month; write it as 2026-01`);
+  return [Date.UTC(year, month - 1) / DAY_MS, Date.UTC(year, month) / DAY_MS - 1];
+}
+
+/** Gives null, with a warning, if the calendar can't be read and the statement can do without. */
+export async function calendarOf(
+  client: EvenkeelClient,
+  { id, code }: Account,
+  ledger: Ledger,
+  isNeeded: boolean,
+): Promise<Calendar | null> {
+  const { units } = await client.topology();
+  const read = async (): Promise<Calendar> => {
+    const institution = await Institution.find(client, ledger, units);
+    if (institution !== null) return { institution, today: await institution.today() };
+    if (!hasBankId(id, ledger.number, code)) return 'utc';
+    const text = `the control records of ${ledger.currency} are hidden; ask for the role reader for its whole ledger`;
+    throw new BankError('institution_unknown', text);
+  };
+  if (isNeeded) return read();
+  const what = 'whether the ledger has business days; dates are in UTC';
+  return ifReadable(client, ledger.number, what, async (timeoutMs) => {
+    // This read fails quickly if the unit of the control records is down.
+    const probe = { unit: diaryUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
+    await client.transferPage({ ...probe, limit: 1 }, { timeoutMs }).catch((error: unknown) => {
+      if (!isOfOlderServer(error)) throw error;
+    });
+    return read().catch((error: unknown) => {
+      if (!(error instanceof BankError)) throw error;
+      console.error(`warning: dates are in UTC, since ${error.message}`);
+      return null;
+    });
+  });
+}
+
+/** With `isByDays`, the dates of --from and --to are an institution's business days. */
+export async function periodOf(
+  client: EvenkeelClient,
+  account: Account,
+  calendar: Calendar | null,
+  flags: PeriodFlags,
+  isByDays: boolean,
+): Promise<NamedPeriod> {
+  const { day, month } = flags;
+  const [from, to] =
+    month === undefined ? [flags.from, flags.to] : parseMonth(month).map(formatDay);
+  const isDays = [from, to].every((text) => text === undefined || DATE.test(text));
+  if (calendar !== null && calendar !== 'utc' && isDays && (isByDays || day || month)) {
+    const { institution, today } = calendar;
+    const present = businessDay(institution, today);
+    if (day !== undefined) {
+      const one = parseDay('--day', day);
+      if (one !== today) await institution.diary.closed(one);
+      return named(await businessDays(institution, account, today, one, one), one, one);
+    }
+    const { firstDay } = institution;
+    const first = from === undefined ? firstDay : Math.max(firstDay, parseDay('--from', from));
+    const last = to === undefined ? present : Math.min(present, parseDay('--to', to));
+    if (from === undefined && to === undefined)
+      return named(periodOfTimes(client, account, {}), first, Math.max(first, last));
+    if (first > last) {
+      const days = `${formatDay(firstDay)} to ${formatDay(present)}`;
+      const field = month === undefined ? '--from, --to' : '--month';
+      throw new BankError(
+        'bad_input',
+        `${field}: the period has none of the business days ${days}`,
+      );
+    }
+    return named(await businessDays(institution, account, today, first, last), first, last);
+  }
+  if (day !== undefined)
+    throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is no institution`);
+  const times = timesOf({ ...(from !== undefined && { from }), ...(to !== undefined && { to }) });
+  const now = BigInt(Date.now()) * MS_NS;
+  const end = times.to !== undefined && times.to < now ? times.to : now;
+  const begin = times.from ?? (account.timestamp < end ? account.timestamp : end);
+  if (isByDays && begin > end)
+    throw new MisuseError('the period begins after its end, or in the future; check its dates');
+  const period = periodOfTimes(client, account, times);
+  if (isDays) return named(period, utcDayOf(begin), utcDayOf(end));
+  return { ...period, from: timeText(begin), to: timeText(end) };
+}
+
+function named(period: Period, first: Day, last: Day): NamedPeriod {
+  return { ...period, from: formatDay(first), to: formatDay(last) };
+}

@@ -1,0 +1,115 @@
+import { TransferCode } from '../../../bank/basics/chart.ts';
+import { Institution } from '../../../bank/institution/institution.ts';
+import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
+import type { Booking } from '../../../bank/statements/line.ts';
+import type { EvenkeelClient } from '../../../client/index.ts';
+import { TransferWord } from '../../../ledger/layout.ts';
+import { readU64 } from '../../../ledger/words.ts';
+import { u128At } from '../../../server/node/books/verify/words.ts';
+import type { Bundle } from '../bundle/bundle.ts';
+import { BundleNotes } from '../bundle/notes.ts';
+import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
+import { BusinessDays, DAY_CODES } from './business-days.ts';
+
+/** A statement needs these beside the account's own transfers. */
+export interface BankRecords {
+  readonly days: BusinessDays;
+  readonly names: Names;
+  readonly notes: BundleNotes;
+}
+
+type Pause = (done: number) => Promise<void>;
+
+class Names {
+  readonly #names = new Map<string, readonly string[]>();
+
+  /** This searches all names, which is quick enough for the one of a command line. */
+  find(ledger: number, name: string): bigint | null {
+    for (const [key, names] of this.#names)
+      if (key.startsWith(`${ledger}/`) && names.includes(name)) return BigInt(key.split('/')[1]!);
+    return null;
+  }
+
+  add(ledger: number, accountId: bigint, name: string | null): void {
+    if (name !== null)
+      this.#names.set(`${ledger}/${accountId}`, [...this.of(ledger, accountId), name]);
+  }
+
+  of(ledger: number, accountId: bigint): readonly string[] {
+    return this.#names.size === 0 ? [] : (this.#names.get(`${ledger}/${accountId}`) ?? []);
+  }
+}
+
+/** A bundle has the control records and claims of its period, unless it is of one account. */
+export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecords> {
+  const [days, names, notes] = [new BusinessDays(), new Names(), new BundleNotes(bundle)];
+  const claimed = new Set<bigint>();
+  let legs = 0;
+  for (const leg of legsByTime(bundle)) {
+    legs += 1;
+    if (legs % LEGS_AT_ONCE === 0) await pause(legs);
+    const { words, body } = leg;
+    const codeAndFlags = words[body + TransferWord.codeAndFlags]!;
+    const code = codeAndFlags & 0xffff;
+    if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
+    const row = {
+      ...bookingOf(leg, notes),
+      flags: codeAndFlags >>> 16,
+      userData64: readU64(words, body + TransferWord.userData64),
+      userData128: u128At(words, body + TransferWord.userData128),
+    };
+    if (code !== TransferCode.name) days.add(row);
+    else if (isClaim(row)) {
+      // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
+      const id = claimId(row.ledger, row);
+      if (claimed.has(id) || (row.id !== id && bundle.fromTime > 0n)) continue;
+      claimed.add(id);
+      names.add(row.ledger, row.userData128, nameIn(row));
+    }
+  }
+  return { days, names, notes };
+}
+
+/** Takes the business days and names of these ledgers from a cluster, and the notes from the bundle. */
+export async function recordsAt(
+  client: EvenkeelClient,
+  bundle: Bundle,
+  ledgers: ReadonlySet<number>,
+  pause: Pause,
+): Promise<BankRecords> {
+  const [days, names] = [new BusinessDays(), new Names()];
+  const { units } = await client.topology();
+  let done = 0;
+  for (const number of ledgers) {
+    for await (const { accountId, name } of allNames(client, number)) {
+      names.add(number, accountId, name);
+      done += 1;
+      if (done % 1_000 === 0) await pause(done);
+    }
+    const institution = await Institution.find(client, bundle.ledgers.get(number)!, units);
+    if (institution === null) continue;
+    // Closes are read before cuts, so that no closed day lacks its cut.
+    for (const code of DAY_CODES) {
+      for await (const row of client.statement(institution.diary.accountId, { code }))
+        days.add(row);
+      await pause(done);
+    }
+  }
+  return { days, names, notes: new BundleNotes(bundle) };
+}
+
+export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
+  const { words, body } = leg;
+  const note = notes.of(leg);
+  return {
+    id: u128At(words, body + TransferWord.id),
+    debitAccountId: u128At(words, body + TransferWord.debitAccountId),
+    creditAccountId: u128At(words, body + TransferWord.creditAccountId),
+    amount: u128At(words, body + TransferWord.amount),
+    ledger: words[body + TransferWord.ledger]!,
+    code: words[body + TransferWord.codeAndFlags]! & 0xffff,
+    userData32: words[body + TransferWord.userData32]!,
+    timestamp: readU64(words, body + TransferWord.timestamp),
+    ...(note !== null && { note }),
+  };
+}

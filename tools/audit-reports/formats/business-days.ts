@@ -1,0 +1,91 @@
+import { hasOwnId, OwnCode, TransferCode } from '../../../bank/basics/chart.ts';
+import { type Day, dateIn } from '../../../bank/basics/dates.ts';
+import { timeZoneOf } from '../../../bank/diary/entries.ts';
+import { businessDay, MS_NS } from '../../../bank/institution/calendar.ts';
+import type { Transfer } from '../../../client/index.ts';
+
+export type ControlRecord = Pick<
+  Transfer,
+  'debitAccountId' | 'ledger' | 'code' | 'timestamp' | 'userData32' | 'userData64' | 'userData128'
+>;
+
+interface Diary {
+  firstDay: Day;
+  lastClosed: Day | null;
+  readonly timeZone: ControlRecord[];
+  calendar?: { readonly timeZone: string; readonly openedOn: Day } | null;
+  /** The cuts of each unit ascend. A date that shares an earlier cut has no transfers. */
+  readonly cuts: Map<number, { readonly day: Day; readonly timestamp: bigint }[]>;
+}
+
+/** The control records with these codes tell an institution's business days. */
+export const DAY_CODES: readonly number[] = [
+  TransferCode.opening,
+  TransferCode.timeZone,
+  TransferCode.closed,
+  TransferCode.cut,
+];
+
+/** Tells in which business day an institution's transfers were booked, by its control records. */
+export class BusinessDays {
+  readonly #diaries = new Map<number, Diary>();
+
+  /** Takes the records of each code in the order of booking, and all before the first question. */
+  add(record: ControlRecord): void {
+    const { debitAccountId, ledger, code, userData32, userData64, userData128 } = record;
+    if (!hasOwnId(debitAccountId, ledger, OwnCode.diary)) return;
+    const diary: Diary = this.#diaries.get(ledger) ?? {
+      firstDay: 0,
+      lastClosed: null,
+      timeZone: [],
+      cuts: new Map(),
+    };
+    this.#diaries.set(ledger, diary);
+    if (code === TransferCode.opening) diary.firstDay = userData32;
+    if (code === TransferCode.timeZone) diary.timeZone.push(record);
+    if (code === TransferCode.closed) diary.lastClosed = userData32;
+    if (code !== TransferCode.cut) return;
+    const cuts = diary.cuts.get(userData32) ?? [];
+    diary.cuts.set(userData32, cuts);
+    cuts.push({ day: Number(BigInt.asUintN(32, userData64)), timestamp: userData128 });
+  }
+
+  /** Gives 0 if the records lack the opening. */
+  firstOf(ledger: number): Day {
+    return this.#diaries.get(ledger)?.firstDay ?? 0;
+  }
+
+  /** Gives null if the records show neither the day's close nor the institution's calendar. */
+  of(ledger: number, unit: number, booked: bigint): Day | null {
+    const diary = this.#diaries.get(ledger);
+    if (diary === undefined) return null;
+    const cuts = diary.cuts.get(unit) ?? [];
+    let [low, high] = [0, cuts.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (booked <= cuts[middle]!.timestamp) high = middle;
+      else low = middle + 1;
+    }
+    return cuts[low]?.day ?? openDayOf(diary, booked);
+  }
+}
+
+function openDayOf(diary: Diary, booked: bigint): Day | null {
+  const { firstDay, lastClosed } = diary;
+  if (diary.calendar === undefined) diary.calendar = calendarOf(diary);
+  if (diary.calendar === null) return null;
+  const open = lastClosed === null ? firstDay : lastClosed + 1;
+  return businessDay({ ...diary.calendar, firstDay }, open, Number(booked / MS_NS));
+}
+
+function calendarOf({ firstDay, timeZone: records }: Diary): Exclude<Diary['calendar'], undefined> {
+  if (firstDay === 0 || records.length === 0) return null;
+  const timeZone = timeZoneOf(records);
+  try {
+    return { timeZone, openedOn: dateIn(timeZone, Number(records[0]!.timestamp / MS_NS)) };
+  } catch (error) {
+    // The ledger's writers can book any text as a zone.
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
