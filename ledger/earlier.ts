@@ -37,17 +37,18 @@ export const TALLY_WORDS = 3;
 const KIND = 2;
 const F = TransferFlag;
 
-/** Adds one side of the transfer record at `r` to the tally at `at`. */
+/** Adds one side of the transfer record at `r` to the tally at `at`. Older rules know no `blocking` flags. */
 export function addToTally(
   tally: Int32Array,
   at: number,
   record: Uint32Array,
   r: number,
   isDebit: boolean,
+  blocking: number = BLOCKING,
 ): void {
   const flags = record[r + TransferWord.codeAndFlags]! >>> 16;
   let kind: number = Earlier.plain;
-  if (isDebit && (flags & BLOCKING) !== 0) kind = Earlier.exclusive;
+  if (isDebit && (flags & blocking) !== 0) kind = Earlier.exclusive;
   else if ((flags & F.voidPendingTransfer) !== 0) kind = Earlier.voids;
   else if ((flags & F.postPendingTransfer) !== 0) kind = Earlier.posts;
   else {

@@ -215,7 +215,7 @@ function createAll(
     if (isLinked && i < count - 1) continue;
     if (chain.open) chain.end();
     for (; isDeferred && chainAt <= at; chainAt += RECORD_WORDS) {
-      deferred.add(state.accounts, words, chainAt);
+      deferred.add(state, words, chainAt);
     }
     isDeferred = false;
   }

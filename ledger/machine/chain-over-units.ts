@@ -79,7 +79,7 @@ export function prepareChain(
       recordDecision(state, asking, sequence, kind, status, told);
     }
     if (kind === CrossingKind.chain && state.isSerializable) {
-      if (isDeferred) state.deferred.add(state.accounts, words, at);
+      if (isDeferred) state.deferred.add(state, words, at);
       if (failure !== null) tellGuess(state, members, i, failure);
       else if (count === 1 && !opens)
         outcome.credit = state.accounts.find(words, at + W.creditAccountId);

@@ -1,6 +1,7 @@
+import { BLOCKING } from '../block.ts';
 import { addToTally, hintOf, TALLY_WORDS } from '../earlier.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { TransferWord } from '../layout.ts';
+import { RuleVersion, TransferWord } from '../layout.ts';
 import { resolves } from '../leg.ts';
 import type { AccountStore } from './account-store.ts';
 
@@ -23,7 +24,11 @@ export class Deferred {
     this.isEmpty = true;
   }
 
-  add(accounts: AccountStore, record: Uint32Array, at: number): void {
+  add(
+    { accounts, ruleVersion }: { readonly accounts: AccountStore; readonly ruleVersion: number },
+    record: Uint32Array,
+    at: number,
+  ): void {
     this.isEmpty = false;
     this.#ids.add(keyOf(record, at + W.id));
     if (resolves(record, at)) this.#ids.add(keyOf(record, at + W.pendingId));
@@ -31,7 +36,7 @@ export class Deferred {
       const handle = accounts.find(record, at + (isDebit ? W.debitAccountId : W.creditAccountId));
       if (handle === NO_ACCOUNT) continue;
       const tally = this.#tallies.get(handle) ?? new Int32Array(TALLY_WORDS);
-      addToTally(tally, 0, record, at, isDebit);
+      addToTally(tally, 0, record, at, isDebit, ruleVersion < RuleVersion.blocks ? 0 : BLOCKING);
       this.#tallies.set(handle, tally);
     }
   }

@@ -1,7 +1,14 @@
 import { RECORD_KIND } from '../audit-layout.ts';
 import { kindOf } from '../crossing-kind.ts';
 import { notesOf, type SubBatch } from '../entry.ts';
-import { CrossingKind, OpenRowWord, RECORD_WORDS, ResultWord, TransferWord } from '../layout.ts';
+import {
+  CrossingKind,
+  OpenRowWord,
+  RECORD_WORDS,
+  ResultWord,
+  RuleVersion,
+  TransferWord,
+} from '../layout.ts';
 import { isImported } from '../leg.ts';
 import {
   ERASURE_REASON_WORD,
@@ -95,6 +102,8 @@ export function eraseNote(
 export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
   const at = row + OpenRowWord.record;
   if (!isNoted(words, at) || kindOf(words, row) === CrossingKind.account) return;
+  // Under older rules the flag is reserved, and a chain that has it may go round to be refused.
+  if (state.ruleVersion < RuleVersion.notes) return;
   if (words[row + OpenRowWord.askedBy] !== 0) return;
   const { id, timestamp, ledger } = TransferWord;
   erase(
