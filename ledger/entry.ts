@@ -174,7 +174,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
   const takesHints = kind === SubBatchKind.createTransfers || kind === SubBatchKind.decide;
   const hasHints = takesHints && (flags & SubBatchFlag.hints) !== 0;
   const knownFlags =
-    (hasHints ? SubBatchFlag.hints | SubBatchFlag.amounts : 0) |
+    (hasHints ? SubBatchFlag.hints | SubBatchFlag.amounts | SubBatchFlag.notes : 0) |
     SubBatchFlag.balances |
     (isClients ? SubBatchFlag.imported : 0) |
     (isClients ? SubBatchFlag.overUnits : 0) |
@@ -183,7 +183,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     (kind === SubBatchKind.complete ? SubBatchFlag.amounts : 0);
   if ((flags & ~knownFlags) !== 0) malformed(`a sub-batch has the flags ${flags}`);
   let bodyWords = bodyWordsOf(kind, count, flags);
-  if ((flags & SubBatchFlag.notes) !== 0) {
+  if (kind === SubBatchKind.createTransfers && (flags & SubBatchFlag.notes) !== 0) {
     bodyWords = endOfNotes(payload, bodyAt, count, bodyAt + bodyWords) - bodyAt;
   }
   if (payload[at + SubBatchWord.bodyWords] !== bodyWords || bodyAt + bodyWords > payload.length) {

@@ -275,6 +275,7 @@ export const SubBatchFlag = {
   /**
    * The body of a `createTransfers` ends, after hints and amounts, with a note for each record that
    * has the flag `noted`, in order. Without this such a record is refused with `reserved_flag`.
+   * A `decide` has no notes. Its flag makes the far unit adopt RuleVersion.notes first.
    */
   notes: 1 << 7,
 } as const;

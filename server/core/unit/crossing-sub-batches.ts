@@ -37,6 +37,7 @@ export function decideOf(
   const hasHints = machine.ruleVersion >= RuleVersion.serializable;
   const count = sequences.length;
   let flags = hasHints ? SubBatchFlag.hints : 0;
+  if (machine.ruleVersion >= RuleVersion.notes) flags |= SubBatchFlag.notes;
   const items = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS;
   const amounts = items + count * DECIDE_ITEM_WORDS;
   const all = new Uint32Array(amounts + count * 4);

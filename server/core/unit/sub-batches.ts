@@ -35,7 +35,7 @@ export function needsHints(subBatch: Uint32Array): boolean {
   return subBatch[endOfRecords(subBatch) + HintWord.doubt] !== 0;
 }
 
-/** A gateway sends such a sub-batch only once all servers know RuleVersion.notes. */
+/** Gateways and units send such a sub-batch only once all servers know RuleVersion.notes. */
 export function needsNoteRules(subBatch: Uint32Array): boolean {
   const kindAndFlags = subBatch[SubBatchWord.kindAndFlags]!;
   return concernsNotes({ kind: kindAndFlags & 0xffff, flags: kindAndFlags >>> 16 });
