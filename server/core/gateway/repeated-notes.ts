@@ -2,11 +2,13 @@ import { RECORD_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.t
 import { contentOf, isErased, NoteWord } from '../../../ledger/note.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
+import { sameId } from '../books/row.ts';
 import type { EvenkeelError } from '../error.ts';
 import type { RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
 import { findNotes } from './note-lookup.ts';
 import type { RequestNotes } from './noted-records.ts';
+import { isLinked } from './routing.ts';
 
 /**
  * Apply can't read stored notes, so it answers `exists` whatever they say. This compares them, and
@@ -20,10 +22,17 @@ export function compareRepeatedNotes(
   stride: number,
   done: (error: EvenkeelError | null) => void,
 ): RequestHandle | null {
+  const compare = (event: number, first: Uint32Array) => {
+    if (isSame(first, notes.noteOf(event))) return;
+    results[event * stride + ResultWord.status] = TransferStatus.exists_with_different_note;
+  };
   const events: number[] = [];
   for (let event = 0; event * stride < results.length; event += 1) {
     const exists = results[event * stride + ResultWord.status] === TransferStatus.exists;
-    if (exists && notes.wordsOf(event) > 0) events.push(event);
+    if (!exists || notes.wordsOf(event) === 0) continue;
+    const twin = twinInChain(records, event);
+    if (twin < 0) events.push(event);
+    else compare(event, notes.noteOf(twin));
   }
   if (events.length === 0) return null;
   const booked = events.map((event) => {
@@ -32,12 +41,20 @@ export function compareRepeatedNotes(
     return record;
   });
   return findNotes(context, booked, (error, stored) => {
-    stored.forEach(({ note }, i) => {
-      if (isSame(note, notes.noteOf(events[i]!))) return;
-      results[events[i]! * stride + ResultWord.status] = TransferStatus.exists_with_different_note;
-    });
+    for (const [i, { note }] of stored.entries()) compare(events[i]!, note);
     done(error);
   });
+}
+
+/**
+ * Gives the earlier member of the event's chain that has its id, or -1. That was undone with the chain,
+ * so no unit has its note.
+ */
+function twinInChain(records: Uint32Array, event: number): number {
+  for (let i = event - 1; i >= 0 && isLinked(records, i); i -= 1) {
+    if (sameId(records, i * RECORD_WORDS, records, event * RECORD_WORDS)) return i;
+  }
+  return -1;
 }
 
 function isSame(stored: Uint32Array, given: Uint32Array): boolean {
