@@ -4,7 +4,7 @@
  * id, a timeout and an audit record like any transfer, and never crosses between units. Its void
  * has the same blocking flags, which lets a gateway judge the caller's rights by the record alone.
  */
-import { AccountFlag, RECORD_WORDS, TransferFlag, TransferWord } from './layout.ts';
+import { AccountFlag, TransferFlag, TransferWord } from './layout.ts';
 
 export const BLOCKING = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
 export const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked;
@@ -12,12 +12,6 @@ export const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked;
 /** The transfer record at `at` sets or lifts a block, or is that of a block that has expired. */
 export function isBlocking(record: Uint32Array, at = 0): boolean {
   return (record[at + TransferWord.codeAndFlags]! & (BLOCKING << 16)) !== 0;
-}
-
-/** Gives the number of the first of so many transfer records that sets or lifts a block, or -1. */
-export function firstBlocking(records: Uint32Array, count: number): number {
-  for (let i = 0; i < count; i += 1) if (isBlocking(records, i * RECORD_WORDS)) return i;
-  return -1;
 }
 
 /** Gives the AccountFlag bits that the block of this record causes. */

@@ -1,4 +1,4 @@
-import { firstBlocking, isBlocking } from '../../../ledger/block.ts';
+import { isBlocking } from '../../../ledger/block.ts';
 import { doubtedMember, doubtedStatus, doubtOf, isDoubt, isSearch } from '../../../ledger/doubt.ts';
 import {
   HintWord,
@@ -40,7 +40,6 @@ export class Attempts {
   readonly #records: Uint32Array;
   readonly #count: number;
   readonly notes: RequestNotes | null;
-  readonly #hasBlocks: boolean;
   /** These are by the first event of a chain, or by a single event. Few requests have any. */
   #attempts: Map<number, Attempt> | null = null;
   /** Each event has a u128 here once a unit has told any guess. */
@@ -64,7 +63,6 @@ export class Attempts {
     this.#records = records;
     this.#count = count;
     this.notes = kind === 'transfers' ? RequestNotes.of(records, count) : null;
-    this.#hasBlocks = kind === 'transfers' && firstBlocking(records, count) >= 0;
   }
 
   beginRound(order: RequestOrder | null): void {
@@ -155,14 +153,7 @@ export class Attempts {
     const words = this.#context.slab.take(notes + (this.notes?.wordsOfAll(events) ?? 0));
     const kind =
       this.#kind === 'accounts' ? SubBatchKind.createAccounts : SubBatchKind.createTransfers;
-    // The flag `notes` makes the leader adopt the rules of blocks first, also for a lift without a note.
-    const blocks =
-      this.#hasBlocks && events.some((event) => isBlocking(this.#records, event * RECORD_WORDS));
-    const added =
-      (hasHints ? SubBatchFlag.hints : 0) |
-      (hasGuesses ? SubBatchFlag.amounts : 0) |
-      (words.length > notes || blocks ? SubBatchFlag.notes : 0);
-    words[SubBatchWord.kindAndFlags] = ((flags | added) << 16) | kind;
+    let needsNoteRules = words.length > notes;
     words[SubBatchWord.count] = count;
     words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;
     for (let i = 0; i < count; i += 1) {
@@ -173,9 +164,16 @@ export class Attempts {
         words,
         SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS,
       );
+      needsNoteRules ||=
+        kind === SubBatchKind.createTransfers && isBlocking(this.#records, event * RECORD_WORDS);
       if (hasHints && order !== null) words[hints + HintWord.earlier + i] = order.earlierOf(event);
       if (hasGuesses) copy(this.#needGuesses(), event * 4, words, guesses + i * 4);
     }
+    const added =
+      (hasHints ? SubBatchFlag.hints : 0) |
+      (hasGuesses ? SubBatchFlag.amounts : 0) |
+      (needsNoteRules ? SubBatchFlag.notes : 0);
+    words[SubBatchWord.kindAndFlags] = ((flags | added) << 16) | kind;
     if (hasHints) words.set([this.#ticket, doubt], hints + HintWord.ticket);
     this.notes?.copy(events, words, notes);
     return words;

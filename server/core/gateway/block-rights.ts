@@ -16,6 +16,7 @@ export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number
 /** Gives the first transfer that needs a role which the caller lacks altogether, or -1. */
 export function firstWithoutRole({ roles }: Rights, records: Uint32Array, count: number): number {
   const [mayBlock, mayBook] = [roles.has('compliance'), roles.has('writer')];
+  if (mayBlock && mayBook) return -1;
   for (let i = 0; i < count; i += 1) {
     if (!(isBlocking(records, i * RECORD_WORDS) ? mayBlock : mayBook)) return i;
   }

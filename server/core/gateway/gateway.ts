@@ -27,10 +27,8 @@
  */
 
 import { invariant } from '../../../consensus/invariant.ts';
-import { firstBlocking } from '../../../ledger/block.ts';
 import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';
-import { isNoted } from '../../../ledger/note.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { EvenkeelError } from '../error.ts';
@@ -72,7 +70,7 @@ import type { Ledgers } from './ledgers.ts';
 import { AccountLookup, AgreedTransferLookup, TransferLookup } from './lookups.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
-import { NoteRules } from './note-rules.ts';
+import { NoteRules, needOf } from './note-rules.ts';
 import { hasNotes, saltNotes } from './noted-records.ts';
 import type { OpenRequests } from './open-requests.ts';
 import { AccountPage, type PageRequest, QueryPage, UnitAccountsPage } from './pages.ts';
@@ -478,24 +476,9 @@ export class UnitGateway implements Gateway {
       const beginIfKnown = () => this.#ledgerCheck.beginIfKnown(unknown, begin, refuse);
       if (kind === 'accounts') return beginIfKnown();
       if (hasNotes(records, count)) saltNotes(records, count, this.#randomWords);
-      const block = firstBlocking(records, count);
-      if (block >= 0) {
-        return this.#noteRules.beginIfAdopted(
-          `transfers[${block}].flags`,
-          'blocks',
-          beginIfKnown,
-          refuse,
-        );
-      }
-      if (!hasNotes(records, count)) return beginIfKnown();
-      let first = 0;
-      while (first < count - 1 && !isNoted(records, first * RECORD_WORDS)) first += 1;
-      return this.#noteRules.beginIfAdopted(
-        `transfers[${first}].note`,
-        'notes',
-        beginIfKnown,
-        refuse,
-      );
+      const need = this.#noteRules.areKnown ? null : needOf(records, count);
+      if (need === null) return beginIfKnown();
+      return this.#noteRules.beginIfAdopted(need.field, need.what, beginIfKnown, refuse);
     };
     return this.#start(records.byteLength, done, check, messages);
   }

@@ -1,4 +1,6 @@
-import { RuleVersion } from '../../../ledger/layout.ts';
+import { isBlocking } from '../../../ledger/block.ts';
+import { RECORD_WORDS, RuleVersion } from '../../../ledger/layout.ts';
+import { isNoted } from '../../../ledger/note.ts';
 import { EvenkeelError } from '../error.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { RequestHandle } from './api.ts';
@@ -28,6 +30,11 @@ export class NoteRules {
     this.#releases = releases;
   }
 
+  get areKnown(): boolean {
+    this.#areKnown ||= this.#releases.doAllKnow(RuleVersion.notes);
+    return this.#areKnown;
+  }
+
   /**
    * Calls `begin`, or later `refuse`. The refusal names `field`, and says that `what` (a plural) need
    * a newer release.
@@ -38,8 +45,7 @@ export class NoteRules {
     begin: () => RequestHandle,
     refuse: (error: EvenkeelError) => void,
   ): RequestHandle {
-    this.#areKnown ||= this.#releases.doAllKnow(RuleVersion.notes);
-    if (this.#areKnown) return begin();
+    if (this.areKnown) return begin();
     const waiting = new WaitingRead(this.#context, () => 'the cluster version', refuse);
     const tooOld = (why: string) => {
       const text = `release_too_old: ${field}: ${what} need cluster version ${RuleVersion.notes} on all servers, but ${why}`;
@@ -74,4 +80,16 @@ export class NoteRules {
     }
     return { cancel: () => begun.cancel() };
   }
+}
+
+/** Names the first transfer of a request that needs these rules, for `beginIfAdopted`. */
+export function needOf(
+  records: Uint32Array,
+  count: number,
+): { field: string; what: string } | null {
+  for (let i = 0, at = 0; i < count; i += 1, at += RECORD_WORDS) {
+    if (isBlocking(records, at)) return { field: `transfers[${i}].flags`, what: 'blocks' };
+    if (isNoted(records, at)) return { field: `transfers[${i}].note`, what: 'notes' };
+  }
+  return null;
 }
