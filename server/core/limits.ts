@@ -165,6 +165,8 @@ export const NOTED_ROWS_MAX = 2_000;
 export const NOTE_KEYS_MAX = 512;
 /** The records and packed notes of one request have at most this many bytes, and so fit an entry. */
 export const NOTED_REQUEST_BYTES_MAX = 1 << 20;
+/** A page of transfers from which a caller's rights have removed rows is filled from this many pages. */
+export const SCOPED_PAGES_MAX = 64;
 /** One call erases the notes of at most this many transfers. */
 export const ERASED_IDS_MAX = 256;
 /** For a page over many units each unit gives at least this many rows, or twice its even share. */

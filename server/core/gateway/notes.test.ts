@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { RuleVersion, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { isTransfer } from '../../../ledger/leg.ts';
 import { contentOf, isErased } from '../../../ledger/note.ts';
-import { CREATED, TransferStatus as S } from '../../../ledger/status.ts';
-import { packNote } from '../../../ledger/testing/notes.ts';
+import { CREATED, InternalStatus, TransferStatus as S } from '../../../ledger/status.ts';
+import { packNote, unpackNotes } from '../../../ledger/testing/notes.ts';
 import { Random } from '../../../ledger/testing/random.ts';
 import {
   accountOf,
@@ -13,6 +13,8 @@ import {
   transferOf,
 } from '../../../ledger/testing/records.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
+import { unlimitedGrant } from '../access/grant.ts';
+import { rightsOf } from '../access/rights.ts';
 import { field } from '../books/notes.fixture.ts';
 import { rowsOf } from '../codec/read-responses.ts';
 import type { EvenkeelError } from '../error.ts';
@@ -20,11 +22,19 @@ import { packTransferQuery } from '../reads/filter.ts';
 import type { TransferQuery } from '../reads/query.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { concat } from '../words.ts';
-import { type ErasureResult, ErasureStatus, type RowNotes } from './api.ts';
+import {
+  type ErasureResult,
+  ErasureStatus,
+  type LedgerGateway,
+  type PageDone,
+  type RequestHandle,
+  type RowNotes,
+} from './api.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
 import { NoteRules } from './note-rules.ts';
 import { QueryPage } from './pages.ts';
+import { ScopedGateway } from './scoped-gateway.ts';
 import { BareCluster } from './testing/bare-cluster.ts';
 import { ClusterWorld } from './testing/cluster-world.ts';
 
@@ -171,6 +181,16 @@ describe('a repeated transfer', () => {
     expect(book(cluster, others[0]!)).toEqual([S.exists]);
   });
 
+  it.each([A2, B])('is compared with a member of its own chain, which is undone (%#)', (credit) => {
+    const cluster = opened();
+    const first = { id: 1n, credit, note: 'rent', flags: linked };
+    const [failed, last] = [S.linked_event_failed, { id: 2n, credit }];
+    expect(book(cluster, first, first, last)).toEqual([failed, S.exists, failed]);
+    expect(book(cluster, first, { ...first, note: 'rant' }, last)[1]).toBe(
+      S.exists_with_different_note,
+    );
+  });
+
   it('is compared also if its chain began in another unit, or if it names no accounts', () => {
     const cluster = opened();
     const member = { id: 2n, debit: B, credit: C, flags: pending };
@@ -249,11 +269,66 @@ it('erases the notes of all transfers with an id, also again, but only in the le
   expect([erase(cluster, [1n]), cluster.proposals - before]).toEqual([[alreadyErased], 3]);
 });
 
+it('fills up a page of a search, so that its length tells of no transfer that is hidden', () => {
+  const cluster = opened();
+  const shown = accountIn(3, 2);
+  cluster.createAccounts([accountOf({ id: shown, code: 7 })]);
+  // The notes of both chains lie in unit 1, which has no account of their second members.
+  book(cluster, { id: 1n, flags: linked }, { id: 2n, debit: B, credit: C, note: 'x' });
+  const grant = { ...unlimitedGrant('cards', 'reader'), ledger: 1, codes: [{ first: 7, last: 7 }] };
+  const queryTransfers = (query: TransferQuery, done: PageDone): RequestHandle => {
+    const page = { filter: packTransferQuery(query), token: query.pageToken ?? new Uint8Array(0) };
+    return new QueryPage(cluster.context, 'transfers', page, done);
+  };
+  const scoped = new ScopedGateway(
+    { queryTransfers } as LedgerGateway,
+    (scope, ids, at) => scope.has(1, cluster.account(getWords(ids, at, 4))!.code),
+    'cards',
+    rightsOf([grant]),
+  );
+  const firstPage = () => {
+    const range = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, reversed: false, limit: 1 };
+    const [rows, token] = awaited<[Uint32Array, Uint8Array]>(cluster, (done) =>
+      scoped.queryTransfers({ ...range, reference: Buffer.from('x') }, done),
+    );
+    return [rowsOf(rows).map(idOf), token.length > 0];
+  };
+  expect(firstPage()).toEqual([[], false]);
+  book(cluster, { id: 3n, flags: linked }, { id: 4n, debit: B, credit: shown, note: 'x' });
+  expect(firstPage()).toEqual([[4n], true]);
+});
+
 describe('during an upgrade', () => {
   it('a unit adopts the rules before it proposes a note', () => {
     const cluster = opened(RuleVersion.notes - 1);
     expect(book(cluster, { id: 1n, credit: A2, note: 'rent' })).toEqual([CREATED]);
-    expect(cluster.units.map(({ plain }) => plain.ruleVersion)).toEqual([23, 22, 22]);
+    const versions = () => cluster.units.map(({ plain }) => plain.ruleVersion);
+    expect(versions()).toEqual([23, 22, 22]);
+    expect(book(cluster, { id: 2n, credit: B, note: 'rent' })).toEqual([CREATED]);
+    expect(versions()).toEqual([23, 23, 22]);
+  });
+
+  it('a unit with older rules erases nothing for a chain that has the reserved flag `noted`', () => {
+    const cluster = opened(RuleVersion.notes - 1);
+    const chain = [
+      transferOf({ id: 1n, debit: A, credit: B, flags: linked }),
+      transferOf({ id: 2n, debit: A, credit: B, flags: noted }),
+    ];
+    expect(cluster.createTransfers(chain)[1]!.status).toBe(S.reserved_flag);
+    const notes = cluster.units.flatMap(({ plain }) => plain.unfoldedNotes());
+    expect(notes.flatMap(unpackNotes)).toEqual([]);
+  });
+
+  it('a unit with older rules lets nothing wait for a transfer with a reserved blocking flag', () => {
+    const events = [
+      { id: 1n, credit: B },
+      { id: 1n, credit: A2, flags: linked },
+      { id: 2n, credit: A2, flags: TransferFlag.blockingDebit },
+      { id: 3n, credit: A2 },
+    ].map((fields) => transferOf({ debit: A, ...fields }));
+    const lastUnder = (rules: number) =>
+      opened(rules).of(1).statuses({ kind: 'transfers', events, balances: false }).at(-1);
+    expect([lastUnder(22), lastUnder(23)]).toEqual([CREATED, InternalStatus.undecided]);
   });
 
   it('a unit adopts the rules before it proposes a lift without a note', () => {

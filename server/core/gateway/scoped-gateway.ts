@@ -9,6 +9,7 @@ import { isZero } from '../../../ledger/u128.ts';
 import type { Rights } from '../access/rights.ts';
 import type { IsInside, Scope } from '../access/scope.ts';
 import { EvenkeelError } from '../error.ts';
+import { SCOPED_PAGES_MAX } from '../limits.ts';
 import type {
   AccountQuery,
   AccountsRequest,
@@ -177,10 +178,21 @@ export class ScopedGateway implements LedgerGateway {
 
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
     const search = this.#search((error) => done(error, NO_WORDS, NO_TOKEN));
-    // A unit lets a transfer pass if its server doesn't know the other account yet.
-    const found: PageDone = (error, rows, token) =>
-      this.#shown(search, rows, (shown) => done(error, shown, token));
-    return search.add(this.#gateway.queryTransfers(this.#scoped(query), found));
+    // A unit lets a transfer pass if it has only its note, or if its server doesn't know the other
+    // account yet. The page is filled up then, since a short one would tell of that transfer.
+    const ask = (asked: TransferQuery, kept: readonly Uint32Array[]): void => {
+      const found: PageDone = (error, rows, pageToken) =>
+        this.#shown(search, rows, (shown) => {
+          const all = [...kept, shown];
+          const isShort = shown.length < rows.length && pageToken.length > 0;
+          const limit = asked.limit - shown.length / TRANSFER_ROW_WORDS;
+          if (isShort && all.length < SCOPED_PAGES_MAX) ask({ ...asked, limit, pageToken }, all);
+          else done(error, kept.length === 0 ? shown : concat(all), pageToken);
+        });
+      search.add(this.#gateway.queryTransfers(asked, found));
+    };
+    ask(this.#scoped(query), []);
+    return search;
   }
 
   /** Units leave rows out themselves, or short pages and their tokens would tell of those rows. */
