@@ -24,6 +24,7 @@ function setUp(
     disk,
     clock: { monotonicMs: () => 0, wallNs: () => 0n },
     random: () => 0,
+    randomWords: (count) => new Uint32Array(count),
     epoch: 1,
     openBooks,
     hasBooks: () => false,

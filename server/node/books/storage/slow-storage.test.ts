@@ -104,6 +104,7 @@ function startServer(): Server {
         wallNs: () => BigInt(Date.now()) * 1_000_000n,
       },
       random: () => 7,
+      randomWords: (count) => new Uint32Array(count),
       epoch: 1,
       hasBooks: () => false,
       removeBooks: () => {
