@@ -1,4 +1,12 @@
-export { BorrowerCode, OwnCode, TransferCode } from './basics/chart.ts';
+export { type Band, type LoanBook, loanBook } from './arrears/loan-book.ts';
+export { loansOf } from './arrears/past-due.ts';
+export {
+  BorrowerCode,
+  LaterBorrowerCode,
+  LaterOwnCode,
+  OwnCode,
+  TransferCode,
+} from './basics/chart.ts';
 export { type Day, formatDay, parseDay } from './basics/dates.ts';
 export { BankError, type BankErrorCode, BusyError } from './basics/error.ts';
 export {
@@ -15,21 +23,17 @@ export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export type { ClosedDay } from './diary/diary.ts';
+export { type NewInstalmentLoan, openInstalmentLoan } from './instalments/open.ts';
+export { type LoanSchedule, readSchedule } from './instalments/schedule.ts';
 export { type Chart, type ChartCode, type CodeClass, chartOf } from './institution/chart.ts';
 export { type Charter, formatRate, parseCharter, parseRate } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';
 export type { Terms } from './interest/terms.ts';
-export { bookCorrection, correct } from './loans/correct.ts';
-export { bookDraw, bookFee, chargeFee, draw } from './loans/draw.ts';
-export { setLimit } from './loans/limit.ts';
 export { Loan } from './loans/loan.ts';
 export { openLoan } from './loans/open.ts';
 export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
-export { bookRepayment, repay } from './loans/repay.ts';
-export { reverseRepayment } from './loans/reverse.ts';
-export { type Standing, standingOf } from './loans/standing.ts';
 export { type Claim, claimName } from './names/claim.ts';
 export {
   allNames,
@@ -40,6 +44,21 @@ export {
 } from './names/claims.ts';
 export { isIban, parseName } from './names/name.ts';
 export {
+  bookCorrection,
+  bookDraw,
+  bookFee,
+  bookRepayment,
+  chargeFee,
+  correct,
+  draw,
+  repay,
+  reverseRepayment,
+  type Standing,
+  setLimit,
+  standingOf,
+  writeOff,
+} from './orders.ts';
+export {
   type BalanceSheet,
   balanceSheet,
   type ProfitAndLoss,
@@ -47,3 +66,6 @@ export {
   type ReportLine,
   type ReportSection,
 } from './reports/reports.ts';
+export type { Agreement, Schedule } from './schedule/agreement.ts';
+export type { Instalment } from './schedule/course.ts';
+export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';

@@ -9,8 +9,15 @@ export const BorrowerCode = {
   undrawn: 9010,
 } as const;
 
-/** A borrower gets an account with this code once the limit is changed, or more than it is drawn. */
-export const OVER_LIMIT = 9011;
+/** A loan gets each of these memo accounts when it first needs it. */
+export const LaterBorrowerCode = {
+  /** This much is drawn beyond the limit. */
+  overLimit: 9011,
+  /** This much of an instalment loan can be collected. */
+  overdue: 9030,
+  /** This much was written off, and is not recovered. */
+  writtenOff: 9040,
+} as const;
 
 export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>> = {
   current: AccountFlag.debitsMustNotExceedCredits,
@@ -33,6 +40,9 @@ export const OwnCode = {
   diary: 9901,
   diaryContra: 9902,
 } as const;
+
+/** An institution gets these with its first write-off, or its first loan with a number. */
+export const LaterOwnCode = { recoveries: 4030, arrearsContra: 9090 } as const;
 
 /** The claims of names are booked between these spread accounts, in any ledger that has a name. */
 export const NameCode = { names: 9903, namesContra: 9904 } as const;
@@ -76,6 +86,21 @@ export const TransferCode = {
   reversal: 15,
   /** What a reversed repayment paid in goes back to cash. `userData128` is the reversal's id. */
   returned: 16,
+  /** An order on an instalment loan begins with one of these transfers of 0 (instalments/orders.ts). */
+  instalmentRepayment: 17,
+  instalmentReversal: 18,
+  /** A repayment of an instalment loan is paid in. `userData128` is its id. */
+  paidIn: 19,
+  /** The interest of an instalment loan differs by this from what the daily totals have accrued. */
+  adjustment: 20,
+  /** A write-off begins with this transfer of 0. */
+  writeOff: 21,
+  /** Takes one debt to the losses. */
+  loss: 22,
+  /** Pays a claim that was written off. `userData128` is the repayment's id. */
+  recovery: 23,
+  /** Changes what is overdue, or the claim. */
+  memo: 24,
   // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,
@@ -88,7 +113,16 @@ export const TransferCode = {
   name: 9008,
   /** Gives the code in `userData32` the class in `userData128`, and the name in its note. */
   chart: 9009,
+  /** Only a release that knows the version in `userData32` may use the institution. */
+  version: 9010,
 } as const;
+
+/**
+ * Orders on a credit line with a number begin on the current account that all the borrower's loans
+ * share. Their codes are higher by this, so that earlier releases don't count them for credit line 0,
+ * and their `userData64` is the number.
+ */
+export const NUMBERED_CODES = 100;
 
 /** This keeps the bank's ids apart from the small numbers that people give their own accounts. */
 const MARK = 0xba4bn;
@@ -115,6 +149,11 @@ export function borrowerAccountId(ledger: number, party: bigint, code: number): 
 export function spareAccountId(usualId: bigint, key: number): bigint {
   const lowest = (BigInt(key) << 32n) | (SPARE_MARK << 16n) | BigInt.asUintN(16, usualId);
   return ((usualId >> 64n) << 64n) | lowest;
+}
+
+/** The accounts of a loan with a number have spare ids, whose key is higher by the number. */
+export function numberedId(spareId: bigint, number: number): bigint {
+  return ((spareId >> 64n) << 64n) | BigInt.asUintN(64, spareId + (BigInt(number) << 32n));
 }
 
 /** True if an account of this ledger with this id is the bank's account with this code. */

@@ -5,7 +5,7 @@ import {
   isChainDone,
   type NewAccount,
 } from '../../client/index.ts';
-import { reasonOf, refused } from './error.ts';
+import { BankError, reasonOf, refused } from './error.ts';
 
 /**
  * Creates accounts as one chain, unless they are there. Gives false if an id is another account's. A
@@ -28,4 +28,17 @@ export async function createUnlessTaken(
       return false;
     throw error;
   }
+}
+
+/** Creates accounts whose ids only readers of the ledger can work out, unless they are there. */
+export async function createSpare(
+  client: EvenkeelClient,
+  what: string,
+  accounts: readonly NewAccount[],
+): Promise<void> {
+  if (await createUnlessTaken(client, what, accounts, { isSpare: true })) return;
+  throw new BankError(
+    'ids_taken',
+    `the id of ${what} is taken; find the writer of this ledger that has used it`,
+  );
 }

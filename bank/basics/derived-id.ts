@@ -49,6 +49,11 @@ export function derivedId(day: Day, name: string, attempt: number): bigint {
   return (BigInt(day * DAY_MS) << 80n) | hashed;
 }
 
+/** Makes a new id look as if it were derived from the day. */
+export function withDay(id: bigint, day: Day): bigint {
+  return (BigInt(day * DAY_MS) << 80n) | BigInt.asUintN(80, id);
+}
+
 export function isDerivedFrom(id: bigint, day: Day): boolean {
   return id >> 80n === BigInt(day * DAY_MS);
 }

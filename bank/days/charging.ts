@@ -1,4 +1,5 @@
 import type { Day } from '../basics/dates.ts';
+import type { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Present } from '../institution/institution.ts';
 import { chargeThrough, isRefusal } from '../loans/charge.ts';
@@ -10,16 +11,26 @@ import type { Turns } from './pace.ts';
  * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
  * would only stand in the same queues as the customers.
  */
-const BATCHES_AT_ONCE = 2;
+export const BATCHES_AT_ONCE = 2;
 /** A server reads a batch's statements in one go, and its customers wait meanwhile. */
-const LOANS_A_BATCH = 128;
+export const LOANS_A_BATCH = 128;
 
-/** Charges loans through a day, in batches of one unit each, while further ones are being found. */
-export class Charging {
-  /** Counts the charges that were booked here, and not by another runner. */
+/** Counts what came of the loans that needed work. */
+export class Outcomes {
+  /** These were booked here, and not by another runner. */
   charges = 0;
   /** The ledger has refused the charges of so many loans. */
   readonly refusals = { count: 0, first: '' };
+
+  refuse({ party, number }: Loan, { message }: BankError): void {
+    this.refusals.count += 1;
+    this.refusals.first ||= `borrower ${party}${number === 0 ? '' : `, loan ${number}`}: ${message}`;
+  }
+}
+
+/** Charges credit lines through a day, in batches of one unit each, while further ones are being found. */
+export class Charging {
+  readonly outcomes = new Outcomes();
   readonly #day: Day;
   readonly #present: Present;
   readonly #turns: Turns | undefined;
@@ -66,11 +77,10 @@ export class Charging {
   async #charge(uncharged: Uncharged): Promise<void> {
     try {
       const count = await chargeThrough(uncharged, this.#day, this.#present);
-      this.charges += count;
+      this.outcomes.charges += count;
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      this.refusals.count += 1;
-      this.refusals.first ||= `borrower ${uncharged.loan.party}: ${error.message}`;
+      this.outcomes.refuse(uncharged.loan, error);
     }
   }
 }

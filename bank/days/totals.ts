@@ -5,8 +5,9 @@ import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { pageKey } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
-import { costOfDays, rounded } from '../interest/accrual.ts';
+import { costOfDays, DUE_DATE_MAX, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
+import type { Contract } from '../loans/contract.ts';
 import { Loan, movementOf } from '../loans/loan.ts';
 
 /** A day's interest of all loans of a product, in minor units, and the parts that go into the next day. */
@@ -20,18 +21,17 @@ export interface Total {
 export class DayInterest {
   readonly #terms: readonly Terms[];
   readonly #day: Day;
-  /** Loans with one margin cost the same, so their principals are added up first. */
-  readonly #principals = new Map<number, Map<number, bigint>>();
-  readonly #corrections = new Map<number, bigint>();
+  readonly #parts = new Map<number, bigint>();
+  /** Credit lines with one product, due date and margin cost the same, which is worked out once. */
+  readonly #costs = new Map<number, Map<number, bigint>>();
 
   constructor(terms: readonly Terms[], day: Day) {
     this.#terms = terms;
     this.#day = day;
   }
 
-  addLoan({ contract: { product, margin } }: Loan, principal: bigint): void {
-    const byMargin = this.#principals.get(product) ?? new Map<number, bigint>();
-    this.#principals.set(product, byMargin.set(margin, (byMargin.get(margin) ?? 0n) + principal));
+  addLoan({ contract }: Loan, principal: bigint): void {
+    if (principal !== 0n) this.#add(contract.product, principal * this.#costOf(contract));
   }
 
   /** The day's corrections bring the difference for the days before. All of them pass one account. */
@@ -59,14 +59,11 @@ export class DayInterest {
         row.bookedTimestamp <= (await diary.cutOf(day, unit));
       if (!isOfDay || !hasBankId(accountId, institution.ledger.number, BorrowerCode.principal))
         continue;
-      const loan = await Loan.load(institution, accountId >> 64n);
+      const loan = Loan.of(institution, (await client.lookupAccounts([accountId]))[0]!);
+      if (loan === null) continue;
       const { contract } = loan;
       const { amount, countsFrom } = movementOf(loan, row, day);
-      const parts = amount * costOfDays(this.#terms, contract, countsFrom, day - 1);
-      this.#corrections.set(
-        contract.product,
-        (this.#corrections.get(contract.product) ?? 0n) + parts,
-      );
+      this.#add(contract.product, amount * costOfDays(this.#terms, contract, countsFrom, day - 1));
     }
   }
 
@@ -75,18 +72,25 @@ export class DayInterest {
     const before = await totalsOf(institution, this.#day - 1);
     const totals = productsOn(this.#terms, this.#day).map((product) => {
       const carriedIn = before.find((total) => total.product === product)?.carried ?? 0n;
-      const { amount, carried } = rounded(this.#partsOf(product) + carriedIn, 'carry');
+      const { amount, carried } = rounded((this.#parts.get(product) ?? 0n) + carriedIn, 'carry');
       return { product, amount, carried };
     });
     await Promise.all(totals.map((total) => bookTotal(institution, this.#day, total)));
     return totals;
   }
 
-  #partsOf(product: number): bigint {
-    let parts = this.#corrections.get(product) ?? 0n;
-    for (const [margin, principal] of this.#principals.get(product) ?? [])
-      parts += principal * costOfDays(this.#terms, { product, margin }, this.#day, this.#day);
-    return parts;
+  #add(product: number, parts: bigint): void {
+    this.#parts.set(product, (this.#parts.get(product) ?? 0n) + parts);
+  }
+
+  #costOf(contract: Contract): bigint {
+    const { product, margin, dueDate, instalments } = contract;
+    const cost = () => costOfDays(this.#terms, contract, this.#day, this.#day);
+    if (instalments !== undefined) return cost();
+    const costs = this.#costs.get(product) ?? new Map<number, bigint>();
+    const key = margin * (DUE_DATE_MAX + 1) + dueDate;
+    if (!costs.has(key)) this.#costs.set(product, costs.set(key, cost()));
+    return costs.get(key)!;
   }
 }
 

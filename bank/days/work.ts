@@ -7,13 +7,14 @@ import { dueDatesOn } from '../interest/accrual.ts';
 import { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { Charging } from './charging.ts';
+import { Collecting } from './collecting.ts';
 import type { WorkPace } from './pace.ts';
 import { DayInterest, type Total } from './totals.ts';
 
 export interface WorkedDay {
   readonly day: Day;
   readonly loans: number;
-  /** This runner has booked so many charges; another one may have booked the others. */
+  /** This runner has booked so many charges and collections; another one may have booked the others. */
   readonly charges: number;
   readonly totals: readonly Total[];
   /** The ledger refused the charges of so many loans, as for a closed account. Their next charge has these days too. */
@@ -54,6 +55,7 @@ async function workDay(
   const interest = new DayInterest(present.terms, day);
   const dueDates = dueDatesOn(day + 1);
   const charging = new Charging(day, present, pace?.charges);
+  const collecting = new Collecting(day, pace);
   const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
     const due: Loan[] = [];
@@ -63,7 +65,8 @@ async function workDay(
       if (loan === null) continue;
       seen.loans += 1;
       interest.addLoan(loan, debitBalance(account));
-      if (dueDates.includes(loan.contract.dueDate)) due.push(loan);
+      if (loan.contract.instalments !== undefined) collecting.addIfDue(loan, debitBalance(account));
+      else if (dueDates.includes(loan.contract.dueDate)) due.push(loan);
     }
     await charging.add(due);
     tell(seen.loans);
@@ -71,8 +74,10 @@ async function workDay(
   });
   await charging.finish();
   if (seen.accounts === 0) await assertNoLoans(institution, day);
+  await collecting.addArrears(institution);
+  await collecting.finish(charging.outcomes);
   await interest.addCorrections(institution);
-  const { charges, refusals } = charging;
+  const { charges, refusals } = charging.outcomes;
   return { day, loans: seen.loans, charges, refusals, totals: await interest.book(institution) };
 }
 

@@ -2,7 +2,7 @@ import { id, type NewTransfer, type Note, type Transfer } from '../../client/ind
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
-import { DEBTS, ROUNDINGS, type Terms } from '../interest/terms.ts';
+import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
  * The diary's entries are transfers of 0 between its two accounts. `userData64` names the ledger and
@@ -36,6 +36,11 @@ export const GUARD_PRODUCT = 0;
 const TEXT_BYTES = 16;
 /** A rate's sign is this bit of the day count's byte, so that earlier releases fail on it. */
 const NEGATIVE = 0x80;
+/** The rounding `even` sets this bit there, for the same reason. */
+const EVEN = 0x40;
+
+/** Version 1 has loans with numbers. An institution without an entry has version 0. */
+export const BOOKS_VERSION = 1;
 
 export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);
@@ -85,12 +90,27 @@ export function timeZoneOf(
   return Buffer.from(hex.join(''), 'hex').toString().replace(/\0+$/, '');
 }
 
-/** From the lowest bit on: 32 bits each for rate and product, then a byte for each other choice. */
-export function termsEntry({ product, from, rate, dayCount, rounding, repayment }: Terms): Entry {
+/**
+ * From the lowest bit on: 32 bits each for rate and product, a byte for each other choice, and 16 bits
+ * for the days of grace plus 1.
+ */
+export function termsEntry(terms: Terms): Entry {
+  const {
+    product,
+    from,
+    rate,
+    dayCount,
+    rounding,
+    repayment,
+    early = 'next',
+    graceDays = -1,
+  } = terms;
   const bytes = [
-    DAY_COUNTS.indexOf(dayCount) | (rate < 0 ? NEGATIVE : 0),
+    DAY_COUNTS.indexOf(dayCount) | (rate < 0 ? NEGATIVE : 0) | (rounding === 'even' ? EVEN : 0),
     ROUNDINGS.indexOf(rounding),
     ...repayment.map((debt) => DEBTS.indexOf(debt)),
+    EARLY.indexOf(early),
+    graceDays + 1,
   ];
   const choices = bytes.reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n);
   const userData128 = (choices << 64n) | (BigInt(product) << 32n) | BigInt(Math.abs(rate));
@@ -107,9 +127,11 @@ export function termsOf({
     product: bits(32, 32),
     from,
     rate: bits(64, 8) & NEGATIVE ? -bits(0, 32) : bits(0, 32),
-    dayCount: DAY_COUNTS[bits(64, 8) & ~NEGATIVE]!,
+    dayCount: DAY_COUNTS[bits(64, 8) & ~(NEGATIVE | EVEN)]!,
     rounding: ROUNDINGS[bits(72, 8)]!,
     repayment: DEBTS.map((_, i) => DEBTS[bits(80 + 8 * i, 8)]!),
+    ...(bits(104, 8) !== 0 && { early: EARLY[bits(104, 8)]! }),
+    ...(bits(112, 16) !== 0 && { graceDays: bits(112, 16) - 1 }),
   };
 }
 
@@ -117,6 +139,11 @@ export function termsOf({
 export function guardEntry(from: Day): Entry {
   const userData128 = 0xff_ffff_ffffn << 64n;
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
+}
+
+export function versionEntry(): Entry {
+  const code = TransferCode.version;
+  return { code, page: SET_UP_PAGE, userData32: BOOKS_VERSION, userData128: 0n };
 }
 
 /** Says that a day is closed by the cut of this epoch, which stands on the page of `cutDay`. */

@@ -17,6 +17,8 @@ export interface SetUp {
   /** A close has fixed the first day. Those of earlier releases did not. */
   readonly isFixed: boolean;
   readonly timeZone: string;
+  /** See `BOOKS_VERSION`. */
+  readonly version: number;
   /** In the order of booking. */
   readonly entered: readonly EnteredTerms[];
   /** The page has so many entries. */
@@ -51,6 +53,7 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
     formerFirstDays: openings.map(({ userData32 }) => userData32).filter((day) => day !== firstDay),
     isFixed: userData128 !== 0n,
     timeZone: timeZoneOf(page),
+    version: page.findLast(({ code }) => code === TransferCode.version)?.userData32 ?? 0,
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
     length: page.length,
     nextOpening: `the opening after ${openings.length}`,

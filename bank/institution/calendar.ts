@@ -10,6 +10,12 @@ type Calendar = Pick<Institution, 'firstDay' | 'timeZone' | 'openedOn'>;
 /** A real institution's first day may lie this many days before the date of its opening. */
 export const BACKDATED_DAYS_MAX = 7;
 
+/**
+ * Borrowers repay around the clock, so they may do so for this long after a midnight that is not closed
+ * yet. That day's interest then comes with the next charge.
+ */
+export const GRACE_MS = 3_600_000;
+
 const MINUTE_MS = 60_000;
 export const MS_NS = 1_000_000n;
 

@@ -1,5 +1,12 @@
 import type { Transfer } from '../../client/index.ts';
-import { BorrowerCode, NameCode, OVER_LIMIT, OwnCode, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  LaterBorrowerCode,
+  LaterOwnCode,
+  NameCode,
+  OwnCode,
+  TransferCode,
+} from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { isTooOld, tooOldFor } from '../basics/too-old.ts';
 import { type Entry, pageKey } from '../diary/entries.ts';
@@ -19,7 +26,13 @@ export interface ChartCode {
 /** An institution's chart of accounts, by code. */
 export type Chart = ReadonlyMap<number, ChartCode>;
 
-const BANK_CODES = { ...OwnCode, ...BorrowerCode, ...NameCode, overLimit: OVER_LIMIT };
+const BANK_CODES = {
+  ...OwnCode,
+  ...BorrowerCode,
+  ...NameCode,
+  ...LaterOwnCode,
+  ...LaterBorrowerCode,
+};
 const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, CodeClass]>> = {
   cash: ['Cash', 'asset'],
   principal: ['Loans to customers', 'asset'],
@@ -30,10 +43,14 @@ const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, Cod
   current: ['Current accounts', 'liability'],
   interestIncome: ['Interest income', 'income'],
   feeIncome: ['Fee income', 'income'],
+  recoveries: ['Recoveries', 'income'],
   losses: ['Loan losses', 'expense'],
   undrawn: ['Undrawn credit lines', 'memo'],
   overLimit: ['Drawn above the limit', 'memo'],
   granted: ['Credit lines, contra', 'memo'],
+  overdue: ['Due and unpaid', 'memo'],
+  writtenOff: ['Claims written off', 'memo'],
+  arrearsContra: ['Arrears and claims, contra', 'memo'],
   diary: ['Control records', 'memo'],
   diaryContra: ['Control records, contra', 'memo'],
   names: ['Account names', 'memo'],

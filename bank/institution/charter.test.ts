@@ -71,7 +71,7 @@ it.each([
   ['terms.0.rate', { terms: [{ ...TERMS, rate: '8.25001%' }] }],
   ['terms.0.rate', { terms: [{ ...TERMS, rate: '1,000%' }] }],
   ['terms.0.rate', { terms: [{ ...TERMS, rate: '-1000.0001%' }] }],
-  ['terms.0.dayCount', { terms: [{ ...TERMS, dayCount: '30/360' }] }],
+  ['terms.0.dayCount', { terms: [{ ...TERMS, dayCount: '30/365' }] }],
   ['terms.0.dayCount', { terms: [{ ...TERMS, dayCount: 'ACT/365L' }] }],
   ['firstDay', { firstDay: '20260230' }],
   ['terms.0.from', { terms: [{ ...TERMS, from: '2025-12-31' }] }],

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { type Ledger, noteProblem } from '../../client/index.ts';
 import { type Day, dateIn, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { DAY_COUNTS } from '../interest/day-count.ts';
-import { DEBTS, RATE_MAX, ROUNDINGS, type Terms } from '../interest/terms.ts';
+import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
+import { DEBTS, EARLY, RATE_MAX, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import { BANK_CHART, type ChartCode, CODE_CLASSES } from './chart.ts';
 
 /** The file of `bank open` says this of an institution. */
@@ -19,6 +19,7 @@ export interface Charter {
 const U32_MAX = 2 ** 32 - 1;
 /** All terms of a file are entered as one chain. */
 const TERMS_MAX = 4_096;
+const GRACE_DAYS_MAX = 9_999;
 
 /** The chart is one chain too, which must fit a request with its names. */
 const CHART_CODES_MAX = 2_000;
@@ -43,6 +44,8 @@ const termsSchema = z.strictObject({
       'must name fees, interest and principal once each',
     )
     .default([...DEBTS]),
+  early: z.enum(EARLY).exactOptional(),
+  graceDays: z.int().min(0).max(GRACE_DAYS_MAX).exactOptional(),
 });
 
 const charterSchema = z.strictObject({
@@ -136,16 +139,6 @@ export function parseRate(field: string, text: string): number {
 
 export function formatRate(rate: number): string {
   return `${rate / 10_000}%`;
-}
-
-/** Contracts also write Act/360, Actual/365 (Fixed), ACT/365F and ACT/ACT ISDA. */
-function dayCountName(text: string): string {
-  return text
-    .normalize('NFKC')
-    .toUpperCase()
-    .replace(/[\s()]/g, '')
-    .replaceAll('ACTUAL', 'ACT')
-    .replace(/(?<=^ACT\/365)F(IXED)?$|(?<=^ACT\/ACT)ISDA$/, '');
 }
 
 function isTimeZone(timeZone: string): boolean {

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import {
   type EvenkeelClient,
   type Ledger,
@@ -5,12 +6,12 @@ import {
   type Transfer,
   unitOfAccount,
 } from '../../client/index.ts';
-import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
+import { LaterOwnCode, OwnCode, siblingId, spareAccountId, TransferCode } from '../basics/chart.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { isOfOlderServer } from '../basics/own-fault.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
-import { openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
+import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
 import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
 import type { Terms } from '../interest/terms.ts';
 
@@ -31,6 +32,8 @@ export class Institution {
   readonly secret: bigint;
   readonly #units: Topology['units'];
   readonly #openedMs: number;
+  /** Accounts that are created late have ids that no other ledger's writer can guess. */
+  readonly #laterId: bigint;
   #setUpPage: readonly Transfer[];
   #setUp: SetUp;
   /** The newest closed day that `today` has seen. */
@@ -79,6 +82,9 @@ export class Institution {
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
     this.#setUpPage = setUp;
     this.#setUp = setUpOf(setUp);
+    this.#assertKnown();
+    const key = hash('sha256', `${this.secret}/the later accounts`, 'buffer').readUInt32BE();
+    this.#laterId = spareAccountId(this.diary.accountId, key);
   }
 
   /** It can be corrected until a day is closed, and `today` reads it again until then. */
@@ -108,8 +114,22 @@ export class Institution {
     return unitOfAccount(this.#units, accountId);
   }
 
-  own(account: keyof typeof OwnCode): bigint {
+  own(account: keyof typeof OwnCode | keyof typeof LaterOwnCode): bigint {
+    if (account === 'recoveries' || account === 'arrearsContra')
+      return siblingId(this.#laterId, LaterOwnCode[account]);
     return siblingId(this.diary.accountId, OwnCode[account]);
+  }
+
+  /** This is the version of its books when the diary was last read. */
+  get version(): number {
+    return this.#setUp.version;
+  }
+
+  /** True if some terms of the product had days of grace when the diary was last read. */
+  hasGraceDays(product: number): boolean {
+    return this.#setUp.entered.some(
+      ({ terms }) => terms.product === product && terms.graceDays !== undefined,
+    );
   }
 
   async today(): Promise<Day> {
@@ -154,6 +174,7 @@ export class Institution {
    */
   async present(_options: { readonly isFresh?: boolean } = {}): Promise<Present> {
     await this.#follow();
+    this.#assertKnown();
     const { closed } = this.#followed!;
     const [today, setUp] = [closed === null ? this.firstDay : closed + 1, this.#setUp];
     if (this.#present?.setUp === setUp && this.#present.present.today === today)
@@ -186,6 +207,14 @@ export class Institution {
     const closed = news.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
     if (closed !== null) this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
     this.#followed = { next: news.at(-1)!.timestamp + 1n, closed };
+  }
+
+  #assertKnown(): void {
+    if (this.version <= BOOKS_VERSION) return;
+    throw new BankError(
+      'release_too_old',
+      `institution: ${this.ledger.currency} has books of version ${this.version}, and this release knows ${BOOKS_VERSION}; upgrade this program`,
+    );
   }
 
   #takeSetUp(page: readonly Transfer[]): void {

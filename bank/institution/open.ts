@@ -3,7 +3,7 @@ import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
-import type { SetUp } from '../diary/set-up.ts';
+import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
@@ -95,7 +95,7 @@ function assertSame(field: string, holds: string, asked: string): void {
   if (holds === asked) return;
   throw new BankError(
     'institution_differs',
-    `${field}: the institution has ${holds}, which its first close has fixed; write that in place of ${asked}`,
+    `${field}: the institution has ${holds}, which its first close or its first numbered loan has fixed; write that in place of ${asked}`,
   );
 }
 
@@ -130,6 +130,15 @@ function termsToAdd(
   // A later entry for the same product and day replaces the earlier one.
   const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
   const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
+  for (const terms of added) {
+    const isOther = ({ terms: was }: EnteredTerms) =>
+      was.product === terms.product && was.dayCount !== 'MONTH/12';
+    if (terms.dayCount === 'MONTH/12' && entered.some(isOther))
+      throw new BankError(
+        'terms_differ',
+        `terms.${asked.indexOf(terms)}.dayCount: product ${terms.product} may have credit lines, which can't count by MONTH/12; take a new product`,
+      );
+  }
   for (const terms of asked) known.delete(keyOf(terms));
   return { added, unlistedTerms: [...known.values()].filter(({ from }) => from > today) };
 }

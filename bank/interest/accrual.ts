@@ -1,5 +1,6 @@
 import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
-import { partsOfDay, YEAR_PARTS } from './day-count.ts';
+import { type DayCount, partsBetween, YEAR_PARTS } from './day-count.ts';
+import { indexOn, periodAt, type Timing } from './periods.ts';
 import { type Rounding, type Terms, termsOn } from './terms.ts';
 
 /** Exact interest is counted in parts, of which a minor unit has this many. Nothing is ever rounded off. */
@@ -14,6 +15,8 @@ export interface Pricing {
   readonly margin: number;
   /** Interest is charged on this day of each month, 1 to 31, or on the last day of a shorter one. */
   readonly dueDate: number;
+  /** An instalment loan has these in place of a due date. If its rate is fixed, the margin is all of it. */
+  readonly instalments?: Timing & { readonly dayCount: DayCount; readonly isFixed: boolean };
 }
 
 /** The principal has changed by this amount. A correction counts from an earlier day than its own. */
@@ -31,18 +34,37 @@ export interface Principal {
   readonly movements: readonly Movement[];
 }
 
+/** Gives a loan's yearly rate under these terms. That of an instalment loan is never below 0. */
+export function rateOf({ rate }: Terms, { margin, instalments }: Pricing): number {
+  if (instalments === undefined) return rate + margin;
+  return instalments.isFixed ? margin : Math.max(0, rate + margin);
+}
+
+/** A credit line's periods go from one of its due days to the next. */
+export function timingOf({ dueDate, instalments }: Pricing): Timing {
+  return instalments ?? { start: dueDate - 1, count: 0, every: 1, step: 'months' };
+}
+
 /** One minor unit of principal costs this many parts over these days, both included. */
 export function costOfDays(
   terms: readonly Terms[],
-  { product, margin }: Pick<Pricing, 'product' | 'margin'>,
+  pricing: Pricing,
   first: Day,
   last: Day,
 ): bigint {
+  const { product } = pricing;
+  const timing = timingOf(pricing);
   let parts = 0n;
-  for (let day = first; day <= last; day += 1) {
+  for (let day = first; day <= last; ) {
     const found = termsOn(terms, product, day);
-    if (found !== undefined)
-      parts += BigInt((found.rate + margin) * partsOfDay(found.dayCount, day));
+    const next = terms.find((one) => one.product === product && one.from > day);
+    const period = periodAt(timing, indexOn(timing, day));
+    const to = Math.min(last + 1, period.end, next?.from ?? period.end);
+    if (found !== undefined) {
+      const { dayCount } = pricing.instalments ?? found;
+      parts += BigInt(rateOf(found, pricing)) * BigInt(partsBetween(dayCount, period, day, to));
+    }
+    day = to;
   }
   return parts;
 }
@@ -108,7 +130,7 @@ export function rounded(
   parts: bigint,
   rounding: Rounding,
 ): { amount: bigint; carried: bigint; dropped: bigint } {
-  const amount = floorOf(rounding === 'carry' ? parts : parts + UNIT_PARTS / 2n);
+  const amount = divide(parts, UNIT_PARTS, rounding);
   const rest = parts - amount * UNIT_PARTS;
   return rounding === 'carry'
     ? { amount, carried: rest, dropped: 0n }
@@ -128,7 +150,12 @@ export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
   return day;
 }
 
-function floorOf(parts: bigint): bigint {
-  const quotient = parts / UNIT_PARTS;
-  return quotient * UNIT_PARTS > parts ? quotient - 1n : quotient;
+/** `below` must be above 0. `carry` rounds down. */
+export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
+  const towardsZero = above / below;
+  const floor = towardsZero * below > above ? towardsZero - 1n : towardsZero;
+  if (rounding === 'carry') return floor;
+  const twice = 2n * (above - floor * below);
+  const halfGoesUp = rounding === 'nearest' || floor % 2n !== 0n;
+  return twice > below || (twice === below && halfGoesUp) ? floor + 1n : floor;
 }

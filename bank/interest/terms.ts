@@ -3,10 +3,13 @@ import type { DayCount } from './day-count.ts';
 
 /**
  * With `carry` a charge is rounded down, and the remainder goes into the next one. With `nearest`
- * each is rounded by itself, a half upwards. The diary keeps the places in these lists.
+ * each is rounded by itself, a half upwards, and with `even` a half goes to the even neighbour. The
+ * diary keeps the places in these lists.
  */
-export const ROUNDINGS = ['carry', 'nearest'] as const;
+export const ROUNDINGS = ['carry', 'nearest', 'even'] as const;
 export const DEBTS = ['fees', 'interest', 'principal'] as const;
+/** An early payment fills the coming instalments, or those at the end. */
+export const EARLY = ['next', 'last'] as const;
 
 export type Rounding = (typeof ROUNDINGS)[number];
 export type Debt = (typeof DEBTS)[number];
@@ -24,6 +27,13 @@ export interface Terms {
   readonly rounding: Rounding;
   /** A repayment pays these in this order. */
   readonly repayment: readonly Debt[];
+  /** @default 'next' */
+  readonly early?: (typeof EARLY)[number];
+  /**
+   * A borrower who is more days past due than this, on any loan, can't draw on one of this product.
+   * The default is 0, except that a borrower's credit line 0 may then always be drawn.
+   */
+  readonly graceDays?: number;
 }
 
 /** `all` must ascend by `from`. The result is undefined before the product's first terms. */

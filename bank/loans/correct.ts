@@ -23,7 +23,7 @@ export interface Correction extends Repayment {
  * and today's charge gives back what was charged too much. What was charged too little is charged at
  * once, since the later repayments would have paid it.
  */
-export async function bookCorrection(loan: Loan, correction: Correction): Promise<Receipt> {
+export async function correctLine(loan: Loan, correction: Correction): Promise<Receipt> {
   const { kind, day, amount, note } = correction;
   const today = await loan.institution.today();
   const { contract } = loan;
@@ -46,11 +46,6 @@ export async function bookCorrection(loan: Loan, correction: Correction): Promis
   };
   const { isNew } = await bookOffer(loan, { what: 'the correction', head, note, day, sequel });
   return { isNew, day };
-}
-
-/** Works as `bookCorrection`, without a receipt. */
-export async function correct(loan: Loan, correction: Correction): Promise<void> {
-  await bookCorrection(loan, correction);
 }
 
 /** A draw that has been repaid since must have fitted the limit on each of its days too. */

@@ -1,7 +1,6 @@
-import { type Account, AccountFlag, type NewTransfer } from '../../client/index.ts';
-import { debitBalance, OVER_LIMIT, TransferCode } from '../basics/chart.ts';
-import { createUnlessTaken } from '../basics/create-accounts.ts';
-import { BankError } from '../basics/error.ts';
+import type { Account, NewTransfer } from '../../client/index.ts';
+import { debitBalance, TransferCode } from '../basics/chart.ts';
+import { claimIn } from './claim.ts';
 import { type Loan, unreservedOf } from './loan.ts';
 
 /**
@@ -14,10 +13,12 @@ export interface Credit {
   readonly overLimit: bigint;
   /** The second account is created when it is first needed. */
   readonly hasOverLimit: boolean;
+  /** A loan that is written off has this claim left. */
+  readonly claim: bigint | null;
 }
 
 export async function readCredit(loan: Loan): Promise<Credit> {
-  const ids = [loan.account('undrawn'), loan.account('overLimit')];
+  const ids = (['undrawn', 'overLimit', 'writtenOff'] as const).map((name) => loan.account(name));
   return creditOf(loan, await loan.institution.client.lookupAccounts(ids));
 }
 
@@ -29,11 +30,12 @@ export function creditOf(loan: Loan, accounts: readonly Account[]): Credit {
     undrawn: undrawn === undefined ? 0n : -unreservedOf(undrawn),
     overLimit: over === undefined ? 0n : debitBalance(over),
     hasOverLimit: over !== undefined,
+    claim: claimIn(loan, accounts),
   };
 }
 
 /** Gives the balances after the credit has grown by `change`. At most one of them is above 0. */
-export function creditAfter(credit: Credit, change: bigint): Omit<Credit, 'hasOverLimit'> {
+export function creditAfter(credit: Credit, change: bigint): Pick<Credit, 'undrawn' | 'overLimit'> {
   const left = credit.undrawn - credit.overLimit + change;
   return left < 0n ? { undrawn: 0n, overLimit: -left } : { undrawn: left, overLimit: 0n };
 }
@@ -47,20 +49,4 @@ export function creditTransfers(loan: Loan, credit: Credit, change: bigint): New
     loan.transfer(limit, granted, loan.account('undrawn'), undrawn - credit.undrawn),
     loan.transfer(limit, loan.account('overLimit'), granted, overLimit - credit.overLimit),
   ].filter(({ amount }) => amount > 0n);
-}
-
-export async function createOverLimit(loan: Loan): Promise<void> {
-  const { client, ledger } = loan.institution;
-  const what = 'the account for what is drawn over the limit';
-  const account = {
-    id: loan.account('overLimit'),
-    ledger: ledger.number,
-    code: OVER_LIMIT,
-    flags: AccountFlag.creditsMustNotExceedDebits,
-  };
-  if (await createUnlessTaken(client, what, [account], { isSpare: true })) return;
-  throw new BankError(
-    'ids_taken',
-    `the id of ${what} is taken; find the writer of this ledger that has used it`,
-  );
 }

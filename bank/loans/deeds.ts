@@ -1,5 +1,5 @@
 import type { AccountTransfer } from '../../client/index.ts';
-import { TransferCode } from '../basics/chart.ts';
+import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { LoanEvent } from '../interest/as-if.ts';
 import { isCorrection, type Loan, movementOf } from './loan.ts';
@@ -27,10 +27,10 @@ export async function deedsOf(loan: Loan, today: Day): Promise<Deed[]> {
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
   const { fee, reversal } = TransferCode;
   const [reversals, ...others] = await Promise.all([
-    read('current', reversal),
+    read('current', reversal + offsetOf(loan)),
     read('principal'),
     read('feesDue', fee),
-    ...OFFERS.map((code) => read('current', code)),
+    ...OFFERS.map((code) => read('current', code + offsetOf(loan))),
   ]);
   const reversed = new Set(
     reversals
@@ -58,17 +58,23 @@ export function deedOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null 
   }
   if (code === TransferCode.fee)
     return debitAccountId === loan.account('feesDue') ? { day, kind: 'fee', amount } : null;
+  const kind = code - offsetOf(loan);
   const isOffer =
-    OFFERS.includes(code) &&
+    OFFERS.includes(kind) &&
+    (loan.number === 0 || row.userData64 === BigInt(loan.number)) &&
     debitAccountId === loan.institution.own('cash') &&
     (amount === 0n || amount === userData128);
   if (!isOffer) return null;
   // The day that a correction names may be a first day that was corrected since.
   const named = Math.min(Math.max(userData32, loan.contract.firstDay), day);
   return {
-    day: code === TransferCode.repayment ? day : named,
-    kind: code === TransferCode.backdatedDraw ? 'draw' : 'repayment',
+    day: kind === TransferCode.repayment ? day : named,
+    kind: kind === TransferCode.backdatedDraw ? 'draw' : 'repayment',
     amount: userData128,
     orderId: row.id,
   };
+}
+
+function offsetOf({ number }: Loan): number {
+  return number === 0 ? 0 : NUMBERED_CODES;
 }

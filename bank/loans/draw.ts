@@ -3,36 +3,18 @@ import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
-import { creditAfter, readCredit } from './credit.ts';
+import { writtenOff } from './claim.ts';
+import { type Credit, creditAfter, readCredit } from './credit.ts';
 import { isWithinLimits, type Loan } from './loan.ts';
 import {
-  assertOrder,
   type BookedOrder,
   bookedBefore,
   hasContent,
+  isIdBooked,
   type Order,
   type Receipt,
   withNote,
 } from './order.ts';
-
-/** Pays the amount into the current account. The ledger itself keeps the limit. */
-export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
-  return receiptOf(loan, await sendDraw(loan, order));
-}
-
-export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
-  return receiptOf(loan, await sendFee(loan, order));
-}
-
-/** Works as `bookDraw`, and saves the read for the receipt. */
-export async function draw(loan: Loan, order: Order): Promise<void> {
-  await sendDraw(loan, order);
-}
-
-/** Works as `bookFee`, and saves the read for the receipt. */
-export async function chargeFee(loan: Loan, order: Order): Promise<void> {
-  await sendFee(loan, order);
-}
 
 /** A draw's transfers are booked as one chain. */
 export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[] {
@@ -43,10 +25,10 @@ export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[
   ];
 }
 
-async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
-  assertOrder(order);
+/** The ledger itself keeps the limit. */
+export async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
   const transfers = transfersOfDraw(loan, order);
-  const { overLimit } = await readCredit(loan);
+  const { overLimit } = await assertNotWrittenOff(loan, 'a draw', transfers[0]!);
   // An earlier release frees credit with each repayment, also while the loan is over its limit.
   if (overLimit > 0n) {
     const [undrawn, over] = [loan.account('undrawn'), loan.account('overLimit')];
@@ -63,12 +45,22 @@ async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
   );
 }
 
-async function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
-  assertOrder(order);
+export function feeOf(loan: Loan, { id, amount }: Order): NewTransfer {
   const income = loan.institution.own('feeIncome');
-  const fee = loan.transfer(TransferCode.fee, loan.account('feesDue'), income, order.amount);
+  return { ...loan.transfer(TransferCode.fee, loan.account('feesDue'), income, amount), id };
+}
+
+export async function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
+  const fee = feeOf(loan, order);
+  await assertNotWrittenOff(loan, 'a fee', fee);
   // No limit stands against a fee.
-  return (await send(loan, 'the fee', order, [{ ...fee, id: order.id }]))!;
+  return (await send(loan, 'the fee', order, [fee]))!;
+}
+
+async function assertNotWrittenOff(loan: Loan, what: string, head: NewTransfer): Promise<Credit> {
+  const credit = await readCredit(loan);
+  if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
+  return credit;
 }
 
 /** Gives null if the chain has met a limit. */
@@ -90,6 +82,6 @@ async function send(
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;
 }
 
-async function receiptOf(loan: Loan, { isNew, timestamp }: BookedOrder): Promise<Receipt> {
+export async function receiptOf(loan: Loan, { isNew, timestamp }: BookedOrder): Promise<Receipt> {
   return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };
 }

@@ -5,7 +5,8 @@ import { isDerivedFrom } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { type Credit, createOverLimit, creditTransfers, readCredit } from './credit.ts';
+import { createMemoAccounts, writtenOff } from './claim.ts';
+import { type Credit, creditTransfers, readCredit } from './credit.ts';
 import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
 import { assertId, bookedBefore, isIdBooked, type Receipt } from './order.ts';
 import { markOf, nextTurn, sendInTurn, untilBooked } from './turn.ts';
@@ -23,11 +24,7 @@ export interface Limit {
   readonly timestamp: bigint;
 }
 
-/**
- * A limit below what is drawn leaves no credit and takes nothing back. Repayments then free credit only
- * once the principal is below the new limit.
- */
-export async function setLimit(loan: Loan, { id, limit }: NewLimit): Promise<Receipt> {
+export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promise<Receipt> {
   assertId('id', id);
   if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
   if (limit > 0n) assertAmount('limit', limit);
@@ -44,7 +41,8 @@ export async function setLimit(loan: Loan, { id, limit }: NewLimit): Promise<Rec
         'loan_unknown',
         `borrower: the opening of the loan of ${formatId(loan.party)} broke off; repeat 'evenkeel loan open'`,
       );
-    if (!credit.hasOverLimit) await createOverLimit(loan);
+    if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
+    if (!credit.hasOverLimit) await createMemoAccounts(loan, [head], []);
     const transfers = [head, ...creditTransfers(loan, credit, limit - before.limit)];
     const block = blockOn(what, [...transfers, markOf(loan, turn)], [turn.undrawn]);
     if (block !== null && !(await isIdBooked(loan, head))) throw block;

@@ -15,7 +15,8 @@ import {
   borrowerAccountId,
   debitBalance,
   hasBankId,
-  OVER_LIMIT,
+  LaterBorrowerCode,
+  numberedId,
   siblingId,
   spareAccountId,
   TransferCode,
@@ -24,22 +25,15 @@ import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { GUARD_PRODUCT } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
-import type { Movement, Pricing } from '../interest/accrual.ts';
+import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
-
-/**
- * What a loan was opened with is stored in the user data of its account for the principal: the
- * product in `userData32`, the margin in `userData64`, and `due day << 32 | day of opening` in
- * `userData128`.
- *
- * A loan with a negative margin or a due day above 28 has `GUARD_PRODUCT` as its product, and
- * `product << 32 | margin` in `userData64`, with the margin in 32 bits of two's complement. Release
- * 0.2.0 fails on the terms of that product, and so cannot misread the loan.
- */
-export interface Contract extends Pricing {
-  /** The loan was opened on this business day. */
-  readonly firstDay: Day;
-}
+import {
+  type Contract,
+  contractIn,
+  LOAN_NUMBER_MAX,
+  type UserData,
+  userDataOfContract,
+} from './contract.ts';
 
 export interface LoanBalances extends Readonly<Record<Debt, bigint>> {
   readonly current: bigint;
@@ -52,19 +46,10 @@ export const ACCOUNT_OF_DEBT = {
   principal: 'principal',
 } as const;
 
+const CODES = { ...BorrowerCode, ...LaterBorrowerCode };
+
 /** All borrowers add to the institution's accounts, whose sums end at 2^128, so none may fill them. */
 const AMOUNT_MAX = 10n ** 30n;
-
-/** This bit of `userData128` says that a loan was opened on a former first day when that day came. */
-const ON_FORMER_FIRST_DAY = 1n << 40n;
-
-/**
- * Earlier releases would misread this pricing. Such a loan is stored under the guard's product, with
- * which they fail, and has its real product above its margin.
- */
-export function needsGuard({ margin, dueDate }: Pricing): boolean {
-  return margin < 0 || dueDate > 28;
-}
 
 /** Gives the usual id of a borrower's principal, and the spare one. One borrower's tells no other's. */
 export function principalIdsOf({ ledger, secret }: Institution, party: bigint): [bigint, bigint] {
@@ -77,25 +62,30 @@ export function principalIdsOf({ ledger, secret }: Institution, party: bigint): 
   return [usual, spareAccountId(usual, key)];
 }
 
-/** A borrower's credit with one institution. A party has at most one there. */
+/** A borrower's credit line or instalment loan with one institution. All share one current account. */
 export class Loan {
   readonly institution: Institution;
   readonly party: bigint;
   readonly #principalId: bigint;
   readonly #stored: Contract;
   readonly #isOnFormerFirstDay: boolean;
+  #spareId: bigint | undefined;
 
-  static async load(institution: Institution, party: bigint): Promise<Loan> {
-    const loan = await Loan.find(institution, party);
+  static async load(institution: Institution, party: bigint, number = 0): Promise<Loan> {
+    const loan = await Loan.find(institution, party, number);
     if (loan !== null) return loan;
     throw new BankError(
       'loan_unknown',
-      `borrower: ${formatId(party)} has no loan with ${institution.ledger.currency}; 'evenkeel loan open' makes one`,
+      `borrower: ${formatId(party)} has no loan${number === 0 ? '' : ` ${number}`} with ${institution.ledger.currency}; 'evenkeel loan open' makes one`,
     );
   }
 
-  static async find(institution: Institution, party: bigint): Promise<Loan | null> {
-    const accounts = await institution.client.lookupAccounts(principalIdsOf(institution, party));
+  static async find(institution: Institution, party: bigint, number = 0): Promise<Loan | null> {
+    assertNumber(number);
+    const ids = principalIdsOf(institution, party);
+    const accounts = await institution.client.lookupAccounts(
+      number === 0 ? ids : [numberedId(ids[1], number)],
+    );
     return accounts.map((account) => Loan.of(institution, account)).find(Boolean) ?? null;
   }
 
@@ -104,35 +94,30 @@ export class Loan {
     const { number: ledger } = institution.ledger;
     const isPrincipal = account.ledger === ledger && account.code === BorrowerCode.principal;
     if (!isPrincipal || !hasBankId(account.id, ledger, account.code)) return null;
-    const { id: principalId, userData32, userData64, userData128 } = account;
-    const contract = {
-      product: userData32 === GUARD_PRODUCT ? Number(userData64 >> 32n) : userData32,
-      margin: Number(BigInt.asIntN(32, userData64)),
-      firstDay: Number(BigInt.asUintN(32, userData128)),
-      dueDate: Number(BigInt.asUintN(8, userData128 >> 32n)),
-    };
-    const isOnFormerFirstDay = (userData128 & ON_FORMER_FIRST_DAY) !== 0n;
-    return new Loan(institution, principalId >> 64n, contract, principalId, isOnFormerFirstDay);
+    const { contract, isOnFormerFirstDay } = contractIn(account);
+    // The account that stops earlier releases has no other product (institution/version.ts).
+    if (contract.product === GUARD_PRODUCT) return null;
+    return new Loan(institution, account.id >> 64n, contract, account.id, isOnFormerFirstDay);
   }
 
-  static userDataOf(contract: Contract, isOnFormerFirstDay = false) {
-    const { product, margin, firstDay, dueDate } = contract;
-    const isGuarded = needsGuard(contract);
-    return {
-      userData32: isGuarded ? GUARD_PRODUCT : product,
-      userData64: (BigInt(isGuarded ? product : 0) << 32n) | BigInt.asUintN(32, BigInt(margin)),
-      userData128:
-        (isOnFormerFirstDay ? ON_FORMER_FIRST_DAY : 0n) |
-        (BigInt(dueDate) << 32n) |
-        BigInt(firstDay),
-    };
+  /** Gives the instalment loan that has this account for what is overdue. */
+  static ofMemo(institution: Institution, account: Account): Loan | null {
+    const code = BorrowerCode.principal;
+    const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });
+    return loan?.contract.instalments === undefined ? null : loan;
+  }
+
+  static userDataOf(contract: Contract, isOnFormerFirstDay = false): UserData {
+    return userDataOfContract(contract, isOnFormerFirstDay);
   }
 
   constructor(
     institution: Institution,
     party: bigint,
     contract: Contract,
-    principalId = borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal),
+    principalId = contract.number
+      ? numberedId(principalIdsOf(institution, party)[1], contract.number)
+      : borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal),
     isOnFormerFirstDay = institution.formerFirstDays.includes(contract.firstDay) &&
       institution.hasClosed(contract.firstDay - 1),
   ) {
@@ -155,14 +140,25 @@ export class Loan {
     return this.#stored.firstDay;
   }
 
-  get userData(): ReturnType<typeof Loan.userDataOf> {
-    return Loan.userDataOf(this.#stored, this.#isOnFormerFirstDay);
+  get number(): number {
+    return this.#stored.number ?? 0;
   }
 
-  account(name: keyof typeof BorrowerCode | 'overLimit'): bigint {
-    if (name !== 'overLimit') return siblingId(this.#principalId, BorrowerCode[name]);
-    // This account is created late, so it always has an id that no other ledger's writer can guess.
-    return siblingId(principalIdsOf(this.institution, this.party)[1], OVER_LIMIT);
+  get userData(): UserData {
+    return userDataOfContract(this.#stored, this.#isOnFormerFirstDay);
+  }
+
+  account(name: keyof typeof BorrowerCode | keyof typeof LaterBorrowerCode): bigint {
+    const code = CODES[name];
+    const { number = 0, hasSpareCurrent } = this.#stored;
+    if (number > 0 && name === 'current') {
+      if (hasSpareCurrent) return siblingId(numberedId(this.#principalId, -number), code);
+      return borrowerAccountId(this.institution.ledger.number, this.party, code);
+    }
+    if (number > 0 || name in BorrowerCode) return siblingId(this.#principalId, code);
+    // These are created late, so they always have ids that no other ledger's writer can guess.
+    this.#spareId ??= principalIdsOf(this.institution, this.party)[1];
+    return siblingId(this.#spareId, code);
   }
 
   get unit(): number {
@@ -264,4 +260,9 @@ export function assertAmount(field: string, amount: bigint): void {
   if (amount <= 0n) throw new BankError('bad_input', `${field}: must be more than 0`);
   if (amount > AMOUNT_MAX)
     throw new BankError('bad_input', `${field}: must be at most 10^30 minor units`);
+}
+
+export function assertNumber(number: number): void {
+  if (!Number.isInteger(number) || number < 0 || number > LOAN_NUMBER_MAX)
+    throw new BankError('bad_input', `loan: must be a number, 0 to ${LOAN_NUMBER_MAX}`);
 }

@@ -1,15 +1,16 @@
 import { formatAmount, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
-import { TransferCode } from '../basics/chart.ts';
+import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
-import { businessDay, staleDay } from '../institution/calendar.ts';
+import { businessDay, GRACE_MS, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { afterCharges, chargesDue, chargeThrough, transfersOfCharge } from './charge.ts';
-import { type Credit, createOverLimit } from './credit.ts';
+import { createMemoAccounts, writtenOff } from './claim.ts';
+import type { Credit } from './credit.ts';
 import { isWithinLimits, type Loan, type LoanBalances } from './loan.ts';
 import {
   assertOrder,
@@ -45,7 +46,7 @@ export interface Offer {
   /** The order counts from this day, and without it from the one on which it is booked. */
   readonly day?: Day;
   /** Gives the transfers that follow the head, or the reason why the offer can't be taken. */
-  readonly sequel: (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[];
+  readonly sequel: (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
 }
 
 /** An attempt has read this. */
@@ -55,11 +56,6 @@ interface Reading {
   readonly recent: Recent;
 }
 
-/**
- * Borrowers repay around the clock, so they may do so for this long after a midnight that is not closed
- * yet. That day's interest then comes with the next charge.
- */
-const GRACE_MS = 3_600_000;
 /** More charges than these are booked before the order, one by one. */
 const CHAINED_CHARGES_MAX = 12;
 
@@ -69,7 +65,13 @@ export function headOf(loan: Loan, code: number, repayment: Repayment): NewTrans
   const { id, amount, paysIn = false } = repayment;
   const cash = loan.institution.own('cash');
   const payment = loan.transfer(code, cash, loan.account('current'), paysIn ? amount : 0n);
-  return { ...payment, id, userData128: amount };
+  return numbered(loan, { ...payment, id, userData128: amount });
+}
+
+/** Says which of the borrower's credit lines a head on the current account is for. */
+export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
+  if (number === 0) return head;
+  return { ...head, code: head.code + NUMBERED_CODES, userData64: BigInt(number) };
 }
 
 /**
@@ -103,7 +105,10 @@ async function tryOffer(
     if (number !== turn.number || DEBTS.some((debt) => now[debt] !== read[debt])) return null;
     throw error;
   };
-  const graceMs = head.code === TransferCode.repayment ? GRACE_MS : 0;
+  const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
+  if (recent.credit.claim !== null && !isRepayment)
+    return refuse(writtenOff(loan, what), recent.balances);
+  const graceMs = isRepayment ? GRACE_MS : 0;
   const stale = staleDay(loan.institution, today, what, graceMs);
   if (stale !== null) return refuse(stale, recent.balances);
   if (recent.charged.through >= today) return null;
@@ -115,7 +120,7 @@ async function tryOffer(
     if (sequel instanceof BankError) return sequel;
     const all = [head, ...sequel];
     const block = blockOn(what, [...all, markOf(loan, turn)], recent.accounts);
-    return block ?? shortageOf(loan, owed, all) ?? all;
+    return block ?? shortageOf(loan, owed.current, all) ?? all;
   };
   // An order that is refused must leave no charge, for each may be rounded by itself.
   const trial = await chainFor(afterCharges(recent.balances, charges));
@@ -141,9 +146,7 @@ async function send(
   plain: readonly NewTransfer[],
   charging: readonly NewTransfer[],
 ): Promise<BookedOrder | null> {
-  const over = loan.account('overLimit');
-  if (!recent.credit.hasOverLimit && plain.some(({ debitAccountId }) => debitAccountId === over))
-    await createOverLimit(loan);
+  await createMemoAccounts(loan, plain, recent.accounts);
   const valueDay = day ?? businessDay(loan.institution, present.today);
   const transfers = withNote(loan, plain, note, valueDay);
   // At the head of the chain, somebody else's charge would be taken for the whole chain.
@@ -160,26 +163,28 @@ async function send(
 }
 
 /** Gives the refusal of transfers that take more than there is on the current account. */
-function shortageOf(
+export function shortageOf(
   loan: Loan,
-  owed: LoanBalances,
+  free: bigint,
   transfers: readonly NewTransfer[],
 ): BankError | null {
   const current = loan.account('current');
   const left = transfers.reduce((sum, { debitAccountId, creditAccountId, amount }) => {
     if (creditAccountId === current) return sum + amount;
     return debitAccountId === current ? sum - amount : sum;
-  }, owed.current);
+  }, free);
   if (left >= 0n) return null;
   const text = (minor: bigint) => formatAmount(minor, loan.institution.ledger.scale);
   const lacks = `the current account lacks ${text(-left)} for that; have it paid in first`;
+  const reversal = `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`;
   const messages: Record<number, string> = {
     [TransferCode.backdatedDraw]: `amount: later repayments would have paid this draw's interest, and ${lacks}`,
-    [TransferCode.reversal]: `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`,
+    [TransferCode.reversal]: reversal,
+    [TransferCode.instalmentReversal]: reversal,
   };
   return new BankError(
     'insufficient_funds',
-    messages[transfers[0]!.code] ??
-      `amount: more than the ${text(owed.current)} that are free on the current account; pay it in, or repay less`,
+    messages[transfers[0]!.code % NUMBERED_CODES] ??
+      `amount: more than the ${text(free)} that are free on the current account; pay it in, or repay less`,
   );
 }

@@ -1,58 +1,100 @@
 import { formatId, type NewAccount } from '../../client/index.ts';
-import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
+import { BORROWER_FLAGS, BorrowerCode, siblingId, TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { guardEntry } from '../diary/entries.ts';
 import { businessDay } from '../institution/calendar.ts';
-import type { Institution } from '../institution/institution.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { allowNumberedLoans } from '../institution/version.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
-import { RATE_MAX, termsOn } from '../interest/terms.ts';
+import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
+import { type Contract, needsGuard, type UserData } from './contract.ts';
 import { findGrant } from './limit.ts';
-import { assertAmount, type Contract, Loan, needsGuard, principalIdsOf } from './loan.ts';
+import { assertAmount, assertNumber, Loan, principalIdsOf } from './loan.ts';
 
-export interface NewLoan extends Pricing {
+export interface NewLoan extends Omit<Pricing, 'instalments'> {
   readonly party: bigint;
   /** The borrower may owe this much principal. */
   readonly limit: bigint;
+  /** The borrower's loans have different numbers, up to 999. @default 0 */
+  readonly number?: number;
+}
+
+/** An instalment loan keeps more than its contract. */
+export interface Agreed {
+  /** The account for undrawn credit gets this. */
+  readonly userData: UserData;
+  /** Throws `loan_differs` unless a loan that is there has the same. */
+  readonly assertSame: (known: Loan) => Promise<void>;
 }
 
 /** Higher parties belong to the ledger itself. */
 const PARTY_MAX = 2n ** 64n - 3n;
 
-/** A repeated call changes nothing, also on a later day, and completes a call that broke off. */
+/** Opens a credit line. A repeated call changes nothing, also on a later day, and completes a call that broke off. */
 export async function openLoan(
   institution: Institution,
-  asked: NewLoan,
+  { party, limit, product, margin, dueDate, number = 0 }: NewLoan,
 ): Promise<{ loan: Loan; isNew: boolean }> {
-  const { party, limit, product, margin, dueDate } = asked;
+  const asked = { party, limit, product, margin, dueDate, number };
   assertValid(asked);
+  if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
+    throw new BankError('bad_input', `due day: must be 1 to ${DUE_DATE_MAX}`);
   const present = await institution.present();
-  // The loan counts from the date on the clock, also while earlier ones are not closed.
-  const date = businessDay(institution, present.today);
-  if (termsOn(present.terms, product, date) === undefined)
+  const { from } = termsToOpenWith(institution, present, product);
+  const coming = present.terms.filter((one) => one.product === product && one.from >= from);
+  if (coming.some(({ dayCount }) => dayCount === 'MONTH/12'))
     throw new BankError(
-      'product_unknown',
-      `product: ${product} has no terms on ${formatDay(date)}; add some with 'evenkeel bank open'`,
+      'bad_input',
+      `product: ${product} counts by MONTH/12, which needs instalments; give a schedule, or take another product`,
     );
-  if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(present.today)]);
-  const contract = { product, margin, dueDate, firstDay: present.today };
-  const known = await findSame(institution, party, contract);
+  return openContract(institution, present, asked);
+}
+
+/** The loan counts from the date on the clock, also while earlier ones are not closed. */
+export function termsToOpenWith(
+  institution: Institution,
+  present: Present,
+  product: number,
+): Terms {
+  const date = businessDay(institution, present.today);
+  const terms = termsOn(present.terms, product, date);
+  if (terms !== undefined) return terms;
+  throw new BankError(
+    'product_unknown',
+    `product: ${product} has no terms on ${formatDay(date)}; add some with 'evenkeel bank open'`,
+  );
+}
+
+export async function openContract(
+  institution: Institution,
+  { today }: Present,
+  asked: Required<NewLoan> & Pricing,
+  agreed?: Agreed,
+): Promise<{ loan: Loan; isNew: boolean }> {
+  assertValid(asked);
+  const { party, limit, number, ...pricing } = asked;
+  if (number > 0) await allowNumberedLoans(institution);
+  else if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(today)]);
+  const contract = { ...pricing, firstDay: today, ...(number > 0 && { number }) };
+  const known = await findSame(institution, party, contract, agreed);
   const granted = known === null ? undefined : (await findGrant(known))?.amount;
   if (granted !== undefined) {
-    if (granted !== limit) throw differs(party, 'limit');
+    if (granted !== limit) throw differs(party, agreed ? 'principal' : 'limit');
     return { loan: known!, isNew: false };
   }
-  const loan = known ?? (await createAccounts(institution, party, contract));
+  const create = number === 0 ? createAccounts : createNumbered;
+  const loan = known ?? (await create(institution, party, contract, agreed));
   const { once, granting } = grantOf(loan, limit);
   const booked = await bookOnce(institution, once, granting);
-  if (booked === 'differs') throw differs(party, 'limit');
+  if (booked === 'differs') throw differs(party, agreed ? 'principal' : 'limit');
   return { loan, isNew: booked === 'created' };
 }
 
 /** A loan's accounts are created as one chain. */
-export function accountsOf(loan: Loan): NewAccount[] {
+export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   const { institution } = loan;
   const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
   return names.map((name) => ({
@@ -61,6 +103,7 @@ export function accountsOf(loan: Loan): NewAccount[] {
     code: BorrowerCode[name],
     flags: BORROWER_FLAGS[name],
     ...(name === 'principal' && loan.userData),
+    ...(name === 'undrawn' && agreed),
   }));
 }
 
@@ -80,14 +123,13 @@ export function grantOf(loan: Loan, limit: bigint) {
   return { once, granting };
 }
 
-function assertValid({ party, limit, margin, dueDate }: NewLoan): void {
+function assertValid({ party, limit, margin, number }: Required<NewLoan>): void {
+  assertNumber(number);
   assertAmount('limit', limit);
   if (party < 1n || party > PARTY_MAX)
     throw new BankError('bad_input', 'borrower: must be a party, 1 to 2^64-3');
   if (!Number.isInteger(margin) || Math.abs(margin) > RATE_MAX)
     throw new BankError('bad_input', 'margin: must be -1000% to 1000%');
-  if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
-    throw new BankError('bad_input', `due day: must be 1 to ${DUE_DATE_MAX}`);
 }
 
 /** Gives the loan as the books have it, which may be from an earlier day. */
@@ -103,29 +145,82 @@ async function createAccounts(
       return loan;
     const known = await findSame(institution, party, contract);
     if (known !== null) return known;
+    // A loan with a number may have created the current account.
+    const currentId = loan.account('current');
+    if ((await findCurrent(institution, party)) !== currentId) continue;
+    if (await createUnlessTaken(institution.client, what, ownAccountsOf(loan), { isSpare }))
+      return loan;
+    return (await findSame(institution, party, contract)) ?? idsTaken(party);
   }
+  return idsTaken(party);
+}
+
+async function createNumbered(
+  institution: Institution,
+  party: bigint,
+  asked: Contract,
+  agreed?: Agreed,
+): Promise<Loan> {
+  const { client } = institution;
+  const what = "the borrower's accounts";
+  const found = await findCurrent(institution, party);
+  for (const hasSpareCurrent of [false, true]) {
+    const loan = new Loan(institution, party, { ...asked, hasSpareCurrent });
+    const current = accountsOf(loan).filter(({ code }) => code === BorrowerCode.current);
+    const hasCurrent =
+      found === undefined
+        ? await createUnlessTaken(client, what, current, { isSpare: hasSpareCurrent })
+        : found === current[0]!.id;
+    if (!hasCurrent) continue;
+    const accounts = ownAccountsOf(loan, agreed?.userData);
+    await createUnlessTaken(client, what, accounts, { isSpare: true });
+    // A chain that exists tells only of its first account, and the agreement is on another.
+    return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
+  }
+  return idsTaken(party);
+}
+
+function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
+  return accountsOf(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
+}
+
+async function findCurrent(institution: Institution, party: bigint): Promise<bigint | undefined> {
+  const { client, ledger } = institution;
+  const ids = principalIdsOf(institution, party).map((id) => siblingId(id, BorrowerCode.current));
+  const accounts = await client.lookupAccounts(ids);
+  return accounts.find((one) => one.ledger === ledger.number && one.code === BorrowerCode.current)
+    ?.id;
+}
+
+function idsTaken(party: bigint): never {
   throw new BankError(
     'ids_taken',
     `borrower: the ids of the accounts of ${formatId(party)} are taken; use another party`,
   );
 }
 
-/** Throws `loan_differs` if the borrower has a loan with another pricing. */
+/** Throws `loan_differs` if the borrower has another loan under this number. */
 async function findSame(
   institution: Institution,
   party: bigint,
-  asked: Pricing,
+  asked: Contract,
+  agreed?: Agreed,
 ): Promise<Loan | null> {
-  const known = await Loan.find(institution, party);
+  const known = await Loan.find(institution, party, asked.number);
   if (known === null) return null;
+  const [was, is] = [known.contract.instalments, asked.instalments];
+  if ((was === undefined) !== (is === undefined)) throw differs(party, 'count');
+  if (was?.isFixed !== is?.isFixed) throw differs(party, 'rate');
+  const names = { product: 'product', margin: is?.isFixed ? 'rate' : 'margin', dueDate: 'due day' };
   const field = (['product', 'margin', 'dueDate'] as const).find(
     (one) => known.contract[one] !== asked[one],
   );
-  if (field !== undefined) throw differs(party, field === 'dueDate' ? 'due day' : field);
+  if (field !== undefined) throw differs(party, names[field]);
+  await agreed?.assertSame(known);
   return known;
 }
 
-function differs(party: bigint, field: string): BankError {
+export function differs(party: bigint, field: string): BankError {
   return new BankError(
     'loan_differs',
     `${field}: the loan of borrower ${formatId(party)} was opened with a different value; ${field === 'limit' ? "'evenkeel loan limit' changes it" : "'evenkeel loan show' shows it"}`,

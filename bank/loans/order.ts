@@ -51,6 +51,8 @@ const MEMBERS: readonly number[] = [
   TransferCode.payment,
   TransferCode.correction,
   TransferCode.returned,
+  TransferCode.paidIn,
+  TransferCode.recovery,
 ];
 const HEAD_FIELDS = [
   'debitAccountId',
@@ -136,8 +138,9 @@ export async function bookedBefore(
   )
     throw idUsed(id, 'for something else');
   const { timestamp } = first;
+  const seenOn = code === TransferCode.fee ? account : loan.account('current');
   const { transfers: rows } = await client.accountTransfers(
-    code === TransferCode.fee ? account : loan.account('current'),
+    (first.flags & TransferFlag.noted) !== 0 && first.amount === 0n ? account : seenOn,
     { from: timestamp, limit: ORDER_ROWS_MAX, notes: hasContent(note) },
   );
   const transfers = rows.filter(

@@ -22,10 +22,11 @@ export interface Recent extends Uncharged {
 /** So many rows of each account reach back to the last charge, even with a draw on every day. */
 const RECENT_ROWS = 40;
 const NAMES = ['current', 'feesDue', 'interestDue', 'principal'] as const;
+const LATER_NAMES = ['overLimit', 'overdue', 'writtenOff'] as const;
 
 /** Takes one call, unless an account has more than `RECENT_ROWS` rows since the last charge. */
 export async function readRecent(loan: Loan, { undrawn }: Turn, today: Day): Promise<Recent> {
-  const ids = [...NAMES, 'overLimit' as const].map((name) => loan.account(name));
+  const ids = [...NAMES, ...LATER_NAMES].map((name) => loan.account(name));
   const query = { reversed: true, limit: RECENT_ROWS };
   const pages = await loan.institution.client.statementPages(ids, query);
   const pageOf = (name: (typeof NAMES)[number]) => {

@@ -3,38 +3,41 @@ import { TransferCode } from '../basics/chart.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { rounded } from '../interest/accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, termsOn } from '../interest/terms.ts';
+import { transfersOfRecovery } from './claim.ts';
 import { creditTransfers } from './credit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { type Basis, bookOffer, headOf, type Repayment } from './offer.ts';
 import type { Receipt } from './order.ts';
 
-/**
- * Charges the interest of all closed days, and then pays the debts in the order of the product's
- * terms. What is left over stays on the current account. The same id again gives the same split.
- */
-export async function bookRepayment(
-  loan: Loan,
-  repayment: Repayment,
-): Promise<Receipt & { readonly paid: Record<Debt, bigint> }> {
+export interface Repaid {
+  readonly paid: Record<Debt, bigint>;
+  /** This went to the claim of a loan that is written off. */
+  readonly recovered: bigint;
+}
+
+/** Charges the interest of all closed days, and then pays the debts in the order of the product's terms. */
+export async function repayLine(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
   const { isNew, timestamp, transfers, today } = await bookOffer(loan, {
     what: 'the repayment',
     head: headOf(loan, TransferCode.repayment, repayment),
     note: repayment.note,
-    sequel: (basis) => paymentsOf(loan, repayment, basis),
+    sequel: (basis) =>
+      basis.credit.claim === null
+        ? paymentsOf(loan, repayment, basis)
+        : transfersOfRecovery(loan, basis.credit.claim, repayment),
   });
-  const paid = (debt: Debt) =>
-    transfers.find((one) => one.creditAccountId === loan.account(ACCOUNT_OF_DEBT[debt]))?.amount ??
-    0n;
-  return {
-    isNew,
-    day: await dayOfBooking(loan.institution, loan.unit, timestamp, today),
-    paid: { fees: paid('fees'), interest: paid('interest'), principal: paid('principal') },
-  };
+  const day = await dayOfBooking(loan.institution, loan.unit, timestamp, today);
+  return { isNew, day, ...repaidBy(loan, transfers) };
 }
 
-/** Works as `bookRepayment`, and gives only the split. */
-export async function repay(loan: Loan, repayment: Repayment): Promise<Record<Debt, bigint>> {
-  return (await bookRepayment(loan, repayment)).paid;
+export function repaidBy(loan: Loan, transfers: readonly NewTransfer[]): Repaid {
+  const amountOf = (code: number, account: bigint) =>
+    transfers.find((one) => one.code === code && one.creditAccountId === account)?.amount ?? 0n;
+  const paid = (debt: Debt) => amountOf(TransferCode.payment, loan.account(ACCOUNT_OF_DEBT[debt]));
+  return {
+    paid: { fees: paid('fees'), interest: paid('interest'), principal: paid('principal') },
+    recovered: amountOf(TransferCode.recovery, loan.institution.own('recoveries')),
+  };
 }
 
 function paymentsOf(

@@ -7,8 +7,8 @@ import { courseOf } from '../interest/as-if.ts';
 import { type Deed, deedOf, deedsOf } from './deeds.ts';
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
-import { type Basis, bookOffer } from './offer.ts';
-import { assertId, assertNote, type OrderNote, type Receipt } from './order.ts';
+import { type Basis, bookOffer, numbered } from './offer.ts';
+import type { OrderNote, Receipt } from './order.ts';
 
 export interface Reversal {
   readonly id: bigint;
@@ -17,31 +17,19 @@ export interface Reversal {
   readonly note?: OrderNote | undefined;
 }
 
-/**
- * Corrects the loan as if the repayment had never come, whatever the limit is. Money that was paid in
- * goes back to the institution's cash, and other money to the current account. The receipt has the day
- * and the amount of the repayment.
- */
-export async function reverseRepayment(
+export async function reverseOnLine(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
 ): Promise<Receipt & { readonly amount: bigint }> {
-  assertId('id', id);
-  assertId('repayment', repaymentId);
-  assertNote(note);
   const { day, amount, paidIn } = await findRepayment(loan, repaymentId);
   const { contract } = loan;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
-  const head = { ...record, id, userData128: repaymentId };
+  const head = numbered(loan, { ...record, id, userData128: repaymentId });
   const sequel = async (basis: Basis) => {
     const deeds = await deedsOf(loan, basis.today);
     const others = deeds.filter(({ orderId }) => orderId !== repaymentId);
-    if (others.length === deeds.length)
-      return new BankError(
-        'already_reversed',
-        `repayment: ${formatId(repaymentId)} was reversed under another id; nothing more is needed`,
-      );
+    if (others.length === deeds.length) return alreadyReversed(repaymentId);
     const course = (all: readonly Deed[]) =>
       courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
     const returned = loan.transfer(TransferCode.returned, current, cash, paidIn);
@@ -67,7 +55,18 @@ async function findRepayment(loan: Loan, id: bigint): Promise<Deed & { paidIn: b
     const deed = deedOf(loan, row, await dayOfBooking(institution, unit, row.timestamp));
     if (deed?.kind === 'repayment') return { ...deed, paidIn: row.amount };
   }
-  throw new BankError(
+  throw repaymentUnknown(loan, id);
+}
+
+export function alreadyReversed(id: bigint): BankError {
+  return new BankError(
+    'already_reversed',
+    `repayment: ${formatId(id)} was reversed under another id; nothing more is needed`,
+  );
+}
+
+export function repaymentUnknown(loan: Loan, id: bigint): BankError {
+  return new BankError(
     'repayment_unknown',
     `repayment: borrower ${formatId(loan.party)} has no repayment ${formatId(id)}; give the id with which it was booked`,
   );

@@ -6,10 +6,12 @@ import { limitsOf } from './limit.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import { unchargedOf } from './uncharged.ts';
 
-export interface Standing extends LoanBalances {
+export interface LineStanding extends LoanBalances {
   readonly limit: bigint;
   /** This much is drawn beyond the limit, after a lower limit or a reversal. */
   readonly overLimit: bigint;
+  /** This much of a loan that is written off is not recovered. Other loans have null. */
+  readonly claim: bigint | null;
   readonly today: Day;
   readonly terms: Terms | undefined;
   readonly chargedThrough: Day;
@@ -22,7 +24,7 @@ export interface Standing extends LoanBalances {
   readonly owed: bigint;
 }
 
-export async function standingOf(loan: Loan): Promise<Standing> {
+export async function standingOfLine(loan: Loan): Promise<LineStanding> {
   const present = await loan.institution.present();
   const { contract } = loan;
   const { today } = present;
@@ -42,5 +44,15 @@ export async function standingOf(loan: Loan): Promise<Standing> {
   const terms = termsOn(present.terms, contract.product, today);
   const uncharged = rounded(parts, terms?.rounding ?? 'carry').amount;
   const owed = balances.principal + balances.fees + balances.interest + uncharged;
-  return { ...balances, ...left, limit, today, terms, chargedThrough: through, uncharged, owed };
+  return {
+    ...balances,
+    ...left,
+    limit,
+    claim: credit.claim,
+    today,
+    terms,
+    chargedThrough: through,
+    uncharged,
+    owed,
+  };
 }

@@ -1,6 +1,6 @@
 import type { Account, NewTransfer, TransferResult } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
-import { isDerivedFrom, sendOnce } from '../basics/derived-id.ts';
+import { derivedId, isDerivedFrom, type Once, sendOnce } from '../basics/derived-id.ts';
 import { BusyError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
@@ -42,12 +42,30 @@ export async function sendInTurn(
   loan: Loan,
   turn: Turn,
   transfers: readonly NewTransfer[],
+  mark = markOf(loan, turn),
 ): Promise<readonly TransferResult[] | null> {
-  const account = turn.undrawn.id;
-  const once = { day: loan.openedOn, name: `turn ${turn.number} of account ${account}`, account };
-  const marked = transfers.toSpliced(1, 0, markOf(loan, turn));
-  const results = await sendOnce(loan.institution, once, marked, 1);
+  const results = await sendMark(loan, turn, transfers.toSpliced(1, 0, mark), 1);
   return results[1]!.status.startsWith('exists') ? null : results.toSpliced(1, 1);
+}
+
+/** Sends a chain whose member `at` is the turn's mark. */
+export function sendMark(
+  loan: Loan,
+  turn: Turn,
+  transfers: readonly NewTransfer[],
+  at: number,
+): Promise<readonly TransferResult[]> {
+  return sendOnce(loan.institution, onceOf(loan, turn), transfers, at);
+}
+
+/** The mark has this id, unless that is burnt or another's. */
+export function firstIdOfTurn(loan: Loan, turn: Turn): bigint {
+  const { day, name } = onceOf(loan, turn);
+  return derivedId(day, name, 0);
+}
+
+function onceOf(loan: Loan, { number, undrawn: { id: account } }: Turn): Once {
+  return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 
 /** Repeats an attempt for as long as it gives null, which says that others have changed the loan. */

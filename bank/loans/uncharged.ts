@@ -17,6 +17,11 @@ export interface Uncharged {
 /** One call takes no more accounts. */
 export const BATCH_LOANS = 256;
 
+/** Gives the principal as it was read. */
+export function balanceOf({ opening, movements }: Principal): bigint {
+  return movements.reduce((sum, { amount }) => sum + amount, opening);
+}
+
 /** Loans are read together in these batches. */
 export function inBatches(loans: readonly Loan[]): Loan[][] {
   return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>

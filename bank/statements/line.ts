@@ -3,7 +3,7 @@ import {
   BorrowerCode,
   hasBankId,
   hasOwnId,
-  OVER_LIMIT,
+  LaterBorrowerCode,
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
@@ -40,7 +40,7 @@ const { cash, accrued, corrections, interestIncome } = OwnCode;
  * passes. Any program may use these transfer codes, so the code alone does not tell.
  */
 const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
-  [TransferCode.limit]: { [undrawn]: 'Credit line', [OVER_LIMIT]: 'Credit line' },
+  [TransferCode.limit]: { [undrawn]: 'Credit line', [LaterBorrowerCode.overLimit]: 'Credit line' },
   [TransferCode.draw]: { [principal]: 'Loan drawn' },
   [TransferCode.fee]: { [feesDue]: 'Fee' },
   [TransferCode.repayment]: { [cash]: 'Paid in' },

@@ -1,0 +1,96 @@
+import type { Account } from '../../client/index.ts';
+import { BorrowerCode, debitBalance, LaterBorrowerCode, siblingId } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { inParallel } from '../basics/in-parallel.ts';
+import type { Institution } from '../institution/institution.ts';
+import { Loan } from '../loans/loan.ts';
+import { pastDueOf } from './past-due.ts';
+
+/** The loans that are `fromDays` to `toDays` past due. The last band has no end. */
+export interface Band {
+  readonly fromDays: number;
+  readonly toDays: number | null;
+  readonly loans: number;
+  readonly principal: bigint;
+  /** This much of their interest and principal has fallen due and is not paid. */
+  readonly due: bigint;
+}
+
+export interface LoanBook {
+  readonly day: Day;
+  /** Loans that have no principal and nothing due are in none. */
+  readonly bands: readonly Band[];
+  /** These are off the balance sheet. `claims` is what has not been recovered. */
+  readonly writtenOff: { readonly loans: number; readonly claims: bigint };
+}
+
+const BANDS_FROM = [0, 1, 31, 61, 91, 181];
+/** A longer page would keep a server from its customers for longer. */
+const PAGE_ROWS = 768;
+const UNITS_AT_ONCE = 16;
+
+/**
+ * Gives the loans by days past due, as they stand while they are read. Only those that the daily work
+ * has found unpaid are worked out. `tell` hears how many loans are done.
+ */
+export async function loanBook(
+  institution: Institution,
+  tell: (loans: number) => void = () => {},
+): Promise<LoanBook> {
+  const present = await institution.present();
+  const bands = BANDS_FROM.map((fromDays, i) => {
+    const toDays = i + 1 < BANDS_FROM.length ? BANDS_FROM[i + 1]! - 1 : null;
+    return { fromDays, toDays, loans: 0, principal: 0n, due: 0n };
+  });
+  const writtenOff = { loans: 0, claims: 0n };
+  let seen = 0;
+  await inParallel(institution.units, UNITS_AT_ONCE, async (unit) => {
+    const unpaid = new Set<bigint>();
+    for (const code of [BorrowerCode.interestDue, LaterBorrowerCode.overdue])
+      for await (const page of pagesOf(institution, unit, code))
+        for (const account of page)
+          if (debitBalance(account) > 0n) unpaid.add(siblingId(account.id, BorrowerCode.principal));
+    for await (const page of pagesOf(institution, unit, BorrowerCode.principal)) {
+      const all = page.flatMap((account) => {
+        const loan = Loan.of(institution, account);
+        return loan === null
+          ? []
+          : { loan, principal: debitBalance(account), isUnpaid: unpaid.has(account.id) };
+      });
+      const pastDue = await pastDueOf(
+        all.filter(({ isUnpaid }) => isUnpaid).map(({ loan }) => loan),
+        present,
+      );
+      for (const { principal, isUnpaid } of all) {
+        const { days, amount } = isUnpaid ? pastDue.shift()! : { days: 0, amount: 0n };
+        if (principal + amount === 0n) continue;
+        const band = bands.findLast(({ fromDays }) => fromDays <= days)!;
+        band.loans += 1;
+        band.principal += principal;
+        band.due += amount;
+      }
+      seen += all.length;
+      tell(seen);
+    }
+    for await (const page of pagesOf(institution, unit, LaterBorrowerCode.writtenOff)) {
+      for (const account of page.filter(({ debitsPosted }) => debitsPosted > 0n)) {
+        writtenOff.loans += 1;
+        writtenOff.claims += debitBalance(account);
+      }
+    }
+  });
+  return { day: present.today, bands, writtenOff };
+}
+
+async function* pagesOf(
+  { client, ledger }: Institution,
+  unit: number,
+  code: number,
+): AsyncGenerator<readonly Account[]> {
+  const query = { unit, ledger: ledger.number, code, limit: PAGE_ROWS };
+  for (let page = await client.accountPage(query); ; ) {
+    yield page.rows;
+    if (page.nextPageToken === null) return;
+    page = await client.accountPage({ ...query, pageToken: page.nextPageToken });
+  }
+}

@@ -1,0 +1,128 @@
+import { type Account, type AccountTransfers, formatId, TransferFlag } from '../../client/index.ts';
+import { BorrowerCode, debitBalance, numberedId, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError, unseen } from '../basics/error.ts';
+import { completed, readNewestSteps, replay } from '../instalments/history.ts';
+import { dayOfBooking } from '../institution/calendar.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { timingOf } from '../interest/accrual.ts';
+import { dueDay, indexOn } from '../interest/periods.ts';
+import { termsOn } from '../interest/terms.ts';
+import { claimIn } from '../loans/claim.ts';
+import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
+import { Loan, principalIdsOf } from '../loans/loan.ts';
+import { inBatches } from '../loans/uncharged.ts';
+
+/** Days past due count from the oldest due day whose amount is not paid. On that day itself they are 0. */
+export interface PastDue {
+  readonly days: number;
+  /** This much has fallen due and is not paid, without fees. */
+  readonly amount: bigint;
+}
+
+const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
+/** Most credit lines have nothing due, or only their newest charge. */
+const FIRST_ROWS = 4;
+
+/** Gives all loans of a borrower, by number. */
+export async function loansOf(institution: Institution, party: bigint): Promise<Loan[]> {
+  const [usual, spare] = principalIdsOf(institution, party);
+  const numbers = institution.version === 0 ? 0 : LOAN_NUMBER_MAX;
+  const further = Array.from({ length: numbers }, (_, i) => numberedId(spare, i + 1));
+  const accounts = await institution.client.lookupAccounts([usual, spare, ...further]);
+  return accounts.flatMap((account) => Loan.of(institution, account) ?? []);
+}
+
+/** The loans must be of one unit. */
+export async function pastDueOf(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
+  const found = new Map<Loan, PastDue>();
+  const kinds = Map.groupBy(loans, ({ contract }) => contract.instalments === undefined);
+  for (const [isLine, some] of kinds) {
+    for (const batch of inBatches(some)) {
+      const all = await (isLine ? ofLines : ofInstalments)(batch, present);
+      for (const [i, loan] of batch.entries()) found.set(loan, all[i]!);
+    }
+  }
+  return loans.map((loan) => found.get(loan)!);
+}
+
+/**
+ * Gives `in_arrears` if a loan of the borrower is further behind than the product of this one allows,
+ * or was written off and is not recovered. A credit line 0 under terms without `graceDays` is held back
+ * only by other loans, and needs no call while the institution has none.
+ */
+export async function arrearsAgainst(loan: Loan): Promise<BankError | null> {
+  const { institution, party, contract } = loan;
+  if (institution.version === 0 && !institution.hasGraceDays(contract.product)) return null;
+  const [all, present] = await Promise.all([loansOf(institution, party), institution.present()]);
+  const { graceDays } = termsOn(present.terms, contract.product, present.today) ?? {};
+  const isExempt = loan.number === 0 && graceDays === undefined;
+  const loans = all.filter(({ number }) => !isExempt || number !== 0);
+  if (loans.length === 0) return null;
+  const [pastDue, claims] = await Promise.all([
+    pastDueOf(loans, present),
+    institution.client.lookupAccounts(loans.map((one) => one.account('writtenOff'))),
+  ]);
+  for (const [i, one] of loans.entries()) {
+    const { days } = pastDue[i]!;
+    const isLost = one.number !== loan.number && (claimIn(one, claims) ?? 0n) > 0n;
+    if (!isLost && days <= (graceDays ?? 0)) continue;
+    const state = isLost ? 'written off' : `${days} ${days === 1 ? 'day' : 'days'} past due`;
+    return new BankError(
+      'in_arrears',
+      `borrower: loan ${one.number} of ${formatId(party)} is ${state}, so nothing can be drawn; have that paid first`,
+    );
+  }
+  return null;
+}
+
+async function ofInstalments(
+  loans: readonly Loan[],
+  { terms, today }: Present,
+): Promise<PastDue[]> {
+  const newest = await readNewestSteps(loans);
+  const ids = loans.map((loan) => loan.account('principal'));
+  const principals: Account[] = await loans[0]!.institution.client.lookupAccounts(ids);
+  return (await completed(newest, principals.map(debitBalance))).map((history) => {
+    const { unpaidSince, due } = replay(history, terms, history.steps, today).course;
+    return { days: today - (unpaidSince ?? today), amount: due };
+  });
+}
+
+async function ofLines(loans: readonly Loan[], { today }: Present): Promise<PastDue[]> {
+  const ids = loans.map((loan) => loan.account('interestDue'));
+  const query = { side: 'debits', reversed: true, limit: FIRST_ROWS } as const;
+  const pages = await loans[0]!.institution.client.statementPages(ids, query);
+  if (pages.length < ids.length) throw unseen(BorrowerCode.interestDue);
+  const all: PastDue[] = [];
+  for (const [i, loan] of loans.entries()) all.push(await ofLine(loan, pages[i]!, today));
+  return all;
+}
+
+/** Payments go to the oldest charges, so the newest are the unpaid ones. Each is due on the next due day. */
+async function ofLine(loan: Loan, first: AccountTransfers, today: Day): Promise<PastDue> {
+  const { institution } = loan;
+  const timing = timingOf(loan.contract);
+  const pastDue = { days: 0, amount: 0n };
+  let left = debitBalance(first.account);
+  for (let page = first; left > 0n; ) {
+    for (const row of page.transfers) {
+      if (left === 0n || row.amount === 0n || (row.flags & NOT_POSTED) !== 0) continue;
+      const unpaid = row.amount < left ? row.amount : left;
+      left -= unpaid;
+      const charged =
+        row.code === TransferCode.charge && row.userData32 > 0
+          ? row.userData32 + 1
+          : await dayOfBooking(institution, loan.unit, row.bookedTimestamp, today);
+      const due = dueDay(timing, indexOn(timing, charged - 1) + 1);
+      if (due > today) continue;
+      pastDue.days = Math.max(pastDue.days, today - due);
+      pastDue.amount += unpaid;
+    }
+    const { nextPageToken: pageToken } = page;
+    if (left === 0n || pageToken === null) break;
+    const query = { side: 'debits', reversed: true, limit: 64, pageToken } as const;
+    page = await institution.client.accountTransfers(first.account.id, query);
+  }
+  return pastDue;
+}

@@ -1,0 +1,144 @@
+import { type Account, AccountFlag, chain, type NewTransfer } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { BorrowerCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
+import type { Present } from '../institution/institution.ts';
+import { indexOn } from '../interest/periods.ts';
+import { isRefusal } from '../loans/charge.ts';
+import { createMemoAccounts } from '../loans/claim.ts';
+import { type Loan, unreservedOf } from '../loans/loan.ts';
+import { firstIdOfTurn, sendMark, untilBooked } from '../loans/turn.ts';
+import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
+import { min } from '../schedule/size.ts';
+import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
+import { isCurrent, readLoan } from './orders.ts';
+import { type Reading, type Settlement, settle } from './settle.ts';
+
+/** Says whether a step was booked for a loan, or why none can be. */
+export type Collected = boolean | BankError;
+
+const WHAT = 'the collection';
+
+/**
+ * Lets instalments fall due, and takes what is payable on `day` from the current accounts, as far as
+ * they have it. If that day is past, the payment still counts from it. A step rests on the loan's turn
+ * and never takes more than is payable, so any number of runners may do this at any time.
+ *
+ * The loans must be of one unit and of different borrowers, and fit one call.
+ */
+export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
+  const readings = await readLoans(loans);
+  const settlements = readings.map((reading) => collectionOf(reading, day));
+  const chains: NewTransfer[][] = [];
+  for (const [i, settled] of settlements.entries()) {
+    const {
+      history: { loan, turn },
+      accounts,
+    } = readings[i]!;
+    const isDue = settled !== null && !(settled instanceof BankError);
+    if (isDue) await createMemoAccounts(loan, settled.transfers, accounts);
+    chains.push(
+      isDue
+        ? chain([{ ...settled.mark, id: firstIdOfTurn(loan, turn) }, ...settled.transfers])
+        : [],
+    );
+  }
+  const all = chains.flat();
+  const results = all.length === 0 ? [] : await loans[0]!.institution.client.createTransfers(all);
+  const collected: Collected[] = [];
+  let at = 0;
+  for (const [i, { length }] of chains.entries()) {
+    const isBooked = length > 0 && results[at]!.status === 'created';
+    const isDone = isBooked || settlements[i] === null;
+    collected.push(isDone ? isBooked : await collectAlone(loans[i]!, day));
+    at += length;
+  }
+  return collected;
+}
+
+/** Gives those of the loans whose current accounts have something to take. */
+export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
+  const ids = loans.map((loan) => loan.account('current'));
+  const accounts = await loans[0]!.institution.client.lookupAccounts(ids);
+  const funded = new Set(accounts.filter((one) => fundsOn(one) > 0n).map(({ id }) => id));
+  return loans.filter((_, i) => funded.has(ids[i]!));
+}
+
+/** The batch has met another runner or a customer's order. */
+function collectAlone(loan: Loan, day: Day): Promise<Collected> {
+  return untilBooked<Collected>(WHAT, async () => {
+    const reading = await readLoan(loan);
+    const settled = collectionOf(reading, day);
+    if (settled === null) return false;
+    if (settled instanceof BankError) return (await isCurrent(reading)) ? settled : null;
+    await createMemoAccounts(loan, settled.transfers, reading.accounts);
+    const results = await sendMark(
+      loan,
+      reading.history.turn,
+      [settled.mark, ...settled.transfers],
+      0,
+    );
+    const reason = reasonOf(results);
+    if (reason === 'created') return true;
+    const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
+    return mayPass ? null : refused(WHAT, results);
+  }).catch((error: unknown) => {
+    if (isRefusal(error)) return error;
+    throw error;
+  });
+}
+
+async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
+  const { institution } = loans[0]!;
+  const newest = await readNewestSteps(loans);
+  const present: Present = await institution.present();
+  const names = ['current', 'feesDue', 'overdue'] as const;
+  const ids = loans.map((loan) => names.map((name) => loan.account(name)));
+  const [uncharged, found] = await Promise.all([
+    unchargedOf(loans, present.today),
+    institution.client.lookupAccounts(ids.flat()),
+  ]);
+  const histories = await completed(
+    newest,
+    uncharged.map(({ principal }) => balanceOf(principal)),
+  );
+  const byId = new Map(found.map((account) => [account.id, account]));
+  return histories.map((history, i) => {
+    const [current, fees, overdue] = ids[i]!.map((id) => byId.get(id));
+    if (!current || !fees) throw unseen(current ? BorrowerCode.feesDue : BorrowerCode.current);
+    const accounts = [current, fees, uncharged[i]!.interestDue, ...(overdue ? [overdue] : [])];
+    // A whole history is read last. If it has grown meanwhile, the old turn makes the chain fail.
+    const turn = newest[i]!.turn;
+    return { ...present, history: { ...history, turn }, uncharged: uncharged[i]!, accounts };
+  });
+}
+
+function collectionOf(reading: Reading, day: Day): Settlement | BankError | null {
+  const { history, accounts, terms, today } = reading;
+  const { loan, agreement, steps } = history;
+  const bookedOn = lastDayOf(history);
+  // A checkpoint says that nothing was payable after it.
+  if (history.principal !== undefined && bookedOn >= day) return null;
+  const funds = fundsOn(accounts.find(({ id }) => id === loan.account('current'))!);
+  const settled = settle(reading, ({ payable, payOff }) => {
+    const then = day === today ? payable : replay(history, terms, steps, day).course.payable;
+    const amount = min(funds, min(then, payable));
+    const hasFallenDue =
+      payOff > 0n && indexOn(agreement, today) > Math.max(0, indexOn(agreement, bookedOn));
+    return amount > 0n || hasFallenDue ? { kind: 'collection', day, amount } : null;
+  });
+  if (settled === null || settled instanceof BankError) return settled;
+  return (
+    blockOn(
+      WHAT,
+      settled.transfers.filter(({ amount }) => amount > 0n),
+      accounts,
+    ) ?? settled
+  );
+}
+
+function fundsOn(current: Account): bigint {
+  const isShut = (current.flags & (AccountFlag.debitsBlocked | AccountFlag.closed)) !== 0;
+  return isShut ? 0n : -unreservedOf(current);
+}

@@ -1,0 +1,80 @@
+import { formatDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { businessDay } from '../institution/calendar.ts';
+import type { Institution } from '../institution/institution.ts';
+import { RATE_MAX } from '../interest/terms.ts';
+import { assertAmount, Loan } from '../loans/loan.ts';
+import { differs, openContract, termsToOpenWith } from '../loans/open.ts';
+import { type Agreement, assertAgreement } from '../schedule/agreement.ts';
+import { type NewSchedule, scheduleOf } from '../schedule/plan.ts';
+import { agreementOf, userDataOfAgreement } from './agreement.ts';
+
+/** Without `start` the schedule starts on the day of opening. */
+export interface NewInstalmentLoan extends NewSchedule {
+  readonly party: bigint;
+  /** The borrower's loans have different numbers, 1 to 999. */
+  readonly number: number;
+  readonly product: number;
+  /** One draw pays out this much at most. */
+  readonly principal: bigint;
+  /** The loan pays this many millionths a year on top of its product's rate. @default 0 */
+  readonly margin?: number;
+  /** The loan has this yearly rate for good, in place of its product's. */
+  readonly fixedRate?: number;
+}
+
+const NAMES = { interestOnly: 'interest-only', sizedOver: 'sized-over' } as const;
+
+/** A repeated call changes nothing, also on a later day, and completes a call that broke off. */
+export async function openInstalmentLoan(
+  institution: Institution,
+  asked: NewInstalmentLoan,
+): Promise<{ loan: Loan; isNew: boolean }> {
+  const { party, number, product, principal, fixedRate } = asked;
+  assertValid(asked);
+  const present = await institution.present();
+  const terms = termsToOpenWith(institution, present, product);
+  const today = businessDay(institution, present.today);
+  const known = await Loan.find(institution, party, number);
+  const start = asked.start ?? known?.contract.instalments?.start ?? today;
+  const agreement: Agreement = {
+    ...scheduleOf(asked, start),
+    dayCount: known?.contract.instalments?.dayCount ?? terms.dayCount,
+    rounding: terms.rounding,
+    repayment: terms.repayment,
+    early: terms.early ?? 'next',
+  };
+  assertAgreement(agreement, principal);
+  if (known === null && start < today)
+    throw new BankError(
+      'bad_input',
+      `start: lies in the past; take ${formatDay(today)} or a later day`,
+    );
+  const { count, every, step, dayCount } = agreement;
+  const instalments = { start, count, every, step, dayCount, isFixed: fixedRate !== undefined };
+  const pricing = { product, margin: fixedRate ?? asked.margin ?? 0, dueDate: 0, instalments };
+  const assertSame = async (loan: Loan) => {
+    const [undrawn] = await institution.client.lookupAccounts([loan.account('undrawn')]);
+    const stored = agreementOf(loan, undrawn!);
+    const fields = Object.keys(scheduleOf(asked, start)) as (keyof Agreement)[];
+    const field = fields.find((one) => stored[one] !== agreement[one]);
+    if (field !== undefined)
+      throw differs(
+        party,
+        field === 'step' ? 'every' : (NAMES[field as keyof typeof NAMES] ?? field),
+      );
+  };
+  const own = { userData: userDataOfAgreement(agreement), assertSame };
+  return openContract(institution, present, { ...pricing, party, number, limit: principal }, own);
+}
+
+function assertValid({ principal, number, margin, fixedRate }: NewInstalmentLoan): void {
+  assertAmount('principal', principal);
+  if (number === 0)
+    throw new BankError('bad_input', 'loan: 0 is for a credit line; take a number from 1 on');
+  if (fixedRate === undefined) return;
+  if (margin !== undefined)
+    throw new BankError('bad_input', 'margin: a fixed rate has none; leave one of the two out');
+  if (!Number.isInteger(fixedRate) || fixedRate < 0 || fixedRate > RATE_MAX)
+    throw new BankError('bad_input', 'rate: must be 0% to 1000%');
+}

@@ -1,0 +1,44 @@
+import { hash } from 'node:crypto';
+import { AccountFlag } from '../../client/index.ts';
+import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
+import { createSpare } from '../basics/create-accounts.ts';
+import { BOOKS_VERSION, GUARD_PRODUCT, guardEntry, versionEntry } from '../diary/entries.ts';
+import type { Institution } from './institution.ts';
+
+/**
+ * Must precede an institution's first loan with a number. A runner of release 0.2.0 would skip such
+ * loans, and book totals that are too low for good. It reads no version, so it is stopped by an account
+ * that it takes for a loan of the guard's product. Later releases stop at a version that they don't know.
+ */
+export async function allowNumberedLoans(institution: Institution): Promise<void> {
+  if (institution.version === BOOKS_VERSION) return;
+  const { client, diary, ledger, secret } = institution;
+  const { today } = await institution.present();
+  // Due days are dates, which could not move with the first day.
+  await institution.fixOpening(today);
+  await diary.enter(0, 'the guard', [guardEntry(today)]);
+  const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
+  await createSpare(client, 'the account that stops runners of earlier releases', [
+    {
+      id: borrowerAccountId(ledger.number, party, BorrowerCode.principal),
+      ledger: ledger.number,
+      code: BorrowerCode.principal,
+      userData32: GUARD_PRODUCT,
+      userData128: BigInt(today),
+      flags: AccountFlag.closed,
+    },
+  ]);
+  await createLaterAccounts(institution);
+  await diary.enter(0, `version ${BOOKS_VERSION}`, [versionEntry()]);
+  await institution.present();
+}
+
+export async function createLaterAccounts(institution: Institution): Promise<void> {
+  const accounts = Object.entries(LaterOwnCode).map(([name, code]) => ({
+    id: institution.own(name as keyof typeof LaterOwnCode),
+    ledger: institution.ledger.number,
+    code,
+    flags: AccountFlag.spread,
+  }));
+  await createSpare(institution.client, "the institution's accounts for arrears", accounts);
+}

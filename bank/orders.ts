@@ -1,0 +1,187 @@
+// Credit lines (loans/) and instalment loans (instalments/) take the same orders, and book them
+// differently. This file leads each order to its loan's kind.
+
+import { arrearsAgainst, pastDueOf } from './arrears/past-due.ts';
+import { BankError } from './basics/error.ts';
+import {
+  chargeFeeStep,
+  drawOnce,
+  repayStep,
+  reverseStep,
+  writeOffStep,
+} from './instalments/orders.ts';
+import type { LoanSchedule } from './instalments/schedule.ts';
+import { readSchedule } from './instalments/schedule.ts';
+import { createLaterAccounts } from './institution/version.ts';
+import { termsOn } from './interest/terms.ts';
+import { type Correction, correctLine } from './loans/correct.ts';
+import { readCredit } from './loans/credit.ts';
+import { receiptOf, sendDraw, sendFee, transfersOfDraw } from './loans/draw.ts';
+import { type NewLimit, setLimitOfLine } from './loans/limit.ts';
+import type { Loan } from './loans/loan.ts';
+import type { Repayment } from './loans/offer.ts';
+import {
+  assertId,
+  assertNote,
+  assertOrder,
+  isIdBooked,
+  type Order,
+  type Receipt,
+} from './loans/order.ts';
+import { type Repaid, repaidBy, repayLine } from './loans/repay.ts';
+import { type Reversal, reverseOnLine } from './loans/reverse.ts';
+import { type LineStanding, standingOfLine } from './loans/standing.ts';
+import { type WriteOff, writeOffLine } from './loans/write-off.ts';
+
+export interface Standing extends LineStanding {
+  readonly daysPastDue: number;
+  /** This much interest and principal has fallen due and is not paid. */
+  readonly due: bigint;
+  /** Only an instalment loan has this. */
+  readonly schedule: LoanSchedule | null;
+}
+
+/** Pays the amount into the current account. An instalment loan is paid out once. */
+export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
+  await assertMayDraw(loan, order);
+  return isLine(loan) ? receiptOf(loan, await sendDraw(loan, order)) : plain(drawOnce(loan, order));
+}
+
+/** Works as `bookDraw`, and saves the read for the receipt. */
+export async function draw(loan: Loan, order: Order): Promise<void> {
+  await assertMayDraw(loan, order);
+  await (isLine(loan) ? sendDraw : drawOnce)(loan, order);
+}
+
+export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
+  assertOrder(order);
+  return isLine(loan)
+    ? receiptOf(loan, await sendFee(loan, order))
+    : plain(chargeFeeStep(loan, order));
+}
+
+/** Works as `bookFee`, and saves the read for the receipt. */
+export async function chargeFee(loan: Loan, order: Order): Promise<void> {
+  assertOrder(order);
+  await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order);
+}
+
+/** What is left over stays on the current account. The same id again gives the same split. */
+export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
+  assertOrder(repayment);
+  if (isLine(loan)) return repayLine(loan, repayment);
+  const { isNew, day, transfers } = await repayStep(loan, repayment);
+  return { isNew, day, ...repaidBy(loan, transfers) };
+}
+
+/** Works as `bookRepayment`, and gives only the split. */
+export async function repay(loan: Loan, repayment: Repayment): Promise<Repaid['paid']> {
+  return (await bookRepayment(loan, repayment)).paid;
+}
+
+/** Books a draw or repayment of an earlier day by transfers of today. */
+export async function bookCorrection(loan: Loan, correction: Correction): Promise<Receipt> {
+  assertOrder(correction);
+  if (isLine(loan)) return correctLine(loan, correction);
+  return plain(
+    (correction.kind === 'draw' ? drawOnce : repayStep)(loan, correction, correction.day),
+  );
+}
+
+/** Works as `bookCorrection`, without a receipt. */
+export async function correct(loan: Loan, correction: Correction): Promise<void> {
+  await bookCorrection(loan, correction);
+}
+
+/**
+ * Corrects the loan as if the repayment had never come, whatever the limit is. Money that was paid in
+ * goes back to the institution's cash, and other money to the current account. The receipt has the day
+ * and the amount of the repayment.
+ */
+export async function reverseRepayment(
+  loan: Loan,
+  reversal: Reversal,
+): Promise<Receipt & { readonly amount: bigint }> {
+  assertId('id', reversal.id);
+  assertId('repayment', reversal.repaymentId);
+  assertNote(reversal.note);
+  return (isLine(loan) ? reverseOnLine : reverseStep)(loan, reversal);
+}
+
+/**
+ * A limit below what is drawn leaves no credit and takes nothing back. Repayments then free credit only
+ * once the principal is below the new limit.
+ */
+export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
+  if (isLine(loan)) return setLimitOfLine(loan, limit);
+  throw new BankError(
+    'bad_input',
+    'limit: an instalment loan has none to change; open another loan',
+  );
+}
+
+/**
+ * Takes all that is owed, with the interest of all closed days, to the losses. The borrower still owes
+ * it: `amount` becomes a claim, and later repayments are income from recoveries.
+ */
+export async function writeOff(
+  loan: Loan,
+  order: WriteOff,
+): Promise<Receipt & { readonly amount: bigint }> {
+  assertId('id', order.id);
+  assertNote(order.note);
+  const { institution } = loan;
+  if (institution.version === 0) await createLaterAccounts(institution);
+  const { isNew, day } = await (isLine(loan) ? writeOffLine : writeOffStep)(loan, order);
+  const [claim] = await institution.client.lookupAccounts([loan.account('writtenOff')]);
+  return { isNew, day, amount: claim!.debitsPosted };
+}
+
+export async function standingOf(loan: Loan): Promise<Standing> {
+  const { institution } = loan;
+  if (isLine(loan)) {
+    const [standing, present] = await Promise.all([standingOfLine(loan), institution.present()]);
+    const { days, amount } =
+      standing.interest === 0n ? { days: 0, amount: 0n } : (await pastDueOf([loan], present))[0]!;
+    return { ...standing, daysPastDue: days, due: amount, schedule: null };
+  }
+  const [schedule, balances, credit, { terms, today }] = await Promise.all([
+    readSchedule(loan),
+    loan.balances(),
+    readCredit(loan),
+    institution.present(),
+  ]);
+  const { daysPastDue, due, payOff } =
+    credit.claim === null ? schedule : { daysPastDue: 0, due: 0n, payOff: 0n };
+  return {
+    ...balances,
+    limit: schedule.drawn?.amount ?? balances.undrawn,
+    overLimit: 0n,
+    claim: credit.claim,
+    today,
+    terms: termsOn(terms, loan.contract.product, today),
+    chargedThrough: schedule.chargedThrough,
+    uncharged: payOff - balances.principal - balances.fees - balances.interest,
+    owed: payOff,
+    daysPastDue,
+    due,
+    schedule,
+  };
+}
+
+function isLine({ contract }: Loan): boolean {
+  return contract.instalments === undefined;
+}
+
+async function plain(booking: Promise<Receipt>): Promise<Receipt> {
+  const { isNew, day } = await booking;
+  return { isNew, day };
+}
+
+/** A retry of a draw that was booked is no new draw. */
+async function assertMayDraw(loan: Loan, order: Order): Promise<void> {
+  assertOrder(order);
+  const refusal = await arrearsAgainst(loan);
+  if (refusal !== null && !(await isIdBooked(loan, transfersOfDraw(loan, order)[0]!)))
+    throw refusal;
+}

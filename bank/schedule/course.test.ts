@@ -1,0 +1,185 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parseDay } from '../basics/dates.ts';
+import { parseRate } from '../institution/charter.ts';
+import { DAY_COUNTS } from '../interest/day-count.ts';
+import { dueDay } from '../interest/periods.ts';
+import { EARLY, ROUNDINGS } from '../interest/terms.ts';
+import { type Agreement, METHODS } from './agreement.ts';
+import { Course } from './course.ts';
+import { scheduleOf } from './plan.ts';
+import { figuresOf, NOT_HERE, publishedLoans, scheduleIn } from './testing/published.ts';
+
+const day = (text: string) => parseDay('day', text);
+const sum = (amounts: bigint[]) => amounts.reduce((a, b) => a + b, 0n);
+
+describe('published loans', () => {
+  const loans = publishedLoans();
+  if (loans.length === 0) it.skip(NOT_HERE, () => {});
+  it.each(loans)('$name', (loan) => {
+    const { start, principal, rate, dayCount, order = ['interest', 'principal'] } = loan.terms;
+    const agreement: Agreement = {
+      ...scheduleOf(scheduleIn(loan), day(start)),
+      dayCount,
+      rounding: 'even',
+      repayment: ['fees', ...order],
+      early: loan.terms.early ?? 'next',
+    };
+    for (const [i, step] of loan.steps.entries()) {
+      if (step.expect === undefined) continue;
+      const before = loan.steps
+        .slice(0, i)
+        .map((one) => ({ ...one, day: day(one.from ?? one.on) }))
+        .toSorted((a, b) => a.day - b.day);
+      const rates = [{ day: 0, rate }, ...before].flatMap((one) =>
+        one.rate === undefined ? [] : { from: one.day, rate: parseRate('rate', one.rate) },
+      );
+      const course = new Course(agreement, rates, day(start), BigInt(principal));
+      const payments = before
+        .filter(({ pay, id }) => pay !== undefined && !before.some(({ reverse }) => reverse === id))
+        .map(({ day, pay }) => {
+          course.advanceTo(day);
+          return { day, amount: BigInt(pay!), ...course.pay(BigInt(pay!)) };
+        });
+      course.advanceTo(day(step.on));
+      const { payOff } = course;
+      expect(figuresOf(course.finish(), payments, payOff)).toMatchObject(step.expect);
+    }
+  });
+});
+
+const agreements = fc
+  .record({
+    start: fc.integer({ min: day('2023-12-25'), max: day('2024-03-05') }),
+    count: fc.integer({ min: 1, max: 14 }),
+    every: fc.integer({ min: 1, max: 3 }),
+    inDays: fc.boolean(),
+    method: fc.constantFrom(...METHODS),
+    interestOnly: fc.constantFrom(0, 0, 2, 99),
+    balloon: fc.constantFrom(0n, 0n, 400_00n),
+    dayCount: fc.constantFrom(...DAY_COUNTS),
+    rounding: fc.constantFrom(...ROUNDINGS),
+    repayment: fc.shuffledSubarray(['fees', 'interest', 'principal'] as const, { minLength: 3 }),
+    early: fc.constantFrom(...EARLY),
+  })
+  .map(({ inDays, ...one }): Agreement => {
+    const step = inDays && one.dayCount !== 'MONTH/12' ? 'days' : 'months';
+    const every = step === 'days' ? one.every * 7 : one.every;
+    const interestOnly = Math.min(one.interestOnly, one.count - 1);
+    return { ...one, step, every, interestOnly, sizedOver: 0 };
+  });
+const rates = fc
+  .array(fc.tuple(fc.integer({ min: 1, max: 120 }), fc.nat(900_000)), {
+    minLength: 1,
+    maxLength: 4,
+  })
+  .map((all) =>
+    all.map(([gap, rate], i) => ({
+      from: i === 0 ? 0 : day('2024-01-01') + 120 * (i - 1) + gap,
+      rate,
+    })),
+  );
+const principals = fc.bigInt(400_00n, 2_000_00n);
+const payments = fc.array(fc.tuple(fc.nat(70), fc.bigInt(1n, 500_00n), fc.boolean()), {
+  maxLength: 12,
+});
+
+it('shares out the whole principal, and ends with the pay-off, whatever is paid when', () => {
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    payments,
+    (agreement, rates, principal, payments) => {
+      const run = () => {
+        const course = new Course(agreement, rates, agreement.start, principal);
+        let today = agreement.start;
+        for (const [gap, amount, isFee] of payments) {
+          today += gap;
+          course.advanceTo(today);
+          if (isFee) course.chargeFee(amount / 50n);
+          const { payOff } = course;
+          const paid = sum(Object.values(course.pay(amount)));
+          expect([paid, course.payOff]).toEqual(
+            amount < payOff ? [amount, payOff - amount] : [payOff, 0n],
+          );
+          expect(
+            [...Object.values(course.owed), course.running, course.due].every((one) => one >= 0n),
+          ).toBe(true);
+          expect(course.unpaidSince === null).toBe(course.due === 0n);
+        }
+        return { course, today };
+      };
+      const { course } = run();
+      const paid = course.paid.interest + course.paid.principal;
+      const rows = course.finish();
+      expect(sum(rows.map((row) => row.principal))).toBe(principal);
+      expect(sum(rows.map((row) => row.paid))).toBe(paid);
+      for (const row of rows) {
+        expect(row.principal >= 0n && row.interest >= 0n).toBe(true);
+        expect(row.paid).toBeLessThanOrEqual(row.principal + row.interest);
+      }
+      const ended = run();
+      ended.course.pay(ended.course.payOff);
+      ended.course.advanceTo(ended.today + 2_000);
+      expect([ended.course.payOff, ended.course.due]).toEqual([0n, 0n]);
+    },
+  );
+  fc.assert(holds, { numRuns: 400 });
+});
+
+it('goes on from a checkpoint as it does from the payout', () => {
+  const holds = fc.property(agreements, rates, principals, (agreement, rates, principal) => {
+    const whole = new Course(agreement, rates, agreement.start, principal);
+    let resumed = new Course(agreement, rates, agreement.start, principal);
+    for (let number = 1; number <= agreement.count; number += 1) {
+      const due = dueDay(agreement, number);
+      for (const course of [whole, resumed]) course.advanceTo(due);
+      expect(resumed.pay(resumed.due)).toEqual(whole.pay(whole.due));
+      const { checkpoint, owed } = resumed;
+      if (checkpoint !== null)
+        resumed = new Course(agreement, rates, due, owed.principal, checkpoint);
+    }
+    expect(resumed.payOff).toBe(0n);
+  });
+  fc.assert(holds, { numRuns: 300 });
+});
+
+const MONTHLY: Agreement = {
+  ...scheduleOf({ count: 2, every: 1, step: 'months' }, day('2024-01-01')),
+  dayCount: 'MONTH/12',
+  rounding: 'even',
+  repayment: ['fees', 'interest', 'principal'],
+  early: 'next',
+};
+
+it('lets interest go on after the last due day', () => {
+  const course = new Course(MONTHLY, [{ from: 0, rate: 120_000 }], MONTHLY.start, 1_000_00n);
+  course.advanceTo(day('2024-05-16'));
+  // Four months of 10.00, and 15 of May's 31 days.
+  expect([course.due, course.payOff]).toEqual([1_040_00n, 1_044_84n]);
+  expect(course.unpaidSince).toBe(day('2024-02-01'));
+  expect(course.finish().map(({ interest }) => interest)).toEqual([
+    10_00n,
+    10_00n,
+    10_00n,
+    10_00n,
+    4_84n,
+  ]);
+});
+
+it('sizes the instalment for a new rate as if nothing had been paid ahead', () => {
+  const agreement = { ...MONTHLY, count: 6 };
+  const rates = [
+    { from: 0, rate: 120_000 },
+    { from: day('2024-01-20'), rate: 60_000 },
+  ];
+  const sizeAfter = (early: bigint) => {
+    const course = new Course(agreement, rates, agreement.start, 1_000_00n);
+    course.advanceTo(day('2024-01-10'));
+    course.pay(early);
+    const { principal, interest } = course.finish()[3]!;
+    return principal + interest;
+  };
+  expect(sizeAfter(300_00n)).toBe(sizeAfter(0n));
+});
