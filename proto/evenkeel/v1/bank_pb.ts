@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/bank.proto.
  */
 export const file_evenkeel_v1_bank: GenFile = /*@__PURE__*/
-  fileDesc("ChZldmVua2VlbC92MS9iYW5rLnByb3RvEgtldmVua2VlbC52MSJ0Cg9PcGVuTG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEg8KB3Byb2R1Y3QYBCABKA0SDQoFbGltaXQYBSABKAkSDgoGbWFyZ2luGAYgASgJEg8KB2R1ZV9kYXkYByABKA0ihgEKEE9wZW5Mb2FuUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIrCghhY2NvdW50cxgEIAEoCzIZLmV2ZW5rZWVsLnYxLkxvYW5BY2NvdW50cyJrCgxMb2FuQWNjb3VudHMSDwoHY3VycmVudBgBIAEoCRIRCglwcmluY2lwYWwYAiABKAkSFAoMaW50ZXJlc3RfZHVlGAMgASgJEhAKCGZlZXNfZHVlGAQgASgJEg8KB3VuZHJhd24YBSABKAkiMgoOR2V0TG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJInAKD0dldExvYW5SZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSIwoEbG9hbhgDIAEoCzIVLmV2ZW5rZWVsLnYxLkxvYW5JbmZvIvsCCghMb2FuSW5mbxIPCgdwcm9kdWN0GAEgASgNEg4KBm1hcmdpbhgCIAEoCRIPCgdkdWVfZGF5GAMgASgNEhEKCWZpcnN0X2RheRgEIAEoCRIoCgV0ZXJtcxgFIAEoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcxIQCghvcGVuX2RheRgGIAEoCRIXCg9jaGFyZ2VkX3Rocm91Z2gYByABKAkSDQoFbGltaXQYCCABKAkSDwoHdW5kcmF3bhgJIAEoCRIRCglwcmluY2lwYWwYCiABKAkSFAoMaW50ZXJlc3RfZHVlGAsgASgJEhAKCGZlZXNfZHVlGAwgASgJEhoKEnVuY2hhcmdlZF9pbnRlcmVzdBgNIAEoCRIMCgRvd2VkGA4gASgJEg8KB2N1cnJlbnQYDyABKAkSKwoIYWNjb3VudHMYECABKAsyGS5ldmVua2VlbC52MS5Mb2FuQWNjb3VudHMSEgoKb3Zlcl9saW1pdBgRIAEoCSJOCg9TZXRMaW1pdFJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg0KBWxpbWl0GAUgASgJIlkKEFNldExpbWl0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCSJsCgtEcmF3UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlIlUKDERyYXdSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIn0KDFJlcGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCCKYAQoNUmVwYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJEhEKCXBhaWRfZmVlcxgEIAEoCRIVCg1wYWlkX2ludGVyZXN0GAUgASgJEhYKDnBhaWRfcHJpbmNpcGFsGAYgASgJIn4KF1JldmVyc2VSZXBheW1lbnRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIKCgJpZBgEIAEoCRIUCgxyZXBheW1lbnRfaWQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUicQoYUmV2ZXJzZVJlcGF5bWVudFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSDgoGYW1vdW50GAQgASgJInEKEENoYXJnZUZlZVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg4KBmFtb3VudBgFIAEoCRIfCgRub3RlGAYgASgLMhEuZXZlbmtlZWwudjEuTm90ZSJaChFDaGFyZ2VGZWVSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIrcBCg5Db3JyZWN0UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCBIpCgRraW5kGAggASgOMhsuZXZlbmtlZWwudjEuQ29ycmVjdGlvbktpbmQSCwoDZGF5GAkgASgJIlgKD0NvcnJlY3RSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIjwKF0xpc3RJbnN0aXR1dGlvbnNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEhIKCnBhZ2VfdG9rZW4YAiABKAkioQEKGExpc3RJbnN0aXR1dGlvbnNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSMgoMaW5zdGl0dXRpb25zGAMgAygLMhwuZXZlbmtlZWwudjEuSW5zdGl0dXRpb25JbmZvEhcKD25leHRfcGFnZV90b2tlbhgEIAEoCSK6AQoPSW5zdGl0dXRpb25JbmZvEg4KBmxlZGdlchgBIAEoDRIMCgRuYW1lGAIgASgJEhUKDWN1cnJlbmN5X2NvZGUYAyABKAkSDQoFc2NhbGUYBCABKA0SEQoJdGltZV96b25lGAUgASgJEhEKCWZpcnN0X2RheRgGIAEoCRIQCghvcGVuX2RheRgHIAEoCRIUCgxvdmVyZHVlX2RheXMYCCABKA0SFQoNdW53b3JrZWRfZGF5cxgJIAEoDSInChVHZXRJbnN0aXR1dGlvblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNIq8BChZHZXRJbnN0aXR1dGlvblJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIxCgtpbnN0aXR1dGlvbhgDIAEoCzIcLmV2ZW5rZWVsLnYxLkluc3RpdHV0aW9uSW5mbxIoCgV0ZXJtcxgEIAMoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcyJ3CgxQcm9kdWN0VGVybXMSDwoHcHJvZHVjdBgBIAEoDRIQCghmcm9tX2RheRgCIAEoCRIMCgRyYXRlGAMgASgJEhEKCWRheV9jb3VudBgEIAEoCRIQCghyb3VuZGluZxgFIAEoCRIRCglyZXBheW1lbnQYBiADKAkiLAoNR2V0RGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SCwoDZGF5GAIgASgJInEKDkdldERheVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIlCgNkYXkYAyABKAsyGC5ldmVua2VlbC52MS5CdXNpbmVzc0RheSKXAQoLQnVzaW5lc3NEYXkSCwoDZGF5GAEgASgJEg4KBmNsb3NlZBgCIAEoCBIXCg9pbnRlcmVzdF9ib29rZWQYAyABKAgSGAoQY2xvc2VkX3RpbWVzdGFtcBgEIAEoBhINCgVlcG9jaBgFIAEoDRIpCghiYWxhbmNlcxgGIAMoCzIXLmV2ZW5rZWVsLnYxLkRheUJhbGFuY2UiKwoKRGF5QmFsYW5jZRIMCgRjb2RlGAEgASgNEg8KB2JhbGFuY2UYAiABKAkiRAoPTGlzdERheXNSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgJIo0BChBMaXN0RGF5c1Jlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRImCgRkYXlzGAMgAygLMhguZXZlbmtlZWwudjEuQnVzaW5lc3NEYXkSFwoPbmV4dF9wYWdlX3Rva2VuGAQgASgJIkMKD0Nsb3NlRGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SCwoDZGF5GAIgASgJEhMKC3dpdGhfbWlzc2VkGAMgASgIInMKEENsb3NlRGF5UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEiUKA2RheRgDIAEoCzIYLmV2ZW5rZWVsLnYxLkJ1c2luZXNzRGF5ImgKEEdldFJlcG9ydFJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEiUKBGtpbmQYAiABKA4yFy5ldmVua2VlbC52MS5SZXBvcnRLaW5kEgsKA2RheRgDIAEoCRIQCghmcm9tX2RheRgEIAEoCSLaAQoRR2V0UmVwb3J0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIXCg9pbnRlcmVzdF9ib29rZWQYBCABKAgSMAoNYmFsYW5jZV9zaGVldBgFIAEoCzIZLmV2ZW5rZWVsLnYxLkJhbGFuY2VTaGVldBIzCg9wcm9maXRfYW5kX2xvc3MYBiABKAsyGi5ldmVua2VlbC52MS5Qcm9maXRBbmRMb3NzIsEBCgxCYWxhbmNlU2hlZXQSKgoGYXNzZXRzGAEgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIvCgtsaWFiaWxpdGllcxgCIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SKgoGZXF1aXR5GAMgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIoCgRtZW1vGAQgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbiK9AQoNUHJvZml0QW5kTG9zcxIQCghmcm9tX2RheRgBIAEoCRIqCgZpbmNvbWUYAiABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEiwKCGV4cGVuc2VzGAMgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIOCgZyZXN1bHQYBCABKAkSMAoMdW5jbGFzc2lmaWVkGAUgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbiJGCg1SZXBvcnRTZWN0aW9uEiYKBWxpbmVzGAEgAygLMhcuZXZlbmtlZWwudjEuUmVwb3J0TGluZRINCgV0b3RhbBgCIAEoCSJGCgpSZXBvcnRMaW5lEgwKBGtpbmQYASABKAkSDAoEY29kZRgCIAEoDRIMCgRuYW1lGAMgASgJEg4KBmFtb3VudBgEIAEoCSJEChBDbGFpbU5hbWVSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIMCgRuYW1lGAIgASgJEhIKCmFjY291bnRfaWQYAyABKAkiWwoRQ2xhaW1OYW1lUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgwKBG5hbWUYAyABKAkiSQoTUmVzb2x2ZU5hbWVzUmVxdWVzdBIOCgZsZWRnZXIYASABKA0SDQoFbmFtZXMYAiADKAkSEwoLYWNjb3VudF9pZHMYAyADKAkipwEKFFJlc29sdmVOYW1lc1Jlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIrCghhY2NvdW50cxgDIAMoCzIZLmV2ZW5rZWVsLnYxLk5hbWVkQWNjb3VudBIoCgVuYW1lcxgEIAMoCzIZLmV2ZW5rZWVsLnYxLkFjY291bnROYW1lcyIwCgxOYW1lZEFjY291bnQSDAoEbmFtZRgBIAEoCRISCgphY2NvdW50X2lkGAIgASgJIjEKDEFjY291bnROYW1lcxISCgphY2NvdW50X2lkGAEgASgJEg0KBW5hbWVzGAIgAygJKrkFCgpCYW5rU3RhdHVzEhsKF0JBTktfU1RBVFVTX1VOU1BFQ0lGSUVEEAASEgoOQkFOS19TVEFUVVNfT0sQARIXChNCQU5LX1NUQVRVU19DUkVBVEVEEAISFgoSQkFOS19TVEFUVVNfRVhJU1RTEAMSIwofQkFOS19TVEFUVVNfSU5TVElUVVRJT05fVU5LTk9XThAEEh8KG0JBTktfU1RBVFVTX1BST0RVQ1RfVU5LTk9XThAFEhwKGEJBTktfU1RBVFVTX0xPQU5fVU5LTk9XThAGEhwKGEJBTktfU1RBVFVTX0xPQU5fRElGRkVSUxAHEhoKFkJBTktfU1RBVFVTX09WRVJfTElNSVQQCBIiCh5CQU5LX1NUQVRVU19JTlNVRkZJQ0lFTlRfRlVORFMQCRIfChtCQU5LX1NUQVRVU19BQ0NPVU5UX0JMT0NLRUQQChIhCh1CQU5LX1NUQVRVU19SRVBBWU1FTlRfVU5LTk9XThALEiAKHEJBTktfU1RBVFVTX0FMUkVBRFlfUkVWRVJTRUQQDBIXChNCQU5LX1NUQVRVU19JRF9VU0VEEA0SGQoVQkFOS19TVEFUVVNfSURTX1RBS0VOEA4SHAoYQkFOS19TVEFUVVNfREFZX05PVF9ORVhUEA8SHQoZQkFOS19TVEFUVVNfREFZX0lOX0ZVVFVSRRAQEh4KGkJBTktfU1RBVFVTX0RBWV9OT1RfQ0xPU0VEEBESGQoVQkFOS19TVEFUVVNfREFZX1NUQUxFEBISHwobQkFOS19TVEFUVVNfQUNDT1VOVF9VTktOT1dOEBMSGgoWQkFOS19TVEFUVVNfTkFNRV9UQUtFThAUEh8KG0JBTktfU1RBVFVTX1JFTEVBU0VfVE9PX09MRBAVEhcKE0JBTktfU1RBVFVTX1JFRlVTRUQQFipqCg5Db3JyZWN0aW9uS2luZBIfChtDT1JSRUNUSU9OX0tJTkRfVU5TUEVDSUZJRUQQABIYChRDT1JSRUNUSU9OX0tJTkRfRFJBVxABEh0KGUNPUlJFQ1RJT05fS0lORF9SRVBBWU1FTlQQAippCgpSZXBvcnRLaW5kEhsKF1JFUE9SVF9LSU5EX1VOU1BFQ0lGSUVEEAASHQoZUkVQT1JUX0tJTkRfQkFMQU5DRV9TSEVFVBABEh8KG1JFUE9SVF9LSU5EX1BST0ZJVF9BTkRfTE9TUxACMswJCgRCYW5rEkcKCE9wZW5Mb2FuEhwuZXZlbmtlZWwudjEuT3BlbkxvYW5SZXF1ZXN0Gh0uZXZlbmtlZWwudjEuT3BlbkxvYW5SZXNwb25zZRJECgdHZXRMb2FuEhsuZXZlbmtlZWwudjEuR2V0TG9hblJlcXVlc3QaHC5ldmVua2VlbC52MS5HZXRMb2FuUmVzcG9uc2USRwoIU2V0TGltaXQSHC5ldmVua2VlbC52MS5TZXRMaW1pdFJlcXVlc3QaHS5ldmVua2VlbC52MS5TZXRMaW1pdFJlc3BvbnNlEjsKBERyYXcSGC5ldmVua2VlbC52MS5EcmF3UmVxdWVzdBoZLmV2ZW5rZWVsLnYxLkRyYXdSZXNwb25zZRI+CgVSZXBheRIZLmV2ZW5rZWVsLnYxLlJlcGF5UmVxdWVzdBoaLmV2ZW5rZWVsLnYxLlJlcGF5UmVzcG9uc2USXwoQUmV2ZXJzZVJlcGF5bWVudBIkLmV2ZW5rZWVsLnYxLlJldmVyc2VSZXBheW1lbnRSZXF1ZXN0GiUuZXZlbmtlZWwudjEuUmV2ZXJzZVJlcGF5bWVudFJlc3BvbnNlEkoKCUNoYXJnZUZlZRIdLmV2ZW5rZWVsLnYxLkNoYXJnZUZlZVJlcXVlc3QaHi5ldmVua2VlbC52MS5DaGFyZ2VGZWVSZXNwb25zZRJECgdDb3JyZWN0EhsuZXZlbmtlZWwudjEuQ29ycmVjdFJlcXVlc3QaHC5ldmVua2VlbC52MS5Db3JyZWN0UmVzcG9uc2USXwoQTGlzdEluc3RpdHV0aW9ucxIkLmV2ZW5rZWVsLnYxLkxpc3RJbnN0aXR1dGlvbnNSZXF1ZXN0GiUuZXZlbmtlZWwudjEuTGlzdEluc3RpdHV0aW9uc1Jlc3BvbnNlElkKDkdldEluc3RpdHV0aW9uEiIuZXZlbmtlZWwudjEuR2V0SW5zdGl0dXRpb25SZXF1ZXN0GiMuZXZlbmtlZWwudjEuR2V0SW5zdGl0dXRpb25SZXNwb25zZRJBCgZHZXREYXkSGi5ldmVua2VlbC52MS5HZXREYXlSZXF1ZXN0GhsuZXZlbmtlZWwudjEuR2V0RGF5UmVzcG9uc2USRwoITGlzdERheXMSHC5ldmVua2VlbC52MS5MaXN0RGF5c1JlcXVlc3QaHS5ldmVua2VlbC52MS5MaXN0RGF5c1Jlc3BvbnNlEkcKCENsb3NlRGF5EhwuZXZlbmtlZWwudjEuQ2xvc2VEYXlSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuQ2xvc2VEYXlSZXNwb25zZRJKCglHZXRSZXBvcnQSHS5ldmVua2VlbC52MS5HZXRSZXBvcnRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuR2V0UmVwb3J0UmVzcG9uc2USSgoJQ2xhaW1OYW1lEh0uZXZlbmtlZWwudjEuQ2xhaW1OYW1lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkNsYWltTmFtZVJlc3BvbnNlElMKDFJlc29sdmVOYW1lcxIgLmV2ZW5rZWVsLnYxLlJlc29sdmVOYW1lc1JlcXVlc3QaIS5ldmVua2VlbC52MS5SZXNvbHZlTmFtZXNSZXNwb25zZUIyCgtldmVua2VlbC52MUIJQmFua1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw", [file_evenkeel_v1_ledger]);
+  fileDesc("ChZldmVua2VlbC92MS9iYW5rLnByb3RvEgtldmVua2VlbC52MSJ0Cg9PcGVuTG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEg8KB3Byb2R1Y3QYBCABKA0SDQoFbGltaXQYBSABKAkSDgoGbWFyZ2luGAYgASgJEg8KB2R1ZV9kYXkYByABKA0ihgEKEE9wZW5Mb2FuUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIrCghhY2NvdW50cxgEIAEoCzIZLmV2ZW5rZWVsLnYxLkxvYW5BY2NvdW50cyJrCgxMb2FuQWNjb3VudHMSDwoHY3VycmVudBgBIAEoCRIRCglwcmluY2lwYWwYAiABKAkSFAoMaW50ZXJlc3RfZHVlGAMgASgJEhAKCGZlZXNfZHVlGAQgASgJEg8KB3VuZHJhd24YBSABKAkiMgoOR2V0TG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJInAKD0dldExvYW5SZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSIwoEbG9hbhgDIAEoCzIVLmV2ZW5rZWVsLnYxLkxvYW5JbmZvIvsCCghMb2FuSW5mbxIPCgdwcm9kdWN0GAEgASgNEg4KBm1hcmdpbhgCIAEoCRIPCgdkdWVfZGF5GAMgASgNEhEKCWZpcnN0X2RheRgEIAEoCRIoCgV0ZXJtcxgFIAEoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcxIQCghvcGVuX2RheRgGIAEoCRIXCg9jaGFyZ2VkX3Rocm91Z2gYByABKAkSDQoFbGltaXQYCCABKAkSDwoHdW5kcmF3bhgJIAEoCRIRCglwcmluY2lwYWwYCiABKAkSFAoMaW50ZXJlc3RfZHVlGAsgASgJEhAKCGZlZXNfZHVlGAwgASgJEhoKEnVuY2hhcmdlZF9pbnRlcmVzdBgNIAEoCRIMCgRvd2VkGA4gASgJEg8KB2N1cnJlbnQYDyABKAkSKwoIYWNjb3VudHMYECABKAsyGS5ldmVua2VlbC52MS5Mb2FuQWNjb3VudHMSEgoKb3Zlcl9saW1pdBgRIAEoCSJOCg9TZXRMaW1pdFJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg0KBWxpbWl0GAUgASgJIlkKEFNldExpbWl0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCSJsCgtEcmF3UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlIlUKDERyYXdSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIn0KDFJlcGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCCKYAQoNUmVwYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJEhEKCXBhaWRfZmVlcxgEIAEoCRIVCg1wYWlkX2ludGVyZXN0GAUgASgJEhYKDnBhaWRfcHJpbmNpcGFsGAYgASgJIn4KF1JldmVyc2VSZXBheW1lbnRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIKCgJpZBgEIAEoCRIUCgxyZXBheW1lbnRfaWQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUicQoYUmV2ZXJzZVJlcGF5bWVudFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSDgoGYW1vdW50GAQgASgJInEKEENoYXJnZUZlZVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg4KBmFtb3VudBgFIAEoCRIfCgRub3RlGAYgASgLMhEuZXZlbmtlZWwudjEuTm90ZSJaChFDaGFyZ2VGZWVSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIrcBCg5Db3JyZWN0UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCBIpCgRraW5kGAggASgOMhsuZXZlbmtlZWwudjEuQ29ycmVjdGlvbktpbmQSCwoDZGF5GAkgASgJIlgKD0NvcnJlY3RSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIjwKF0xpc3RJbnN0aXR1dGlvbnNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEhIKCnBhZ2VfdG9rZW4YAiABKAkioQEKGExpc3RJbnN0aXR1dGlvbnNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSMgoMaW5zdGl0dXRpb25zGAMgAygLMhwuZXZlbmtlZWwudjEuSW5zdGl0dXRpb25JbmZvEhcKD25leHRfcGFnZV90b2tlbhgEIAEoCSK6AQoPSW5zdGl0dXRpb25JbmZvEg4KBmxlZGdlchgBIAEoDRIMCgRuYW1lGAIgASgJEhUKDWN1cnJlbmN5X2NvZGUYAyABKAkSDQoFc2NhbGUYBCABKA0SEQoJdGltZV96b25lGAUgASgJEhEKCWZpcnN0X2RheRgGIAEoCRIQCghvcGVuX2RheRgHIAEoCRIUCgxvdmVyZHVlX2RheXMYCCABKA0SFQoNdW53b3JrZWRfZGF5cxgJIAEoDSInChVHZXRJbnN0aXR1dGlvblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNItYBChZHZXRJbnN0aXR1dGlvblJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIxCgtpbnN0aXR1dGlvbhgDIAEoCzIcLmV2ZW5rZWVsLnYxLkluc3RpdHV0aW9uSW5mbxIoCgV0ZXJtcxgEIAMoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcxIlCgVjaGFydBgFIAMoCzIWLmV2ZW5rZWVsLnYxLkNoYXJ0Q29kZSI7CglDaGFydENvZGUSDAoEY29kZRgBIAEoDRIMCgRuYW1lGAIgASgJEhIKCmNvZGVfY2xhc3MYAyABKAkidwoMUHJvZHVjdFRlcm1zEg8KB3Byb2R1Y3QYASABKA0SEAoIZnJvbV9kYXkYAiABKAkSDAoEcmF0ZRgDIAEoCRIRCglkYXlfY291bnQYBCABKAkSEAoIcm91bmRpbmcYBSABKAkSEQoJcmVwYXltZW50GAYgAygJIiwKDUdldERheVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgsKA2RheRgCIAEoCSJxCg5HZXREYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJQoDZGF5GAMgASgLMhguZXZlbmtlZWwudjEuQnVzaW5lc3NEYXkilwEKC0J1c2luZXNzRGF5EgsKA2RheRgBIAEoCRIOCgZjbG9zZWQYAiABKAgSFwoPaW50ZXJlc3RfYm9va2VkGAMgASgIEhgKEGNsb3NlZF90aW1lc3RhbXAYBCABKAYSDQoFZXBvY2gYBSABKA0SKQoIYmFsYW5jZXMYBiADKAsyFy5ldmVua2VlbC52MS5EYXlCYWxhbmNlIisKCkRheUJhbGFuY2USDAoEY29kZRgBIAEoDRIPCgdiYWxhbmNlGAIgASgJIkQKD0xpc3REYXlzUmVxdWVzdBIOCgZsZWRnZXIYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSKNAQoQTGlzdERheXNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJgoEZGF5cxgDIAMoCzIYLmV2ZW5rZWVsLnYxLkJ1c2luZXNzRGF5EhcKD25leHRfcGFnZV90b2tlbhgEIAEoCSJDCg9DbG9zZURheVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgsKA2RheRgCIAEoCRITCgt3aXRoX21pc3NlZBgDIAEoCCJzChBDbG9zZURheVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIlCgNkYXkYAyABKAsyGC5ldmVua2VlbC52MS5CdXNpbmVzc0RheSJoChBHZXRSZXBvcnRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIlCgRraW5kGAIgASgOMhcuZXZlbmtlZWwudjEuUmVwb3J0S2luZBILCgNkYXkYAyABKAkSEAoIZnJvbV9kYXkYBCABKAki2gEKEUdldFJlcG9ydFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSFwoPaW50ZXJlc3RfYm9va2VkGAQgASgIEjAKDWJhbGFuY2Vfc2hlZXQYBSABKAsyGS5ldmVua2VlbC52MS5CYWxhbmNlU2hlZXQSMwoPcHJvZml0X2FuZF9sb3NzGAYgASgLMhouZXZlbmtlZWwudjEuUHJvZml0QW5kTG9zcyLBAQoMQmFsYW5jZVNoZWV0EioKBmFzc2V0cxgBIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SLwoLbGlhYmlsaXRpZXMYAiABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEioKBmVxdWl0eRgDIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SKAoEbWVtbxgEIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24ivQEKDVByb2ZpdEFuZExvc3MSEAoIZnJvbV9kYXkYASABKAkSKgoGaW5jb21lGAIgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIsCghleHBlbnNlcxgDIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SDgoGcmVzdWx0GAQgASgJEjAKDHVuY2xhc3NpZmllZBgFIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24iRgoNUmVwb3J0U2VjdGlvbhImCgVsaW5lcxgBIAMoCzIXLmV2ZW5rZWVsLnYxLlJlcG9ydExpbmUSDQoFdG90YWwYAiABKAkiRgoKUmVwb3J0TGluZRIMCgRraW5kGAEgASgJEgwKBGNvZGUYAiABKA0SDAoEbmFtZRgDIAEoCRIOCgZhbW91bnQYBCABKAkiRAoQQ2xhaW1OYW1lUmVxdWVzdBIOCgZsZWRnZXIYASABKA0SDAoEbmFtZRgCIAEoCRISCgphY2NvdW50X2lkGAMgASgJIlsKEUNsYWltTmFtZVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIMCgRuYW1lGAMgASgJIkkKE1Jlc29sdmVOYW1lc1JlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEg0KBW5hbWVzGAIgAygJEhMKC2FjY291bnRfaWRzGAMgAygJIqcBChRSZXNvbHZlTmFtZXNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSKwoIYWNjb3VudHMYAyADKAsyGS5ldmVua2VlbC52MS5OYW1lZEFjY291bnQSKAoFbmFtZXMYBCADKAsyGS5ldmVua2VlbC52MS5BY2NvdW50TmFtZXMiQAoMTmFtZWRBY2NvdW50EgwKBG5hbWUYASABKAkSEgoKYWNjb3VudF9pZBgCIAEoCRIOCgZsZWRnZXIYAyABKA0iMQoMQWNjb3VudE5hbWVzEhIKCmFjY291bnRfaWQYASABKAkSDQoFbmFtZXMYAiADKAkquQUKCkJhbmtTdGF0dXMSGwoXQkFOS19TVEFUVVNfVU5TUEVDSUZJRUQQABISCg5CQU5LX1NUQVRVU19PSxABEhcKE0JBTktfU1RBVFVTX0NSRUFURUQQAhIWChJCQU5LX1NUQVRVU19FWElTVFMQAxIjCh9CQU5LX1NUQVRVU19JTlNUSVRVVElPTl9VTktOT1dOEAQSHwobQkFOS19TVEFUVVNfUFJPRFVDVF9VTktOT1dOEAUSHAoYQkFOS19TVEFUVVNfTE9BTl9VTktOT1dOEAYSHAoYQkFOS19TVEFUVVNfTE9BTl9ESUZGRVJTEAcSGgoWQkFOS19TVEFUVVNfT1ZFUl9MSU1JVBAIEiIKHkJBTktfU1RBVFVTX0lOU1VGRklDSUVOVF9GVU5EUxAJEh8KG0JBTktfU1RBVFVTX0FDQ09VTlRfQkxPQ0tFRBAKEiEKHUJBTktfU1RBVFVTX1JFUEFZTUVOVF9VTktOT1dOEAsSIAocQkFOS19TVEFUVVNfQUxSRUFEWV9SRVZFUlNFRBAMEhcKE0JBTktfU1RBVFVTX0lEX1VTRUQQDRIZChVCQU5LX1NUQVRVU19JRFNfVEFLRU4QDhIcChhCQU5LX1NUQVRVU19EQVlfTk9UX05FWFQQDxIdChlCQU5LX1NUQVRVU19EQVlfSU5fRlVUVVJFEBASHgoaQkFOS19TVEFUVVNfREFZX05PVF9DTE9TRUQQERIZChVCQU5LX1NUQVRVU19EQVlfU1RBTEUQEhIfChtCQU5LX1NUQVRVU19BQ0NPVU5UX1VOS05PV04QExIaChZCQU5LX1NUQVRVU19OQU1FX1RBS0VOEBQSHwobQkFOS19TVEFUVVNfUkVMRUFTRV9UT09fT0xEEBUSFwoTQkFOS19TVEFUVVNfUkVGVVNFRBAWKmoKDkNvcnJlY3Rpb25LaW5kEh8KG0NPUlJFQ1RJT05fS0lORF9VTlNQRUNJRklFRBAAEhgKFENPUlJFQ1RJT05fS0lORF9EUkFXEAESHQoZQ09SUkVDVElPTl9LSU5EX1JFUEFZTUVOVBACKmkKClJlcG9ydEtpbmQSGwoXUkVQT1JUX0tJTkRfVU5TUEVDSUZJRUQQABIdChlSRVBPUlRfS0lORF9CQUxBTkNFX1NIRUVUEAESHwobUkVQT1JUX0tJTkRfUFJPRklUX0FORF9MT1NTEAIyzAkKBEJhbmsSRwoIT3BlbkxvYW4SHC5ldmVua2VlbC52MS5PcGVuTG9hblJlcXVlc3QaHS5ldmVua2VlbC52MS5PcGVuTG9hblJlc3BvbnNlEkQKB0dldExvYW4SGy5ldmVua2VlbC52MS5HZXRMb2FuUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkdldExvYW5SZXNwb25zZRJHCghTZXRMaW1pdBIcLmV2ZW5rZWVsLnYxLlNldExpbWl0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLlNldExpbWl0UmVzcG9uc2USOwoERHJhdxIYLmV2ZW5rZWVsLnYxLkRyYXdSZXF1ZXN0GhkuZXZlbmtlZWwudjEuRHJhd1Jlc3BvbnNlEj4KBVJlcGF5EhkuZXZlbmtlZWwudjEuUmVwYXlSZXF1ZXN0GhouZXZlbmtlZWwudjEuUmVwYXlSZXNwb25zZRJfChBSZXZlcnNlUmVwYXltZW50EiQuZXZlbmtlZWwudjEuUmV2ZXJzZVJlcGF5bWVudFJlcXVlc3QaJS5ldmVua2VlbC52MS5SZXZlcnNlUmVwYXltZW50UmVzcG9uc2USSgoJQ2hhcmdlRmVlEh0uZXZlbmtlZWwudjEuQ2hhcmdlRmVlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkNoYXJnZUZlZVJlc3BvbnNlEkQKB0NvcnJlY3QSGy5ldmVua2VlbC52MS5Db3JyZWN0UmVxdWVzdBocLmV2ZW5rZWVsLnYxLkNvcnJlY3RSZXNwb25zZRJfChBMaXN0SW5zdGl0dXRpb25zEiQuZXZlbmtlZWwudjEuTGlzdEluc3RpdHV0aW9uc1JlcXVlc3QaJS5ldmVua2VlbC52MS5MaXN0SW5zdGl0dXRpb25zUmVzcG9uc2USWQoOR2V0SW5zdGl0dXRpb24SIi5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlcXVlc3QaIy5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlc3BvbnNlEkEKBkdldERheRIaLmV2ZW5rZWVsLnYxLkdldERheVJlcXVlc3QaGy5ldmVua2VlbC52MS5HZXREYXlSZXNwb25zZRJHCghMaXN0RGF5cxIcLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVxdWVzdBodLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVzcG9uc2USRwoIQ2xvc2VEYXkSHC5ldmVua2VlbC52MS5DbG9zZURheVJlcXVlc3QaHS5ldmVua2VlbC52MS5DbG9zZURheVJlc3BvbnNlEkoKCUdldFJlcG9ydBIdLmV2ZW5rZWVsLnYxLkdldFJlcG9ydFJlcXVlc3QaHi5ldmVua2VlbC52MS5HZXRSZXBvcnRSZXNwb25zZRJKCglDbGFpbU5hbWUSHS5ldmVua2VlbC52MS5DbGFpbU5hbWVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQ2xhaW1OYW1lUmVzcG9uc2USUwoMUmVzb2x2ZU5hbWVzEiAuZXZlbmtlZWwudjEuUmVzb2x2ZU5hbWVzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLlJlc29sdmVOYW1lc1Jlc3BvbnNlQjIKC2V2ZW5rZWVsLnYxQglCYW5rUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z", [file_evenkeel_v1_ledger]);
 
 /**
  * @generated from message evenkeel.v1.OpenLoanRequest
@@ -921,6 +921,13 @@ export type GetInstitutionResponse = Message<"evenkeel.v1.GetInstitutionResponse
    * @generated from field: repeated evenkeel.v1.ProductTerms terms = 4;
    */
   terms: ProductTerms[];
+
+  /**
+   * The account codes that have a class, ascending.
+   *
+   * @generated from field: repeated evenkeel.v1.ChartCode chart = 5;
+   */
+  chart: ChartCode[];
 };
 
 /**
@@ -929,6 +936,37 @@ export type GetInstitutionResponse = Message<"evenkeel.v1.GetInstitutionResponse
  */
 export const GetInstitutionResponseSchema: GenMessage<GetInstitutionResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 22);
+
+/**
+ * @generated from message evenkeel.v1.ChartCode
+ */
+export type ChartCode = Message<"evenkeel.v1.ChartCode"> & {
+  /**
+   * @generated from field: uint32 code = 1;
+   */
+  code: number;
+
+  /**
+   * Empty if it was erased.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * `asset`, `liability`, `equity`, `income`, `expense` or `memo`.
+   *
+   * @generated from field: string code_class = 3;
+   */
+  codeClass: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ChartCode.
+ * Use `create(ChartCodeSchema)` to create a new message.
+ */
+export const ChartCodeSchema: GenMessage<ChartCode> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 23);
 
 /**
  * @generated from message evenkeel.v1.ProductTerms
@@ -978,7 +1016,7 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
  * Use `create(ProductTermsSchema)` to create a new message.
  */
 export const ProductTermsSchema: GenMessage<ProductTerms> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 23);
+  messageDesc(file_evenkeel_v1_bank, 24);
 
 /**
  * @generated from message evenkeel.v1.GetDayRequest
@@ -1002,7 +1040,7 @@ export type GetDayRequest = Message<"evenkeel.v1.GetDayRequest"> & {
  * Use `create(GetDayRequestSchema)` to create a new message.
  */
 export const GetDayRequestSchema: GenMessage<GetDayRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 24);
+  messageDesc(file_evenkeel_v1_bank, 25);
 
 /**
  * @generated from message evenkeel.v1.GetDayResponse
@@ -1029,7 +1067,7 @@ export type GetDayResponse = Message<"evenkeel.v1.GetDayResponse"> & {
  * Use `create(GetDayResponseSchema)` to create a new message.
  */
 export const GetDayResponseSchema: GenMessage<GetDayResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 25);
+  messageDesc(file_evenkeel_v1_bank, 26);
 
 /**
  * The open day has only `day`.
@@ -1081,7 +1119,7 @@ export type BusinessDay = Message<"evenkeel.v1.BusinessDay"> & {
  * Use `create(BusinessDaySchema)` to create a new message.
  */
 export const BusinessDaySchema: GenMessage<BusinessDay> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 26);
+  messageDesc(file_evenkeel_v1_bank, 27);
 
 /**
  * @generated from message evenkeel.v1.DayBalance
@@ -1107,7 +1145,7 @@ export type DayBalance = Message<"evenkeel.v1.DayBalance"> & {
  * Use `create(DayBalanceSchema)` to create a new message.
  */
 export const DayBalanceSchema: GenMessage<DayBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 27);
+  messageDesc(file_evenkeel_v1_bank, 28);
 
 /**
  * @generated from message evenkeel.v1.ListDaysRequest
@@ -1138,7 +1176,7 @@ export type ListDaysRequest = Message<"evenkeel.v1.ListDaysRequest"> & {
  * Use `create(ListDaysRequestSchema)` to create a new message.
  */
 export const ListDaysRequestSchema: GenMessage<ListDaysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 28);
+  messageDesc(file_evenkeel_v1_bank, 29);
 
 /**
  * @generated from message evenkeel.v1.ListDaysResponse
@@ -1172,7 +1210,7 @@ export type ListDaysResponse = Message<"evenkeel.v1.ListDaysResponse"> & {
  * Use `create(ListDaysResponseSchema)` to create a new message.
  */
 export const ListDaysResponseSchema: GenMessage<ListDaysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 29);
+  messageDesc(file_evenkeel_v1_bank, 30);
 
 /**
  * @generated from message evenkeel.v1.CloseDayRequest
@@ -1203,7 +1241,7 @@ export type CloseDayRequest = Message<"evenkeel.v1.CloseDayRequest"> & {
  * Use `create(CloseDayRequestSchema)` to create a new message.
  */
 export const CloseDayRequestSchema: GenMessage<CloseDayRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 30);
+  messageDesc(file_evenkeel_v1_bank, 31);
 
 /**
  * @generated from message evenkeel.v1.CloseDayResponse
@@ -1230,7 +1268,7 @@ export type CloseDayResponse = Message<"evenkeel.v1.CloseDayResponse"> & {
  * Use `create(CloseDayResponseSchema)` to create a new message.
  */
 export const CloseDayResponseSchema: GenMessage<CloseDayResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 31);
+  messageDesc(file_evenkeel_v1_bank, 32);
 
 /**
  * @generated from message evenkeel.v1.GetReportRequest
@@ -1266,7 +1304,7 @@ export type GetReportRequest = Message<"evenkeel.v1.GetReportRequest"> & {
  * Use `create(GetReportRequestSchema)` to create a new message.
  */
 export const GetReportRequestSchema: GenMessage<GetReportRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 32);
+  messageDesc(file_evenkeel_v1_bank, 33);
 
 /**
  * @generated from message evenkeel.v1.GetReportResponse
@@ -1314,7 +1352,7 @@ export type GetReportResponse = Message<"evenkeel.v1.GetReportResponse"> & {
  * Use `create(GetReportResponseSchema)` to create a new message.
  */
 export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 33);
+  messageDesc(file_evenkeel_v1_bank, 34);
 
 /**
  * The total of `assets` is that of `liabilities` and `equity` together.
@@ -1352,7 +1390,7 @@ export type BalanceSheet = Message<"evenkeel.v1.BalanceSheet"> & {
  * Use `create(BalanceSheetSchema)` to create a new message.
  */
 export const BalanceSheetSchema: GenMessage<BalanceSheet> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 34);
+  messageDesc(file_evenkeel_v1_bank, 35);
 
 /**
  * @generated from message evenkeel.v1.ProfitAndLoss
@@ -1393,7 +1431,7 @@ export type ProfitAndLoss = Message<"evenkeel.v1.ProfitAndLoss"> & {
  * Use `create(ProfitAndLossSchema)` to create a new message.
  */
 export const ProfitAndLossSchema: GenMessage<ProfitAndLoss> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 35);
+  messageDesc(file_evenkeel_v1_bank, 36);
 
 /**
  * @generated from message evenkeel.v1.ReportSection
@@ -1415,7 +1453,7 @@ export type ReportSection = Message<"evenkeel.v1.ReportSection"> & {
  * Use `create(ReportSectionSchema)` to create a new message.
  */
 export const ReportSectionSchema: GenMessage<ReportSection> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 36);
+  messageDesc(file_evenkeel_v1_bank, 37);
 
 /**
  * @generated from message evenkeel.v1.ReportLine
@@ -1453,7 +1491,7 @@ export type ReportLine = Message<"evenkeel.v1.ReportLine"> & {
  * Use `create(ReportLineSchema)` to create a new message.
  */
 export const ReportLineSchema: GenMessage<ReportLine> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 37);
+  messageDesc(file_evenkeel_v1_bank, 38);
 
 /**
  * @generated from message evenkeel.v1.ClaimNameRequest
@@ -1482,7 +1520,7 @@ export type ClaimNameRequest = Message<"evenkeel.v1.ClaimNameRequest"> & {
  * Use `create(ClaimNameRequestSchema)` to create a new message.
  */
 export const ClaimNameRequestSchema: GenMessage<ClaimNameRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 38);
+  messageDesc(file_evenkeel_v1_bank, 39);
 
 /**
  * @generated from message evenkeel.v1.ClaimNameResponse
@@ -1511,13 +1549,15 @@ export type ClaimNameResponse = Message<"evenkeel.v1.ClaimNameResponse"> & {
  * Use `create(ClaimNameResponseSchema)` to create a new message.
  */
 export const ClaimNameResponseSchema: GenMessage<ClaimNameResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 39);
+  messageDesc(file_evenkeel_v1_bank, 40);
 
 /**
  * @generated from message evenkeel.v1.ResolveNamesRequest
  */
 export type ResolveNamesRequest = Message<"evenkeel.v1.ResolveNamesRequest"> & {
   /**
+   * 0 means all ledgers in which the caller may make this call.
+   *
    * @generated from field: uint32 ledger = 1;
    */
   ledger: number;
@@ -1542,7 +1582,7 @@ export type ResolveNamesRequest = Message<"evenkeel.v1.ResolveNamesRequest"> & {
  * Use `create(ResolveNamesRequestSchema)` to create a new message.
  */
 export const ResolveNamesRequestSchema: GenMessage<ResolveNamesRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 40);
+  messageDesc(file_evenkeel_v1_bank, 41);
 
 /**
  * @generated from message evenkeel.v1.ResolveNamesResponse
@@ -1559,7 +1599,7 @@ export type ResolveNamesResponse = Message<"evenkeel.v1.ResolveNamesResponse"> &
   message: string;
 
   /**
-   * One for each of `names`, in order.
+   * One for each of `names`, in order. With ledger 0, a name has one for each ledger in which it is claimed.
    *
    * @generated from field: repeated evenkeel.v1.NamedAccount accounts = 3;
    */
@@ -1578,7 +1618,7 @@ export type ResolveNamesResponse = Message<"evenkeel.v1.ResolveNamesResponse"> &
  * Use `create(ResolveNamesResponseSchema)` to create a new message.
  */
 export const ResolveNamesResponseSchema: GenMessage<ResolveNamesResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 41);
+  messageDesc(file_evenkeel_v1_bank, 42);
 
 /**
  * @generated from message evenkeel.v1.NamedAccount
@@ -1597,6 +1637,13 @@ export type NamedAccount = Message<"evenkeel.v1.NamedAccount"> & {
    * @generated from field: string account_id = 2;
    */
   accountId: string;
+
+  /**
+   * The ledger of that account, or 0 if there is none.
+   *
+   * @generated from field: uint32 ledger = 3;
+   */
+  ledger: number;
 };
 
 /**
@@ -1604,7 +1651,7 @@ export type NamedAccount = Message<"evenkeel.v1.NamedAccount"> & {
  * Use `create(NamedAccountSchema)` to create a new message.
  */
 export const NamedAccountSchema: GenMessage<NamedAccount> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 42);
+  messageDesc(file_evenkeel_v1_bank, 43);
 
 /**
  * @generated from message evenkeel.v1.AccountNames
@@ -1628,7 +1675,7 @@ export type AccountNames = Message<"evenkeel.v1.AccountNames"> & {
  * Use `create(AccountNamesSchema)` to create a new message.
  */
 export const AccountNamesSchema: GenMessage<AccountNames> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 43);
+  messageDesc(file_evenkeel_v1_bank, 44);
 
 /**
  * Every value after `exists` is a refusal. Later releases may add refusals.
@@ -1998,7 +2045,7 @@ export const Bank: GenService<{
     output: typeof ListInstitutionsResponseSchema;
   },
   /**
-   * Returns an institution with the terms of its products.
+   * Returns an institution with the terms of its products and its chart of accounts.
    *
    * @generated from rpc evenkeel.v1.Bank.GetInstitution
    */

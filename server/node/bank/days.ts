@@ -5,6 +5,7 @@ import {
   BankError,
   balanceSheet,
   type ClosedDay,
+  chartOf,
   closeDay,
   type Day,
   firstUnworkedDay,
@@ -42,14 +43,18 @@ export const DAY_CALLS = {
   async getInstitution(_, context) {
     const institution = await context.institution();
     // A ledger can get its currency code after the institution was first read.
-    const [ledgers, { terms }] = await Promise.all([
+    const [ledgers, { terms }, chart] = await Promise.all([
       institution.client.ledgers(),
       institution.present({ isFresh: true }),
+      chartOf(institution),
     ]);
     const ledger = ledgers.find(({ number }) => number === institution.ledger.number)!;
     return {
       institution: await institutionMessage(institution, ledger),
       terms: terms.filter(({ product }) => product !== GUARD_PRODUCT).map(termsMessage),
+      chart: [...chart.values()]
+        .sort((a, b) => a.code - b.code)
+        .map((one) => ({ code: one.code, name: one.name, codeClass: one.class })),
     };
   },
 

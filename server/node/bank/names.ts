@@ -14,18 +14,27 @@ export const NAME_CALLS = {
     return { status: statusOfWrite(claimed), name: claimed.name };
   },
 
-  async resolveNames(request, { institutions: { client }, ledgers: [ledger] }) {
+  async resolveNames(request, { institutions: { client }, ledgers }) {
+    const ledger = request.ledger || undefined;
     const names = listIn('names', request.names, parseName);
     const ids = listIn('account_ids', request.accountIds, numberIn);
-    const found = await resolveNames(client, names, { ledger });
+    // A caller whose grants are all limited to some codes can use no ledger.
+    const mayRead = ledgers.length > 0;
+    const found = mayRead ? await resolveNames(client, names, { ledger }) : [];
     const named = ids.map((id) => ({ accountId: `${id}`, names: [] as string[] }));
     await inParallel([...ids.entries()], ACCOUNTS_AT_ONCE, async ([i, id]) => {
       // A query for user data of 0 would match every claim.
-      const claims = id === 0n ? [] : await namesOf(client, id);
-      named[i]!.names = claims.flatMap((one) => (one.ledger === ledger ? (one.name ?? []) : []));
+      const claims = id === 0n || !mayRead ? [] : await namesOf(client, id);
+      named[i]!.names = claims.flatMap((one) =>
+        one.ledger === (ledger ?? one.ledger) ? (one.name ?? []) : [],
+      );
     });
     return {
-      accounts: names.map((name, i) => ({ name, accountId: `${found[i]![0]?.accountId ?? ''}` })),
+      accounts: names.flatMap((name, i) =>
+        found[i]?.length
+          ? found[i].map((one) => ({ ...one, accountId: `${one.accountId}` }))
+          : { name, ledger: 0, accountId: '' },
+      ),
       names: named,
     };
   },

@@ -82,7 +82,10 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   return Object.fromEntries(handlers);
 }
 
-/** Every request but that of ListInstitutions has its ledger in field 1. The worker reads the rest. */
+/**
+ * Every request but that of ListInstitutions has its ledger in field 1. The worker reads the rest. Null
+ * stands for all ledgers that the caller may use.
+ */
 function ledgerOf(method: DescMethod, request: Buffer): number | null {
   if (request.length > BANK_REQUEST_BYTES_MAX)
     throw invalid(`the request has ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}`);
@@ -93,6 +96,7 @@ function ledgerOf(method: DescMethod, request: Buffer): number | null {
   } catch {
     throw invalid(`the request is no valid ${method.input.name}`);
   }
+  if (ledger === 0 && method === Bank.method.resolveNames) return null;
   if (ledger === 0) throw invalid("ledger: missing; give the number of the institution's ledger");
   return ledger;
 }
