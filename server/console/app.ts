@@ -1,5 +1,6 @@
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { Charts } from './cluster/charts.ts';
 import { Consoles } from './cluster/consoles.ts';
 import { Ledgers } from './cluster/ledgers.ts';
 import { TROUBLESHOOT } from './cluster/outage.ts';
@@ -27,7 +28,14 @@ export function App({ format, addresses }: Props): Markup {
   // Nothing that was read with other rights stays on the page.
   const rights = JSON.stringify(viewer);
   const session = useMemo(
-    () => viewer && { consoles, ledgers: new Ledgers(consoles), format, viewer },
+    () =>
+      viewer && {
+        consoles,
+        ledgers: new Ledgers(consoles),
+        charts: new Charts(consoles, viewer),
+        format,
+        viewer,
+      },
     [consoles, rights],
   );
   const view = useMemo(

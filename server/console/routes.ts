@@ -1,4 +1,8 @@
 import { h } from 'preact';
+import { BorrowerView } from './bank/borrowers.ts';
+import { InstitutionsView, InstitutionView } from './bank/institutions.ts';
+import { LoanView } from './bank/loan.ts';
+import { ReportView } from './bank/reports.ts';
 import { AccountView } from './books/account.ts';
 import { BrowseView } from './books/browse.ts';
 import { FindView } from './books/find.ts';
@@ -15,6 +19,7 @@ import { membersView } from './views/members.ts';
 /** The address behind `#`, such as /account/7?at=2026-01-31T12:00, is all that a view depends on. */
 export interface Route {
   readonly view: string;
+  /** This is the rest of the path, such as the ledger and the party in /borrower/7/12. */
   readonly id: string;
   readonly query: URLSearchParams;
 }
@@ -24,6 +29,10 @@ export const TABS = [
   { name: 'Cluster', views: [''] },
   { name: 'Accounts', views: ['accounts', 'find', 'account'] },
   { name: 'Transfers', views: ['transfers', 'transfer'] },
+  {
+    name: 'Institutions',
+    views: ['institutions', 'institution', 'borrower', 'loan', 'balance-sheet', 'profit-and-loss'],
+  },
   { name: 'Ledgers', views: ['ledgers'] },
   { name: 'Members', views: ['members'] },
   { name: 'Trial balance', views: ['trial-balance'] },
@@ -32,8 +41,21 @@ export const TABS = [
 
 export function routeOf(hash: string): Route {
   const [path = '', query] = hash.split('?');
-  const [, view = '', id = ''] = path.split('/');
-  return { view, id, query: new URLSearchParams(query) };
+  const [, view = '', ...rest] = path.split('/');
+  return {
+    view,
+    id: decoded(rest.join('/').replace(/\/$/, '')),
+    query: new URLSearchParams(query),
+  };
+}
+
+/** An IBAN is often pasted with its spaces. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
 }
 
 /** Only these views show figures as they come. */
@@ -62,6 +84,25 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
       return h(AccountView, { key: id, session, id, at: asked('at') });
     case 'transfer':
       return h(TransferView, { key: id, session, id });
+    case 'institutions':
+      return h(InstitutionsView, { session });
+    case 'institution':
+      return h(InstitutionView, { session, ledger: id });
+    case 'borrower':
+    case 'loan': {
+      const [ledger = '', borrower = asked('find')] = id.split('/');
+      return h(view === 'loan' ? LoanView : BorrowerView, { session, ledger, borrower });
+    }
+    case 'balance-sheet':
+    case 'profit-and-loss':
+      return h(ReportView, {
+        key: view,
+        session,
+        view,
+        ledger: id,
+        day: asked('day'),
+        from: asked('from'),
+      });
     case 'ledgers':
       return h(LedgersView, { session });
     case 'members':

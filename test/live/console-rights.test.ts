@@ -107,10 +107,10 @@ describe('with rights in force the console', BUDGET, () => {
     await sees(page.locator('.server .badge')).toEqual(['up', 'up', 'up']);
     await page.getByRole('button', { name: 'List them now' }).click();
     await sees(region(page, 'Transfers in flight between units').getByRole('status')).toEqual([
-      expect.stringContaining('€47.11 and amounts that you may not read (1) were in flight'),
+      expect.stringContaining('47.11 EUR and amounts that you may not read (1) were in flight'),
     ]);
     const rows = await rowsOf(page, 'Transfers in flight');
-    expect(rows.map((cells) => cells[2])).toEqual(['€47.11', 'hidden']);
+    expect(rows.map((cells) => cells[2])).toEqual(['47.11 EUR', 'hidden']);
   });
 
   test('asks for a name, shows what its token may see, also by another server, and no longer', async () => {
@@ -120,7 +120,7 @@ describe('with rights in force the console', BUDGET, () => {
     await give(page, await new TestProvider().sign('tom'));
     await sees(page.getByRole('alert')).toEqual([expect.stringMatching(/They say: .*token/)]);
     await give(page, await cluster.provider.sign('tom'));
-    await sees(page.locator('.value')).toEqual(['€0.00', '€0.00', '€0.00']);
+    await sees(page.locator('.value')).toEqual(['0.00 EUR', '0.00 EUR', '0.00 EUR']);
     expect(
       await page.evaluate('localStorage.length + sessionStorage.length + document.cookie'),
     ).toBe('0');

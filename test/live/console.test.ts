@@ -131,7 +131,7 @@ beforeAll(async () => {
 const open = (hash: string, options?: BrowserContextOptions, server = 1) =>
   openPage(browser, `${consoleUrlOf(cluster.server(server).plan)}${hash}`, options);
 const accountPath = (account: bigint) => `#/account/${formatId(account)}`;
-const euros = (minor: bigint) => `€${formatAmount(minor, 2).replace(/\B(?=(\d{3})+\.)/g, ',')}`;
+const euros = (minor: bigint) => `${formatAmount(minor, 2).replace(/\B(?=(\d{3})+\.)/g, ',')} EUR`;
 const seesRows = (page: Page, name: string, pick = (row: string[]): unknown => row) =>
   expect.poll(async () => (await rowsOf(page, name)).map(pick), PATIENCE);
 
@@ -222,35 +222,35 @@ describe('the console', BUDGET, () => {
       [creditsPosted - debitsPosted, creditsPosted, debitsPosted].map(euros),
     );
     await seesRows(page, 'Statement', (row) => [row[2], ...row.slice(4)]).toEqual([
-      ['void', '(-€20.00)', '€1,234,560.39', '-€30.00'],
-      ['post', '-€7.50', '€1,234,560.39', '-€50.00'],
-      ['pending', '(-€30.00)', '€1,234,567.89', '-€60.00'],
-      ['pending, voided', '(-€20.00)', '€1,234,567.89', '-€30.00'],
-      ['pending, posted', '(-€10.00)', '€1,234,567.89', '-€10.00'],
-      ['booked', '+€1,234,567.89', '€1,234,567.89', ''],
+      ['void', '(-20.00 EUR)', '1,234,560.39 EUR', '-30.00 EUR'],
+      ['post', '-7.50 EUR', '1,234,560.39 EUR', '-50.00 EUR'],
+      ['pending', '(-30.00 EUR)', '1,234,567.89 EUR', '-60.00 EUR'],
+      ['pending, voided', '(-20.00 EUR)', '1,234,567.89 EUR', '-30.00 EUR'],
+      ['pending, posted', '(-10.00 EUR)', '1,234,567.89 EUR', '-10.00 EUR'],
+      ['booked', '+1,234,567.89 EUR', '1,234,567.89 EUR', ''],
     ]);
     const time = new Date(earlierMs).toISOString().slice(0, 19).replace(/:00$/, '');
     await page.getByLabel('Time (UTC)').fill(time);
     await page.getByRole('button', { name: 'Show' }).click();
     await sees(region(page, 'Balances at a time').locator('.value')).toEqual([
-      '€1,234,567.89',
-      '€1,234,567.89',
-      '€0.00',
+      '1,234,567.89 EUR',
+      '1,234,567.89 EUR',
+      '0.00 EUR',
     ]);
     await seesRows(page, 'Statement', (row) => row[2]).toEqual(['booked']);
     await page.getByTitle(formatId(bob)).click();
     await sees(page.locator('h1')).toEqual([`Account ${formatId(bob)}`]);
 
     await goTo(page, `#/find?value=${posted}`);
-    await sees(page.locator('.value')).toEqual(['€10.00', '€7.50']);
+    await sees(page.locator('.value')).toEqual(['10.00 EUR', '7.50 EUR']);
     await sees(region(page, 'What moved').getByRole('link')).toEqual(
       [alice, bob, postId].map(formatId),
     );
     await goTo(page, '#/find?by=64&value=4711');
     await seesRows(page, 'Accounts', (row) => row[4]).toSatisfy(
-      (all: string[]) => all.sort().join() === '-€1,234,560.39,€1,234,560.39',
+      (all: string[]) => all.sort().join() === '-1,234,560.39 EUR,1,234,560.39 EUR',
     );
-    await seesRows(page, 'Transfers', (row) => row[5]).toEqual(['€1,234,567.89']);
+    await seesRows(page, 'Transfers', (row) => row[5]).toEqual(['1,234,567.89 EUR']);
 
     await goTo(page, accountPath(rich));
     await sees(page.locator('.value').first()).toEqual([
@@ -279,7 +279,7 @@ describe('the console', BUDGET, () => {
     const counted = (from: number, length: number) =>
       Array.from({ length }, (_, i) => euros(BigInt(from - i)));
     await amounts().toEqual([
-      ...['€20.00', '€7.50', '€30.00', '€20.00', '€10.00'],
+      ...['20.00 EUR', '7.50 EUR', '30.00 EUR', '20.00 EUR', '10.00 EUR'],
       ...counted(LONG_ROWS, 20),
     ]);
     await page.getByRole('button', { name: 'Next' }).click();
@@ -341,8 +341,8 @@ describe('the console', BUDGET, () => {
   });
 
   test.each([
-    ['de-DE', 'Europe/Berlin', '1.234.567,89 €', /^\d\d\.\d\d\.\d{4}, \d\d:\d\d:\d\d,\d{3}$/],
-    ['zh-CN', 'Asia/Shanghai', '€1,234,567.89', /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d\.\d{3}$/],
+    ['de-DE', 'Europe/Berlin', '1.234.567,89 EUR', /^\d\d\.\d\d\.\d{4}, \d\d:\d\d:\d\d,\d{3}$/],
+    ['zh-CN', 'Asia/Shanghai', '1,234,567.89 EUR', /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d\.\d{3}$/],
   ])('writes amounts and times in %s', async (locale, timezoneId, amount, time) => {
     const page = await open(`#/transfer/${paid}`, { locale, timezoneId });
     await sees(page.locator('.value')).toEqual([amount]);
@@ -457,7 +457,7 @@ describe('the console', BUDGET, () => {
     await page.getByRole('button', { name: 'Pause' }).click();
     expect(await barriersOf(page)).toEqual([]);
     await goTo(page, `#/transfer/${paid}`);
-    await sees(page.locator('.value')).toEqual(['€1,234,567.89']);
+    await sees(page.locator('.value')).toEqual(['1,234,567.89 EUR']);
     await sees(page.locator('footer span').nth(1)).toEqual(['Reads go to server 2.']);
 
     await goTo(page, '#/');
@@ -500,7 +500,7 @@ describe('the console', BUDGET, () => {
     await seesRows(page, 'Servers', (row) => row[2]).toEqual(['up', 'up', 'up']);
     cluster.kill(3, 'SIGSTOP');
     await goTo(page, `#/transfer/${paid}`);
-    await sees(page.locator('.value')).toEqual(['€1,234,567.89']);
+    await sees(page.locator('.value')).toEqual(['1,234,567.89 EUR']);
     for (const server of cluster.servers) cluster.kill(server.id, 'SIGKILL', { hold: true });
     await sees(page.getByRole('alert')).toEqual([
       expect.stringMatching(/^No server answers\. What you see is out of date/),

@@ -13,8 +13,14 @@ import { facts, goTo, heading, idLink, moment, section, tiles } from '../parts/p
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { parseTime } from '../text/time.ts';
-import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
+import { bytesOf, idText, numberOf } from '../text/u128.ts';
 import { together } from './accounts-together.ts';
+import { Blocks } from './blocks.ts';
+import { borrowerLink, borrowerOf } from './borrower-ids.ts';
+import { namedCode } from './codes.ts';
+import { Matches } from './find.ts';
+import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
+import { noteColumn, withNotes } from './notes.ts';
 import { pages } from './pages.ts';
 import {
   booksHidden,
@@ -29,6 +35,7 @@ import {
 
 interface Props {
   readonly session: Session;
+  /** This is an id, an IBAN or an account number. */
   readonly id: string;
   /** This is a time that `parseTime` reads, or empty for now. */
   readonly at: string;
@@ -44,16 +51,28 @@ export function AccountView(props: Props): Markup {
 function Found({ session, id, at }: Props): Markup {
   const { consoles, ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
-    const ids = [bytesOf(parseNumber(id))];
+    const number = idOrNull(id);
+    if (number === null) return { account: undefined, readMs: 0, isName: true };
+    const ids = [bytesOf(number)];
     const { accounts } = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
     await ledgers.learn(accounts, signal);
     const { rows, note } = await together(consoles, accounts, signal);
-    return { account: rows[0], note, readMs: Date.now() };
+    return { account: rows[0], note, readMs: Date.now(), isName: couldBeName(id) };
   });
-  return shown(loaded, ({ account, note, readMs }) => {
-    if (account === undefined) return html`<p class="note">There is no such account.</p>`;
-    const path = `#/account/${idText(numberOf(account.id))}`;
+  return shown(loaded, ({ account, note, readMs, isName }) => {
+    const none = 'There is no such account.';
+    if (account === undefined)
+      return isName
+        ? h(Matches, { session, text: id, none, at })
+        : html`<p class="note">${none}</p>`;
+    const { ledger, code } = account;
+    const accountId = numberOf(account.id);
+    const path = `#/account/${idText(accountId)}`;
+    const borrower = borrowerOf(accountId);
     return [
+      h(Rivals, { session, text: id, isShown: (other) => other === accountId }),
+      h(Names, { key: `names ${readMs}`, session, ledger, accountId }),
+      h(Blocks, { key: `blocks ${readMs}`, session, account }),
       section(
         'Balances now',
         note,
@@ -64,7 +83,8 @@ function Found({ session, id, at }: Props): Markup {
         </div>`,
         facts([
           ['Ledger', `${account.ledger} (${ledgers.of(account.ledger).currency})`],
-          ['Code', account.code],
+          ['Code', namedCode(session, ledger, code)],
+          ['Borrower', borrower === null ? null : borrowerLink(ledger, borrower)],
           ['Opened', moment(format, account.timestamp)],
           ['Flags', flagsText(account.flags, AccountFlag)],
           ...userDataFacts(account),
@@ -156,6 +176,7 @@ function Statement({ session, account, at }: AccountProps): Markup {
     { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
     { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
     { name: 'Other side', cell: other },
+    noteColumn(({ transfer }) => transfer!),
     { name: 'Amount', isNumber: true, cell: change },
     {
       name: 'Balance',
@@ -179,10 +200,8 @@ function Statement({ session, account, at }: AccountProps): Markup {
         reversed: true,
         balances: true,
       };
-      const answer = await consoles.call(
-        Ledger.method.getAccountTransfers,
-        { ...query, ...page },
-        signal,
+      const answer = await withNotes(signal, (notes, inTime) =>
+        consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, inTime),
       );
       return { ...answer, rows: answer.transfers };
     },

@@ -5,16 +5,20 @@ import { shown, useLoaded } from '../parts/loaded.ts';
 import { goTo, heading, problem, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { table } from '../parts/table.ts';
-import { bytesOf, idText, parseNumber } from '../text/u128.ts';
+import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
 import { together } from './accounts-together.ts';
 import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
+import { accountsNamed, couldBeName, idOrNull } from './names.ts';
+import { withNotes } from './notes.ts';
 import { booksHidden, scopeNote } from './records.ts';
 
 const USER_DATA = ['128', '64', '32'];
+/** A name may be claimed in every ledger. So many ids fit a request. */
+const MATCHES_MAX = 500;
 
 interface Props {
   readonly session: Session;
-  /** This is the number of bits of a field of user data. Anything else stands for the id. */
+  /** This is `reference`, or the number of bits of a field of user data. Anything else is id or name. */
   readonly by: string;
   readonly value: string;
 }
@@ -23,18 +27,19 @@ export function findForm(by: string, value: string): Markup {
   return html`<form class="card fields" role="search" onSubmit=${goTo('#/find')}>
     <label>Find by
       <select name="by">
-        <option value="id">id</option>
+        <option value="id">id, IBAN or account number</option>
+        <option value="reference" defaultSelected=${by === 'reference'}>reference</option>
         ${USER_DATA.map((bits) => html`<option value=${bits} defaultSelected=${bits === by}>user data ${bits}</option>`)}
       </select>
     </label>
-    <label class="wide">Number, in decimal or in hex after 0x
+    <label class="wide">Text, or a number in decimal or in hex after 0x
       <input class="id" name="value" defaultValue=${value} required autocomplete="off" spellcheck=${false} />
     </label>
     <button class="primary">Find</button>
   </form>`;
 }
 
-/** Finds accounts and transfers by their id, or by user data. */
+/** Finds accounts and transfers by their id, name, reference or user data. */
 export function FindView({ session, by, value }: Props): Markup {
   return [
     heading('Accounts and transfers'),
@@ -48,33 +53,64 @@ export function FindView({ session, by, value }: Props): Markup {
 }
 
 function results({ session, by, value }: Props): Markup {
-  const isId = !USER_DATA.includes(by);
-  let number: bigint;
+  if (by === 'reference') {
+    const query = { ifReference: { case: 'reference', value } as const };
+    return section('Transfers', transferPages(session, query, 'No transfer has this reference.'));
+  }
+  if (!USER_DATA.includes(by))
+    return h(Matches, {
+      session,
+      text: value,
+      none: 'No account and no transfer has this id or name.',
+      withTransfers: true,
+    });
   try {
-    number = parseNumber(value, isId ? 128 : Number(by));
+    return byUserData(session, by, parseNumber(value, Number(by)));
   } catch (error) {
     return problem((error as RangeError).message);
   }
-  return isId ? h(ById, { session, id: number }) : byUserData(session, by, number);
 }
 
-/** Leads straight to the account or transfer, unless there is one of each. */
-function ById({ session, id }: { session: Session; id: bigint }): Markup {
+interface MatchesProps {
+  readonly session: Session;
+  /** This is an id, an IBAN or an account number. */
+  readonly text: string;
+  readonly none: string;
+  readonly withTransfers?: true;
+  /** The page of an account is opened at this time. */
+  readonly at?: string;
+}
+
+/** Leads straight to the account or transfer, unless there are several. */
+export function Matches({ session, text, none, withTransfers, at = '' }: MatchesProps): Markup {
   const { consoles, ledgers } = session;
   const loaded = useLoaded(async (signal) => {
-    const request = { ids: [bytesOf(id)] };
+    const id = idOrNull(text);
+    const named =
+      id === null || couldBeName(text) ? await accountsNamed(session, text, signal) : [];
+    const ids = [...new Set(id === null ? named : [id, ...named])]
+      .slice(0, MATCHES_MAX)
+      .map(bytesOf);
     const [{ accounts }, { transfers }] = await Promise.all([
-      consoles.call(Ledger.method.lookupAccounts, request, signal),
-      consoles.call(Ledger.method.lookupTransfers, request, signal),
+      ids.length > 0
+        ? consoles.call(Ledger.method.lookupAccounts, { ids }, signal)
+        : { accounts: [] },
+      withTransfers && id !== null
+        ? withNotes(signal, (notes, inTime) =>
+            consoles.call(Ledger.method.lookupTransfers, { ids: [bytesOf(id)], notes }, inTime),
+          )
+        : { transfers: [] },
     ]);
-    await ledgers.learn([...accounts, ...transfers], signal);
-    if (accounts.length + transfers.length === 1 && !signal.aborted)
-      location.replace(`#/${accounts.length === 1 ? 'account' : 'transfer'}/${idText(id)}`);
+    const all = [...accounts, ...transfers];
+    await ledgers.learn(all, signal);
+    if (all.length === 1 && !signal.aborted) {
+      const path = `${accounts.length === 1 ? 'account' : 'transfer'}/${idText(numberOf(all[0]!.id))}`;
+      location.replace(`#/${path}${at && `?${new URLSearchParams({ at })}`}`);
+    }
     return { accounts, transfers };
   });
   return shown(loaded, ({ accounts, transfers }) => [
-    accounts.length + transfers.length === 0 &&
-      html`<p class="note" role="status">No account and no transfer has this id.</p>`,
+    accounts.length + transfers.length === 0 && html`<p class="note" role="status">${none}</p>`,
     accounts.length > 0 &&
       section(
         'Accounts',

@@ -3,13 +3,17 @@ import {
   type Account,
   Ledger,
   type QueryAccountsRequestSchema,
+  type QueryTransfersRequestSchema,
   type Transfer,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { isTooOld } from '../cluster/consoles.ts';
 import type { Markup } from '../parts/html.ts';
 import { idLink, moment } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { numberOf } from '../text/u128.ts';
+import { namedCode } from './codes.ts';
+import { noteColumn, withNotes } from './notes.ts';
 import { type PagedRead, pages } from './pages.ts';
 import { outcomeOf, postedOf } from './records.ts';
 
@@ -40,13 +44,25 @@ export function accountPages(
   });
 }
 
-export function transferPages(session: Session, conditions: Conditions, none: string): Markup {
+export function transferPages(
+  session: Session,
+  conditions: Conditions &
+    Pick<MessageInitShape<typeof QueryTransfersRequestSchema>, 'ifReference'>,
+  none: string,
+): Markup {
   const { consoles, ledgers, format } = session;
   return pages({
     ...{ name: 'Transfers', none, columns: transferColumns(session), format },
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
-      const answer = await consoles.call(Ledger.method.queryTransfers, request, signal);
+      const answer = await withNotes(signal, (notes, inTime) =>
+        consoles.call(Ledger.method.queryTransfers, { ...request, notes }, inTime),
+      ).catch((error: unknown) => {
+        if (!isTooOld(error)) throw error;
+        throw new RangeError(
+          'A server is too old for notes and their references. Upgrade all servers.',
+        );
+      });
       // The rows are in the order of booking, which for a crossing is after its own timestamp.
       const rows = answer.transfers.map((row) => ({
         ...row.transfer!,
@@ -58,12 +74,13 @@ export function transferPages(session: Session, conditions: Conditions, none: st
   });
 }
 
-export function accountColumns({ format, ledgers }: Session): Column<Account>[] {
+export function accountColumns(session: Session): Column<Account>[] {
+  const { format, ledgers } = session;
   return [
     { name: 'Account', cell: ({ id }) => idLink('account', numberOf(id)) },
     { name: 'Opened', cell: ({ timestamp }) => moment(format, timestamp) },
     { name: 'Ledger', isNumber: true, cell: ({ ledger }) => ledger },
-    { name: 'Code', isNumber: true, cell: ({ code }) => code },
+    { name: 'Code', cell: ({ ledger, code }) => namedCode(session, ledger, code) },
     {
       name: 'Balance',
       isNumber: true,
@@ -79,6 +96,7 @@ export function transferColumns({ format, ledgers }: Session): Column<Transfer>[
     { name: 'Outcome', cell: outcomeOf },
     { name: 'Debit account', cell: (row) => idLink('account', numberOf(row.debitAccountId)) },
     { name: 'Credit account', cell: (row) => idLink('account', numberOf(row.creditAccountId)) },
+    noteColumn((row) => row),
     {
       name: 'Amount',
       isNumber: true,

@@ -15,6 +15,8 @@ export interface PagedRead<Row> {
   /** This sentence stands in place of a table without rows. */
   readonly none: string;
   readonly format: Format;
+  /** The default is `newest first`. */
+  readonly order?: string;
   readonly read: (
     request: { readonly pageToken: Uint8Array; readonly limit: number },
     signal: AbortSignal,
@@ -39,7 +41,8 @@ export function pages<Row>(read: PagedRead<Row>): Markup {
   return h(Pages<Row>, read);
 }
 
-function Pages<Row>({ name, columns, none, format, read, finish }: PagedRead<Row>): Markup {
+function Pages<Row>(props: PagedRead<Row>): Markup {
+  const { name, columns, none, format, order = 'newest first', read, finish } = props;
   const [size, setSize] = useState(PAGE_SIZES[0]!);
   const [wanted, setStarts] = useState(FIRST);
   const loaded = useLoaded(
@@ -68,7 +71,7 @@ function Pages<Row>({ name, columns, none, format, read, finish }: PagedRead<Row
       return html`<p class="quiet">${none}</p>`;
     const { rowsBefore } = starts.at(-1)!;
     const rowsAfter = rowsBefore + rows.length;
-    const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, newest first`;
+    const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, ${order}`;
     const empty = leadsOn
       ? 'No match among the rows searched so far. Next searches older ones.'
       : 'No more rows';

@@ -1,3 +1,4 @@
+import { blockedSidesOf } from '../../../proto/block.ts';
 import {
   type Account,
   type Balances,
@@ -21,6 +22,16 @@ const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
 
 /** Says what became of a transfer. */
 export function outcomeOf({ flags, pendingState }: Transfer): Markup {
+  const sides = blockedSidesOf(flags);
+  if (sides !== null) {
+    if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'lifts a block');
+    if (pendingState === PendingState.PENDING)
+      return badge('warn', sides === 'both' ? 'blocks both sides' : `blocks ${sides}`);
+    return badge(
+      'quiet',
+      pendingState === PendingState.EXPIRED ? 'block, expired' : 'block, lifted',
+    );
+  }
   if (flags & TransferFlag.POST_PENDING_TRANSFER) return badge('good', 'post');
   if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'void');
   return badge(...(OUTCOMES[pendingState] ?? ['good', 'booked']));

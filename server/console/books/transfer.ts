@@ -11,6 +11,7 @@ import { shown, useLoaded } from '../parts/loaded.ts';
 import { facts, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
+import { noteSection, withNotes } from './notes.ts';
 import { booksHidden, flagsText, outcomeOf, scopeNote, userDataFacts } from './records.ts';
 
 /** No index leads from a pending transfer to its end, so the statement behind it is read this far. */
@@ -32,7 +33,9 @@ function Found({ session, id }: Props): Markup {
   const { consoles, ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
     const ids = [bytesOf(parseNumber(id))];
-    const { transfers } = await consoles.call(Ledger.method.lookupTransfers, { ids }, signal);
+    const { transfers } = await withNotes(signal, (notes, inTime) =>
+      consoles.call(Ledger.method.lookupTransfers, { ids, notes }, inTime),
+    );
     await ledgers.learn(transfers, signal);
     const [transfer] = transfers;
     return { transfer, end: transfer && (await endOf(consoles, transfer, signal)) };
@@ -68,6 +71,7 @@ function Found({ session, id }: Props): Markup {
           ],
         ]),
       ),
+      noteSection(transfer),
       section(
         'Details',
         facts([

@@ -10,6 +10,7 @@ import { badge, goTo, heading, moment, problem, section } from '../parts/pieces.
 import { hidden, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { numberOf, parseNumber } from '../text/u128.ts';
+import { namedCode } from './codes.ts';
 
 /** Each unit keeps the sums of so many epochs. */
 const EPOCHS_KEPT = 16;
@@ -133,12 +134,13 @@ function Sums(props: Props): Markup {
   );
 }
 
-function bookSection({ format, ledgers }: Session, book: Book): Markup {
+function bookSection(session: Session, book: Book): Markup {
+  const { format, ledgers } = session;
   const { ledger, settled, codes, pairs } = book;
   const currency = ledgers.of(ledger);
   const title = `Ledger ${ledger} (${currency.currency})`;
   // A row stands for one code, and the total for all of them.
-  type Row = { readonly name: string; readonly of: readonly CodeBalance[] };
+  type Row = { readonly name: Markup; readonly of: readonly CodeBalance[] };
   const sum = ({ of }: Row, value: (code: CodeBalance) => bigint) =>
     of.reduce((all, code) => all + value(code), 0n);
   const columns: Column<Row>[] = [
@@ -173,7 +175,7 @@ function bookSection({ format, ledgers }: Session, book: Book): Markup {
   ];
   const codesTable = (name: string, of: readonly CodeBalance[]) => {
     const rows = of.map((one) => ({
-      name: one.code === 0 ? 'clearing' : `${one.code}`,
+      name: one.code === 0 ? 'clearing' : namedCode(session, ledger, one.code),
       of: [one],
     }));
     return longTable({ name, columns, rows, total: { name: 'Total', of } }, format);

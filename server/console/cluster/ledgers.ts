@@ -1,5 +1,5 @@
+import type { Denominated } from '../../../proto/currency.ts';
 import { Cluster, type LedgerInfo } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import type { Currency } from '../text/format.ts';
 import type { Consoles } from './consoles.ts';
 
 /** A ledger never changes, so the list is asked for again only when an unknown one is met. */
@@ -23,7 +23,7 @@ export class Ledgers {
   }
 
   /** Amounts of a ledger that nobody has defined are shown in minor units, and say so. */
-  of(ledger: number): Currency {
+  of(ledger: number): Denominated {
     return this.#known.get(ledger) ?? { currency: `minor units of ledger ${ledger}`, scale: 0 };
   }
 }

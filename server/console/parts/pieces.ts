@@ -17,6 +17,11 @@ export function badge(tone: Tone, text: string): Markup {
   return html`<span class="badge ${tone}">${text}</span>`;
 }
 
+/** Isolates a user's text, so that its direction of writing can't reorder what stands beside it. */
+export function userText(text: string): Markup {
+  return text === '' ? null : html`<bdi>${text}</bdi>`;
+}
+
 export function problem(text: string): Markup {
   return html`<p class="note bad" role="alert">${text}</p>`;
 }

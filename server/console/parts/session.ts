@@ -1,3 +1,4 @@
+import type { Charts } from '../cluster/charts.ts';
 import type { Consoles } from '../cluster/consoles.ts';
 import type { Ledgers } from '../cluster/ledgers.ts';
 import type { Format } from '../text/format.ts';
@@ -8,6 +9,7 @@ import { html, type Markup } from './html.ts';
 export interface Session {
   readonly consoles: Consoles;
   readonly ledgers: Ledgers;
+  readonly charts: Charts;
   readonly format: Format;
   readonly viewer: Viewer;
 }

@@ -7,6 +7,8 @@ export interface Column<Row> {
   readonly name: string;
   readonly cell: (row: Row) => Markup;
   readonly isNumber?: true;
+  /** The column is left out if it is empty in all rows. */
+  readonly isOptional?: true;
 }
 
 export interface Table<Row> {
@@ -21,7 +23,8 @@ export interface Table<Row> {
 const NARROW_COLUMNS_MAX = 4;
 
 /** On a small screen a long row becomes a card, whose cells take their names from `data-name`. */
-export function table<Row>({ name, columns, rows, total }: Table<Row>): Markup {
+export function table<Row>({ name, columns: all, rows, total }: Table<Row>): Markup {
+  const columns = all.filter(({ isOptional, cell }) => !isOptional || rows.some(cell));
   const kindOf = (column: Column<Row>) => (column.isNumber ? 'number' : undefined);
   const line = (row: Row) =>
     html`<tr>${columns.map((column, i) =>

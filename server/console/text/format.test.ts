@@ -7,14 +7,14 @@ const U128_MAX = 2n ** 128n - 1n;
 const plain = (text: string) => text.replaceAll('\u00a0', ' ');
 
 it.each([
-  ['en-US', '€1,234,567.89', '-¥5', '0.0005 gold g', '01/31/2026, 11:04:05.123 PM'],
-  ['de-DE', '1.234.567,89 €', '-5 ¥', '0,0005 gold g', '31.01.2026, 23:04:05,123'],
-  ['zh-CN', '€1,234,567.89', '-JP¥5', '0.0005 gold g', '2026/01/31 23:04:05.123'],
+  ['en-US', '1,234,567.89 EUR', '-5 JPY', '0.0005 gold g', '01/31/2026, 11:04:05.123 PM'],
+  ['de-DE', '1.234.567,89 EUR', '-5 JPY', '0,0005 gold g', '31.01.2026, 23:04:05,123'],
+  ['zh-CN', '1,234,567.89 EUR', '-5 JPY', '0.0005 gold g', '2026/01/31 23:04:05.123'],
 ])('writes money and times in %s', (language, ...texts) => {
   const format = new Format([language], 'UTC');
   const written = [
     format.money(123_456_789n, { currency: 'EUR', scale: 2 }),
-    format.money(-5n, { currency: 'JPY', scale: 0 }),
+    format.money(-5n, { currency: 'Bank of Nara', currencyCode: 'JPY', scale: 0 }),
     format.money(5n, { currency: 'gold g', scale: 4 }),
     format.moment(1_769_900_645_123_999_999n),
   ];

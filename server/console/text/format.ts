@@ -1,9 +1,5 @@
-export interface Currency {
-  readonly currency: string;
-  readonly scale: number;
-}
+import { currencyOf, type Denominated } from '../../../proto/currency.ts';
 
-const ISO_CODES = new Set(Intl.supportedValuesOf('currency'));
 const BYTE_UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte', 'terabyte'];
 const CLOCK = { hour: '2-digit', minute: '2-digit', second: '2-digit' } as const;
 const DAY = { year: 'numeric', month: '2-digit', day: '2-digit' } as const;
@@ -42,15 +38,15 @@ export class Format {
   }
 
   /** Intl gets the amount as a decimal text, which it writes digit for digit however long it is. */
-  money(minor: bigint, { currency, scale }: Currency, isSigned = false): string {
+  money(minor: bigint, ledger: Denominated, isSigned = false): string {
+    const { scale } = ledger;
     const exact = `${minor}e-${scale}` as Intl.StringNumericLiteral;
     const options = {
       minimumFractionDigits: scale,
       maximumFractionDigits: scale,
       signDisplay: isSigned ? 'exceptZero' : 'auto',
     } as const;
-    if (!ISO_CODES.has(currency)) return `${this.#number(options).format(exact)}\u00a0${currency}`;
-    return this.#number({ ...options, style: 'currency', currency }).format(exact);
+    return `${this.#number(options).format(exact)}\u00a0${currencyOf(ledger)}`;
   }
 
   duration(ms: number): string {

@@ -10,7 +10,7 @@ const EXAMPLE = 1_234_567n;
 export function LedgersView({ session: { ledgers, format } }: { session: Session }): Markup {
   const columns: Column<LedgerInfo>[] = [
     { name: 'Ledger', cell: ({ number }) => number },
-    { name: 'Currency', cell: ({ currency }) => currency },
+    { name: 'Name', cell: ({ currency }) => currency },
     { name: 'Decimal places', isNumber: true, cell: ({ scale }) => scale },
     {
       name: `${format.count(EXAMPLE)} minor units are`,

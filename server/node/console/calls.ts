@@ -1,4 +1,5 @@
 import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import type { CheckpointsAnswer, Figures, Viewer } from '../../console/wire/figures.ts';
@@ -31,6 +32,12 @@ const READS = [
   Cluster.method.listLedgers,
   Cluster.method.listOpenCrossings,
   Cluster.method.getTrialBalance,
+  Bank.method.listInstitutions,
+  Bank.method.getInstitution,
+  Bank.method.listDays,
+  Bank.method.getReport,
+  Bank.method.getLoan,
+  Bank.method.resolveNames,
 ];
 
 type Handler = handleUnaryCall<Buffer, Buffer>;

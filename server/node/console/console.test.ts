@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { encodeMessage } from '../../core/codec/messages.ts';
@@ -131,15 +132,15 @@ it('holds a reader to their grant', async () => {
 });
 
 it('has no call that changes anything, and takes no new epoch', async () => {
-  const all = [Ledger, Cluster, Audit, Access].flatMap(({ name, methods }) =>
+  const all = [Ledger, Bank, Cluster, Audit, Access].flatMap(({ name, methods }) =>
     methods.map((method) => `${name}/${method.name}`),
   );
   const own = { ...holding('all'), agent: oneConnection() };
   const served: string[] = [];
   for (const name of all)
     if (!(await call(name, own)).text.startsWith('404 {"code":"unimplemented"')) served.push(name);
-  expect(served.filter((name) => !/\/(Lookup|Get|Query|List)/.test(name))).toEqual([]);
-  expect(served).toHaveLength(9);
+  expect(served.filter((name) => !/\/(Lookup|Get|Query|List|Resolve)/.test(name))).toEqual([]);
+  expect(served).toHaveLength(15);
   expect((await call('Cluster/GetTrialBalance', own)).text).toMatch(/^400 .*takes no new one/);
   const taken = await (await cluster.as('cert:all')).call(Cluster.method.getTrialBalance, {});
   expect(taken.epoch).toBe(1);

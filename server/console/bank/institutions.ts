@@ -1,0 +1,116 @@
+import {
+  Bank,
+  type BusinessDay,
+  type InstitutionInfo,
+  type ProductTerms,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { askBank } from '../cluster/bank.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, facts, heading, moment, section, tiles } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { borrowersSection } from './borrowers.ts';
+import {
+  bankHidden,
+  bankPages,
+  type Institution,
+  inInstitution,
+  institutionLink,
+  reportLinks,
+} from './frame.ts';
+
+export function InstitutionsView({ session }: { session: Session }): Markup {
+  const { consoles, format } = session;
+  const columns: Column<InstitutionInfo>[] = [
+    { name: 'Institution', cell: institutionLink },
+    { name: 'Ledger', isNumber: true, cell: ({ ledger }) => ledger },
+    { name: 'Currency', cell: ({ currencyCode }) => currencyCode || null },
+    { name: 'Open day', cell: ({ openDay }) => openDay },
+    { name: 'State', cell: stateOf },
+  ];
+  const none = "There is no institution to show. 'evenkeel bank open' makes one.";
+  const list = bankPages(
+    { name: 'Institutions', order: 'by ledger', none, columns, format },
+    async (page, signal) => {
+      const answer = await askBank(consoles, Bank.method.listInstitutions, page, signal);
+      return { ...answer, rows: answer.institutions };
+    },
+  );
+  return [heading('Institutions'), bankHidden(session) ?? html`<div class="card">${list}</div>`];
+}
+
+function stateOf({ overdueDays, unworkedDays }: InstitutionInfo): Markup {
+  if (overdueDays > 0) return badge('warn', 'days to close');
+  return unworkedDays > 0 ? badge('warn', 'interest to book') : badge('good', 'up to date');
+}
+
+export function InstitutionView({ session, ledger }: { session: Session; ledger: string }): Markup {
+  return inInstitution(html`Institution <span class="id">${ledger}</span>`, {
+    ...{ session, ledger },
+    show: (institution) => [
+      summary(institution),
+      section('Business days', days(institution)),
+      borrowersSection(institution),
+      products(institution),
+    ],
+  });
+}
+
+function summary({ session: { format }, info }: Institution): Markup {
+  const backlog = (name: string, count: number, command: string) => ({
+    name,
+    value: format.count(count),
+    ...(count > 0 && { tone: 'warn' as const, about: html`Run <code>${command}</code>` }),
+  });
+  return section(
+    'Now',
+    tiles([
+      { name: 'Open day', value: info.openDay },
+      backlog('Days that have ended and are not closed', info.overdueDays, 'evenkeel day close'),
+      backlog('Closed days whose interest is not booked', info.unworkedDays, 'evenkeel day run'),
+    ]),
+    facts([
+      ['Currency', info.currencyCode || null],
+      ['Time zone', info.timeZone],
+      ['First day', info.firstDay],
+      ['Last closed day', info.openDay === info.firstDay ? 'none yet' : reportLinks(info.ledger)],
+    ]),
+  );
+}
+
+function days({ session: { consoles, format }, info: { ledger } }: Institution): Markup {
+  const columns: Column<BusinessDay>[] = [
+    { name: 'Day', cell: ({ day }) => day },
+    {
+      name: 'State',
+      cell: ({ closed }) => (closed ? badge('quiet', 'closed') : badge('good', 'open')),
+    },
+    {
+      name: 'Interest and charges',
+      cell: ({ closed, interestBooked }) =>
+        closed && (interestBooked ? badge('good', 'booked') : badge('warn', 'not booked yet')),
+    },
+    { name: 'Closed at', cell: (day) => day.closed && moment(format, day.closedTimestamp) },
+    { name: 'Reports', cell: ({ closed, day }) => closed && reportLinks(ledger, day) },
+  ];
+  const list = { name: 'Business days', none: 'There is no business day yet.', columns, format };
+  return bankPages(list, async (page, signal) => {
+    const answer = await askBank(consoles, Bank.method.listDays, { ledger, ...page }, signal);
+    return { ...answer, rows: answer.days };
+  });
+}
+
+function products({ session, terms }: Institution): Markup {
+  const columns: Column<ProductTerms>[] = [
+    { name: 'Product', cell: ({ product }) => product },
+    { name: 'From', cell: ({ fromDay }) => fromDay },
+    { name: 'Yearly rate', isNumber: true, cell: ({ rate }) => rate },
+    { name: 'Day count', cell: ({ dayCount }) => dayCount },
+    { name: 'Rounding', cell: ({ rounding }) => rounding },
+    { name: 'A repayment pays', cell: ({ repayment }) => repayment.join(', ') },
+  ];
+  const name = 'Products';
+  return (
+    terms.length > 0 && section(name, longTable({ name, columns, rows: terms }, session.format))
+  );
+}

@@ -1,0 +1,114 @@
+import { h } from 'preact';
+import {
+  type BalanceSheet,
+  Bank,
+  type ProfitAndLoss,
+  ReportKind,
+  type ReportLine,
+  type ReportSection,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { codeWithName } from '../books/codes.ts';
+import { askBank } from '../cluster/bank.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { goTo, section, tiles } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { type Institution, inInstitution, reportLinks } from './frame.ts';
+
+interface Asked {
+  readonly view: 'balance-sheet' | 'profit-and-loss';
+  /** Empty stands for the last closed day. */
+  readonly day: string;
+  /** Empty stands for the start of that day's year. */
+  readonly from: string;
+}
+
+export function ReportView(props: Asked & { session: Session; ledger: string }): Markup {
+  const { session, ledger, view, day, from } = props;
+  const isSheet = view === 'balance-sheet';
+  const show = (institution: Institution) => {
+    const { firstDay } = institution.info;
+    const field = (label: string, name: string, value: string) =>
+      html`<label>${label} <input type="date" name=${name} min=${firstDay} defaultValue=${value} /></label>`;
+    return [
+      html`<form class="card fields" onSubmit=${goTo(`#/${view}/${ledger}`)}>
+        ${!isSheet && field('First day', 'from', from)}
+        ${field(isSheet ? 'Closed day' : 'Last day', 'day', day)}
+        <button class="primary">Show</button>
+        ${reportLinks(institution.info.ledger, encodeURIComponent(day))}
+      </form>`,
+      h(Report, { key: `${day} ${from}`, institution, view, day, from: isSheet ? '' : from }),
+    ];
+  };
+  return inInstitution(isSheet ? 'Balance sheet' : 'Profit and loss', { session, ledger, show });
+}
+
+function Report({ institution, view, day, from }: Asked & { institution: Institution }): Markup {
+  const loaded = useLoaded((signal) => {
+    const kind = view === 'balance-sheet' ? ReportKind.BALANCE_SHEET : ReportKind.PROFIT_AND_LOSS;
+    const request = { ledger: institution.info.ledger, kind, day, fromDay: from };
+    return askBank(institution.session.consoles, Bank.method.getReport, request, signal);
+  });
+  return shown(loaded, (report) => [
+    !report.interestBooked &&
+      html`<p class="note warn">This lacks the interest that <code>evenkeel day run</code> has yet to book.</p>`,
+    report.balanceSheet && balanceSheet(institution, report.day, report.balanceSheet),
+    report.profitAndLoss && profitAndLoss(institution, report.day, report.profitAndLoss),
+  ]);
+}
+
+function balanceSheet(institution: Institution, day: string, sheet: BalanceSheet): Markup {
+  const { money } = institution;
+  const { assets, liabilities, equity, memo } = sheet;
+  return [
+    section(
+      `At the end of ${day}`,
+      tiles([
+        { name: 'Assets', value: money(assets!.total) },
+        { name: 'Liabilities', value: money(liabilities!.total) },
+        { name: 'Equity', value: money(equity!.total) },
+      ]),
+    ),
+    html`<div class="pair">
+      ${lines(institution, 'Assets', assets!)}
+      <div class="stack">${lines(institution, 'Liabilities', liabilities!)}${lines(institution, 'Equity', equity!)}</div>
+    </div>`,
+    memo!.lines.length > 0 &&
+      lines(institution, 'Off the balance sheet (debits are positive)', memo!),
+  ];
+}
+
+function profitAndLoss(institution: Institution, day: string, report: ProfitAndLoss): Markup {
+  const { money } = institution;
+  const { income, expenses, unclassified } = report;
+  return [
+    section(
+      `From ${report.fromDay} to ${day}`,
+      tiles([
+        { name: 'Income', value: money(income!.total) },
+        { name: 'Expenses', value: money(expenses!.total) },
+        { name: 'Result', value: money(report.result) },
+      ]),
+    ),
+    html`<div class="pair">${lines(institution, 'Income', income!)}${lines(institution, 'Expenses', expenses!)}</div>`,
+    unclassified!.lines.length > 0 &&
+      lines(
+        institution,
+        'Codes without a class (not in the result; credits are positive)',
+        unclassified!,
+      ),
+  ];
+}
+
+function lines({ session, money }: Institution, name: string, part: ReportSection): Markup {
+  const columns: Column<Pick<ReportLine, 'code' | 'name' | 'amount'>>[] = [
+    {
+      name: 'Item',
+      cell: (line) => (line.code === 0 ? line.name : codeWithName(line.code, line.name)),
+    },
+    { name: 'Amount', isNumber: true, cell: ({ amount }) => money(amount) },
+  ];
+  const total = { code: 0, name: 'Total', amount: part.total };
+  return section(name, longTable({ name, columns, rows: part.lines, total }, session.format));
+}

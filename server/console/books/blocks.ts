@@ -1,0 +1,48 @@
+import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
+import {
+  type Account,
+  AccountFlag,
+  Ledger,
+  type Transfer,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { idLink, moment, section } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import type { Column } from '../parts/table.ts';
+import { numberOf } from '../text/u128.ts';
+import { briefNote, withNotes } from './notes.ts';
+import { pages } from './pages.ts';
+
+/** Lists the blocks that stand on an account. Gives null if its flags say that there are none. */
+export function Blocks({ session, account }: { session: Session; account: Account }): Markup {
+  const { consoles, format } = session;
+  const sides = [
+    account.flags & AccountFlag.DEBITS_BLOCKED && 'debits',
+    account.flags & AccountFlag.CREDITS_BLOCKED && 'credits',
+  ].filter(Boolean);
+  if (sides.length === 0) return null;
+  const columns: Column<Transfer>[] = [
+    { name: 'Block', cell: ({ id }) => idLink('transfer', numberOf(id)) },
+    { name: 'Stops', cell: ({ flags }) => sidesText(blockedSidesOf(flags)!) },
+    { name: 'Reason', cell: briefNote },
+    { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
+    {
+      name: 'Ends',
+      cell: ({ expiresTimestamp: end }) => (end === 0n ? 'when it is lifted' : moment(format, end)),
+    },
+  ];
+  return section(
+    'Blocks',
+    html`<p class="note warn">The account is blocked for ${sides.join(' and ')}.</p>`,
+    pages({
+      ...{ name: 'Blocks', none: 'The last block has just ended.', columns, format },
+      read: async (page, leaving) => {
+        const query = { accountId: account.id, blocks: true, reversed: true, ...page };
+        const answer = await withNotes(leaving, (notes, signal) =>
+          consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, signal),
+        );
+        return { ...answer, rows: answer.transfers.map(({ transfer }) => transfer!) };
+      },
+    }),
+  );
+}

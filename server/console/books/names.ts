@@ -1,0 +1,79 @@
+import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { useLoaded } from '../parts/loaded.ts';
+import { idLink } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { parseNumber } from '../text/u128.ts';
+
+/** Gives null for a text that is not written as an id, and so may be a name. Throws RangeError. */
+export function idOrNull(text: string, bits = 128): bigint | null {
+  const isLongNumber = couldBeName(text) && BigInt(text) >= 2n ** BigInt(bits);
+  return /^\s*(\d+\s*$|0x)/i.test(text) && !isLongNumber ? parseNumber(text, bits) : null;
+}
+
+/** True if the digits of an id could be an account number too. */
+export function couldBeName(text: string): boolean {
+  return /^\s*\d{5,34}\s*$/.test(text);
+}
+
+/** Gives the accounts that have an IBAN or account number, in one ledger or in all. */
+export async function accountsNamed(
+  { consoles }: Session,
+  text: string,
+  signal: AbortSignal,
+  ledger = 0,
+): Promise<bigint[]> {
+  try {
+    const request = { ledger, names: [text] };
+    const { accounts } = await askBank(consoles, Bank.method.resolveNames, request, signal);
+    return accounts.flatMap(({ accountId }) => (accountId === '' ? [] : BigInt(accountId)));
+  } catch (error) {
+    if (couldBeName(text) && isRefused(error, BankStatus.RELEASE_TOO_OLD)) return [];
+    if (!isRefused(error, BankStatus.UNSPECIFIED)) throw error;
+    const why = (error as Error).message.replace(/^.*?names\[0\]: /, '');
+    throw new RangeError(`“${text}” is neither an id nor a name: ${why}.`);
+  }
+}
+
+interface NamesProps {
+  readonly session: Session;
+  readonly ledger: number;
+  readonly accountId: bigint;
+}
+
+/** Shows an account's IBANs and numbers. The rest of the page does not wait for them. */
+export function Names({ session, ledger, accountId }: NamesProps): Markup {
+  const { value = [], error } = useLoaded(async (signal) => {
+    const { consoles, viewer } = session;
+    if (!readsAllCodes(viewer, ledger) && !viewer.roles.includes('lender')) return [];
+    const request = { ledger, accountIds: [`${accountId}`] };
+    return (await askBank(consoles, Bank.method.resolveNames, request, signal)).names[0]!.names;
+  });
+  if (error !== null && !isRefused(error, BankStatus.RELEASE_TOO_OLD))
+    return html`<p class="quiet">The account's names could not be read: ${error.message}</p>`;
+  if (value.length === 0) return null;
+  return html`<dl class="facts names"><div>
+    <dt>IBAN or account number</dt>${value.map((name) => html`<dd class="id">${name}</dd>`)}
+  </div></dl>`;
+}
+
+interface RivalsProps {
+  readonly session: Session;
+  readonly text: string;
+  /** True for an account that the page shows already. */
+  readonly isShown: (accountId: bigint) => boolean;
+}
+
+/** Digits are read as an id first. This warns if they are also the number of another account. */
+export function Rivals({ session, text, isShown }: RivalsProps): Markup {
+  const { value = [] } = useLoaded(async (signal) =>
+    couldBeName(text) ? accountsNamed(session, text, signal) : [],
+  );
+  return value
+    .filter((id) => !isShown(id))
+    .map(
+      (id) =>
+        html`<p class="note warn">${text} is also the number of account ${idLink('account', id)}.</p>`,
+    );
+}

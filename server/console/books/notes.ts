@@ -1,0 +1,81 @@
+import { type Note, type Transfer, TransferFlag } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { CallError, isTooOld } from '../cluster/consoles.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { badge, facts, section, userText } from '../parts/pieces.ts';
+import type { Column } from '../parts/table.ts';
+
+/** A note may be stored in a unit that is down, and its transfer should be shown even then. */
+const NOTES_MS_MAX = 8_000;
+
+/** Reads transfers with their notes, or without them where the cluster can't give those. */
+export async function withNotes<Answer>(
+  signal: AbortSignal,
+  read: (notes: boolean, signal: AbortSignal) => Promise<Answer>,
+): Promise<Answer> {
+  const inTime = AbortSignal.any([signal, AbortSignal.timeout(NOTES_MS_MAX)]);
+  try {
+    return await read(true, inTime);
+  } catch (error) {
+    const isDown = inTime.aborted || (error instanceof CallError && error.code === 'unavailable');
+    if (signal.aborted || !(isDown || isTooOld(error))) throw error;
+    return read(false, signal);
+  }
+}
+
+export function noteColumn<Row>(transferOf: (row: Row) => Transfer): Column<Row> {
+  return { name: 'Note', isOptional: true, cell: (row) => briefNote(transferOf(row)) };
+}
+
+/** Shows a note in a list: its text, and the other fields below it. Metadata is only counted. */
+export function briefNote(transfer: Transfer): Markup {
+  const { note } = transfer;
+  if (note === undefined) return isUnread(transfer) && badge('warn', 'note not available');
+  const pairs = Object.keys(note.metadata).length;
+  const details = [
+    note.reference !== '' && referenceLink(note),
+    userText(note.partyName),
+    userText(note.partyAccount),
+    note.valueDay !== '' && `value day ${note.valueDay}`,
+    pairs > 0 && `${pairs} ${pairs === 1 ? 'pair' : 'pairs'} of metadata`,
+  ].filter(Boolean);
+  return html`<div class="words">
+    ${note.erased ? badge('quiet', 'note erased') : userText(note.text)}
+    <div class="about">${details.map((one, i) => [i > 0 && ' · ', one])}</div>
+  </div>`;
+}
+
+export function noteSection(transfer: Transfer): Markup {
+  const { note, flags } = transfer;
+  if (note === undefined) {
+    const text = 'The note cannot be read now, because its unit does not answer.';
+    return isUnread(transfer) && section('Note', html`<p class="note warn">${text}</p>`);
+  }
+  const pairs = Object.entries(note.metadata);
+  return section(
+    'Note',
+    !(flags & TransferFlag.NOTED) &&
+      html`<p class="quiet">This is the note of its pending transfer.</p>`,
+    note.erased && html`<p class="note">The note was erased.</p>`,
+    facts([
+      ['Text', userText(note.text)],
+      ['Reference', note.reference === '' ? null : referenceLink(note)],
+      ['Other party', userText(note.partyName)],
+      ['Their account', userText(note.partyAccount)],
+      ['Value day', note.valueDay || null],
+    ]),
+    pairs.length > 0 &&
+      html`<h3 class="small">Metadata</h3><dl class="facts">
+        ${pairs.map(([key, value]) => html`<div><dt>${userText(key)}</dt><dd>${userText(value)}</dd></div>`)}
+      </dl>`,
+  );
+}
+
+function isUnread({ note, flags }: Transfer): boolean {
+  return note === undefined && (flags & TransferFlag.NOTED) !== 0;
+}
+
+function referenceLink({ reference }: Note): Markup {
+  const query = new URLSearchParams({ by: 'reference', value: reference });
+  const label = reference.trim() === '' ? 'blank reference' : undefined;
+  return html`<a href="#/find?${query}" aria-label=${label}>${userText(reference)}</a>`;
+}

@@ -1,0 +1,43 @@
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import type { Viewer } from '../wire/figures.ts';
+import { CallError, type Consoles, isTooOld, type Method } from './consoles.ts';
+
+/** The bank has refused a call, or what was typed for it. Asking again would not help. */
+export class BankRefusal extends RangeError {
+  readonly status: BankStatus;
+
+  constructor(status: BankStatus, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Makes a call of the service Bank. Throws BankRefusal unless its status is `ok`. */
+export async function askBank<Input extends DescMessage, Output extends DescMessage>(
+  consoles: Consoles,
+  method: Method<Input, Output>,
+  request: MessageInitShape<Input>,
+  signal: AbortSignal,
+): Promise<MessageShape<Output>> {
+  const answer = await consoles.call(method, request, signal).catch((error: unknown) => {
+    if (isTooOld(error)) {
+      const text = 'A server is of an older release, which cannot show this. Upgrade all servers.';
+      throw new BankRefusal(BankStatus.RELEASE_TOO_OLD, text);
+    }
+    const isTyped = error instanceof CallError && error.code === 'invalid_argument';
+    throw isTyped ? new BankRefusal(BankStatus.UNSPECIFIED, error.message) : error;
+  });
+  const { status, message } = answer as unknown as { status: BankStatus; message: string };
+  if (status !== BankStatus.OK) throw new BankRefusal(status, message);
+  return answer;
+}
+
+export function isRefused(error: unknown, status: BankStatus): boolean {
+  return error instanceof BankRefusal && error.status === status;
+}
+
+/** A page that only adds names to its figures asks first, so that the access log gets no refusals. */
+export function readsAllCodes({ reads }: Viewer, ledger: number): boolean {
+  return reads.some((one) => (one.ledger === 0 || one.ledger === ledger) && one.codes.length === 0);
+}

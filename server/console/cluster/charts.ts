@@ -1,0 +1,42 @@
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import type { Viewer } from '../wire/figures.ts';
+import { askBank, readsAllCodes } from './bank.ts';
+import type { Consoles } from './consoles.ts';
+
+/** An institution may rename a code, so its names are read again after this time. */
+const KEPT_MS = 60_000;
+const ANSWER_MS_MAX = 15_000;
+
+type Names = ReadonlyMap<number, string>;
+
+/** Reads the names of account codes, one ledger at a time, so that the page's other calls get through. */
+export class Charts {
+  readonly #consoles: Consoles;
+  readonly #viewer: Viewer;
+  readonly #known = new Map<number, { readonly names: Names; readonly untilMs: number }>();
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(consoles: Consoles, viewer: Viewer) {
+    this.#consoles = consoles;
+    this.#viewer = viewer;
+  }
+
+  /** Gives no names if the ledger is no institution's, or if they can't be read. */
+  of(ledger: number, signal: AbortSignal): Promise<Names> {
+    const names = this.#last.then(() => this.#read(ledger, signal));
+    this.#last = names;
+    return names;
+  }
+
+  async #read(ledger: number, signal: AbortSignal): Promise<Names> {
+    const known = this.#known.get(ledger);
+    if (known !== undefined && performance.now() < known.untilMs) return known.names;
+    if (signal.aborted || !readsAllCodes(this.#viewer, ledger)) return new Map();
+    const inTime = AbortSignal.timeout(ANSWER_MS_MAX);
+    const asking = askBank(this.#consoles, Bank.method.getInstitution, { ledger }, inTime);
+    const { chart } = await asking.catch(() => ({ chart: [] }));
+    const names = new Map(chart.map(({ code, name }) => [code, name]));
+    this.#known.set(ledger, { names, untilMs: performance.now() + KEPT_MS });
+    return names;
+  }
+}

@@ -1,0 +1,335 @@
+import { fromBinary } from '@bufbuild/protobuf';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import {
+  bookDraw,
+  bookFee,
+  claimName,
+  closeDay,
+  type Loan,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  workDays,
+} from '../../bank/index.ts';
+import { block, blockAccount, formatId, id, liftOf, type Note } from '../../client/index.ts';
+import { freePorts } from '../../live/cluster/free-ports.ts';
+import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
+import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
+import {
+  barriersOf,
+  goTo,
+  openPage,
+  PATIENCE,
+  region,
+  rowsOf,
+  sees,
+  startBrowser,
+  WITHOUT_BROWSER,
+} from './support/browser.ts';
+import { connect } from './support/cluster.ts';
+import { forFile } from './support/defer.ts';
+
+const BUDGET = { timeout: 120_000 };
+const [BANK, EUR] = [7, 978];
+const PARTY = 4711n;
+const IBAN = 'DE89370400440532013000';
+/** The borrower's account has this number, and so has an account of another ledger. */
+const NUMBER = '6222020200112233';
+const MARKUP = '<script>alert(1)</script>';
+const NOTE = {
+  text: `${MARKUP} 房租`,
+  reference: '=1+1&by=64?#/',
+  // The mark at its end would turn the digits after it around.
+  partyName: 'דנה כהן\u200f',
+  partyAccount: '12 34',
+  metadata: { '<b>': '=1+1', long: 'W'.repeat(200) },
+  valueDay: '2025-01-02',
+};
+/** The id of `payee` is also the number of `payer`. */
+const [payer, payee] = [21n, 55_555n];
+const [noted, erased] = [id(), id()];
+
+const defer = forFile();
+let cluster: GuardedCluster;
+let browser: Browser;
+let port: number;
+let loan: Loan;
+let currentPath: string;
+let blockEndsNs: bigint;
+
+async function fillBooks(): Promise<void> {
+  const client = connect(defer, cluster.addresses);
+  const charter = parseCharter({
+    ...{ name: 'minibank', ledger: BANK, scale: 2, currency: 'CNY' },
+    ...{ timeZone: 'Asia/Shanghai', firstDay: '2025-01-01' },
+    terms: [{ product: 1, from: '2025-01-01', rate: '36%', dayCount: 'ACT/360' }],
+    chart: [{ code: 4020, name: `手续费 ${MARKUP}`, class: 'income' }],
+  });
+  const { institution } = await openInstitution(client, charter);
+  const contract = { party: PARTY, product: 1, margin: 0, dueDate: 1, limit: 5_000_00n };
+  ({ loan } = await openLoan(institution, contract));
+  const current = loan.account('current');
+  currentPath = `#/account/${formatId(current)}`;
+  await bookDraw(loan, {
+    id: id(),
+    amount: 1_000_00n,
+    note: { text: '装修贷款', reference: 'LN-2025-001' },
+  });
+  const close = (day: number) =>
+    closeDay([institution], { day: charter.firstDay + day, withMissed: false, nowMs: Date.now() });
+  await close(0);
+  await Array.fromAsync(workDays(institution));
+  await bookFee(loan, { id: id(), amount: 25_00n });
+  await close(1);
+
+  await client.createAccounts([{ id: payer, ledger: EUR, code: 10 }, blockAccount(BANK)]);
+  for (const name of [IBAN, NUMBER]) await claimName(client, { name, accountId: current });
+  for (const name of [NUMBER, `${payee}`]) await claimName(client, { name, accountId: payer });
+  await client.createAccounts([{ id: payee, ledger: EUR, code: 10 }]);
+  const pay = (one: bigint, note: Note) =>
+    client.transfer({
+      id: one,
+      debitAccountId: payer,
+      creditAccountId: payee,
+      amount: 12_50n,
+      ledger: EUR,
+      code: 1,
+      note,
+    });
+  await pay(noted, NOTE);
+  await pay(erased, { text: 'secret', reference: 'gone', valueDay: '2025-01-03' });
+  await client.eraseNotes([erased]);
+
+  const on = { accountId: current, ledger: BANK };
+  const blocks = [
+    block({ ...on, id: id(), sides: 'both', reason: 'A mistake' }),
+    block({
+      ...on,
+      id: id(),
+      sides: 'debits',
+      reason: '法院冻结 Court order',
+      reference: '12 C 345/25',
+    }),
+    block({ ...on, id: id(), sides: 'credits', reason: MARKUP, timeout: 86_400 }),
+  ];
+  for (const one of [...blocks, liftOf(blocks[0]!, { id: id() })]) await client.transfer(one);
+  blockEndsNs = (await client.lookupTransfers([blocks[2]!.id]))[0]!.timestamp + 86_400n * 10n ** 9n;
+}
+
+beforeEach(({ skip }) => skip(WITHOUT_BROWSER !== null, WITHOUT_BROWSER ?? ''));
+beforeAll(async () => {
+  if (WITHOUT_BROWSER !== null) return;
+  browser = await startBrowser(defer);
+  port = (await freePorts(1))[0]!;
+  cluster = await GuardedCluster.start(1, { consolePorts: [port] });
+  defer(() => cluster.remove());
+  for (const role of ['reader', 'writer', 'operator', 'compliance'] as const)
+    await cluster.grant('local', role);
+  await fillBooks();
+}, BUDGET.timeout);
+
+const open = (hash: string, options?: BrowserContextOptions) =>
+  openPage(browser, `http://127.0.0.1:${port}/${hash}`, options);
+const seesRows = (page: Page, name: string, pick = (row: string[]): unknown => row) =>
+  expect.poll(
+    async () => (await rowsOf(page, name)).map((row) => pick(row.map((cell) => cell.trim()))),
+    PATIENCE,
+  );
+const follow = (page: Page, name: string) =>
+  page.getByRole('link', { name, exact: true }).first().click();
+const find = (page: Page, value: string, by = 'id') =>
+  goTo(page, `#/find?${new URLSearchParams({ by, value }).toString()}`);
+
+async function openAs(name: string, hash: string): Promise<Page> {
+  const page = await openPage(browser, `https://127.0.0.1:${port}/${hash}`, {
+    ignoreHTTPSErrors: true,
+  });
+  await page.getByLabel('Token of your identity provider').fill(await cluster.provider.sign(name));
+  await page.getByRole('button', { name: 'Use it' }).click();
+  return page;
+}
+
+describe('the console of a bank', BUDGET, () => {
+  test('shows notes as text, says which are erased, and finds a reference', async () => {
+    const page = await open(`#/transfer/${noted}`);
+    await sees(region(page, 'Note').locator('dd')).toEqual([
+      ...[NOTE.text, NOTE.reference, NOTE.partyName, NOTE.partyAccount, NOTE.valueDay],
+      ...Object.values(NOTE.metadata),
+    ]);
+    expect(await page.locator('main script, main b').count()).toBe(0);
+    await follow(page, NOTE.reference);
+    const brief = `${NOTE.text}${NOTE.reference} · ${NOTE.partyName} · 12 34 · value day 2025-01-02 · 2 pairs of metadata`;
+    await seesRows(page, 'Transfers', (row) => row.slice(5)).toEqual([[brief, '12.50 EUR']]);
+    const leftOf = async (text: string) =>
+      (await page.getByText(text, { exact: true }).boundingBox())!.x;
+    expect(await leftOf(NOTE.partyName)).toBeLessThan(await leftOf(NOTE.partyAccount));
+
+    await goTo(page, `#/account/${payer}`);
+    await seesRows(page, 'Statement', (row) => row[4]).toEqual([
+      'note erasedvalue day 2025-01-03',
+      brief,
+    ]);
+    expect(await page.locator('main script').count()).toBe(0);
+    await goTo(page, `#/transfer/${erased}`);
+    await sees(region(page, 'Note').locator('p, dd')).toEqual([
+      'The note was erased.',
+      '2025-01-03',
+    ]);
+    await find(page, 'gone', 'reference');
+    await page.getByText('No transfer has this reference.').waitFor();
+  });
+
+  test('finds an account by its IBAN or number, and shows its names, code and blocks', async () => {
+    const page = await open('#/account/de89 3704 0044 0532 0130 00');
+    await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
+    expect(page.url()).toContain(currentPath);
+    await sees(region(page, 'Balances now').locator('.facts dd')).toContain(
+      '2010 Current accounts',
+    );
+    await sees(page.locator('.value').first()).toEqual(['1,000.00 CNY']);
+    await seesRows(page, 'Blocks', (row) => [row[1], row[2], row[4]]).toEqual([
+      ['credits', MARKUP, expect.stringContaining(`.${`${blockEndsNs}`.slice(-9, -6)}`)],
+      ['debits', '法院冻结 Court order12 C 345/25', 'when it is lifted'],
+    ]);
+    await seesRows(page, 'Statement', (row) => row[2]).toSatisfy((all: string[]) =>
+      all.join().startsWith('lifts a block,blocks credits,blocks debits,block, lifted'),
+    );
+
+    await find(page, NUMBER);
+    await seesRows(page, 'Accounts', (row) => row[3]).toSatisfy(
+      (all: string[]) => all.sort().join() === '10,2010 Current accounts',
+    );
+    await goTo(page, `#/account/${payee}`);
+    await sees(page.locator('.note')).toEqual([`${payee} is also the number of account ${payer}.`]);
+    await find(page, IBAN.replace(/0$/, '1'));
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('check digits')]);
+    await find(page, 'NOBODY');
+    await page.getByText('No account and no transfer has this id or name.').waitFor();
+  });
+
+  test('leads from its first page to business days, reports, a borrower and a loan', async () => {
+    const page = await open('');
+    await follow(page, 'Institutions');
+    await seesRows(page, 'Institutions').toEqual([
+      ['minibank', '7', 'CNY', '2025-01-03', 'interest to book'],
+    ]);
+    await follow(page, 'minibank');
+    await seesRows(page, 'Business days', (row) => row.slice(0, 3)).toEqual([
+      ['2025-01-03', 'open', ''],
+      ['2025-01-02', 'closed', 'not booked yet'],
+      ['2025-01-01', 'closed', 'booked'],
+    ]);
+    await region(page, 'Business days').getByRole('link', { name: 'Balance sheet' }).last().click();
+    await seesRows(page, 'Assets').toEqual([
+      ['1110 Loans to customers', '1,000.00 CNY'],
+      ['1190 Accrued interest', '1.00 CNY'],
+      ['Total', '1,001.00 CNY'],
+    ]);
+    await sees(page.locator('.value')).toEqual(['1,001.00 CNY', '1,000.00 CNY', '1.00 CNY']);
+    expect(await page.locator('.note').count()).toBe(0);
+    await follow(page, 'Profit and loss');
+    await sees(region(page, 'From 2025-01-01 to 2025-01-01').locator('.value')).toEqual([
+      '1.00 CNY',
+      '0.00 CNY',
+      '1.00 CNY',
+    ]);
+    for (const label of ['First day', 'Last day']) await page.getByLabel(label).fill('2025-01-02');
+    await page.getByRole('button', { name: 'Show' }).click();
+    await seesRows(page, 'Income').toEqual([
+      [`4020 手续费 ${MARKUP}`, '25.00 CNY'],
+      ['Total', '25.00 CNY'],
+    ]);
+    await sees(page.locator('.note')).toEqual([expect.stringContaining('lacks the interest')]);
+    await goTo(page, `#/balance-sheet/${BANK}?day=2025-01-03`);
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('is not closed')]);
+
+    await follow(page, 'minibank');
+    await follow(page, `${PARTY}`);
+    await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
+    await seesRows(page, 'Loans').toEqual([
+      ['Credit line', '1', '2025-01-01', '5,000.00 CNY', '1,000.00 CNY', '1,027.00 CNY'],
+    ]);
+    await follow(page, 'Credit line');
+    await sees(page.locator('.value')).toEqual(['1,027.00 CNY', '2.00 CNY', '4,000.00 CNY']);
+    await page.getByTitle(formatId(loan.account('feesDue'))).click();
+    await sees(page.locator('.value').first()).toEqual(['-25.00 CNY']);
+    await follow(page, `${PARTY}`);
+    await sees(page.locator('h1')).toEqual([`Borrower ${PARTY}`]);
+    await goTo(page, `#/borrower/${BANK}/5`);
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('5 has no loan')]);
+  });
+
+  test('shows a lender the loans of their ledger, and a reader of another ledger none', async () => {
+    await cluster.grant('token:lena', 'lender', { ledgers: [BANK] });
+    const lender = await openAs('lena', `#/institution/${BANK}`);
+    await lender.getByLabel('Party number').fill(NUMBER);
+    await lender.getByRole('button', { name: 'Find' }).click();
+    await sees(lender.locator('.value')).toEqual(['1,000.00 CNY', '1,027.00 CNY']);
+    await goTo(lender, currentPath);
+    await sees(lender.locator('.note')).toEqual([expect.stringContaining('lacks the role reader')]);
+
+    await cluster.grant('token:tom', 'reader', { ledgers: [EUR] });
+    const reader = await openAs('tom', `#/loan/${BANK}/${PARTY}`);
+    await sees(reader.getByRole('alert')).toEqual([expect.stringContaining('token:tom may not')]);
+    await find(reader, NUMBER);
+    await sees(reader.locator('h1')).toEqual([`Account ${payer}`]);
+    await find(reader, IBAN);
+    await reader.getByText('No account and no transfer has this id or name.').waitFor();
+
+    await cluster.grant('token:cody', 'reader', { codes: [{ first: 10, last: 10 }] });
+    const limited = await openAs('cody', `#/find?value=${payee}`);
+    await sees(limited.locator('h1')).toEqual([`Account ${payee}`]);
+  });
+
+  test('shows the books as before where a server is too old for notes and the bank', async () => {
+    const page = await open('#/members');
+    const { lookupTransfers, getAccountTransfers, queryTransfers } = Ledger.method;
+    for (const { name, input } of [lookupTransfers, getAccountTransfers, queryTransfers]) {
+      await page.route(`**/api/Ledger/${name}`, (route) => {
+        const asked = fromBinary(input, route.request().postDataBuffer()!);
+        const json = { code: 'invalid_argument', message: 'unknown field 14' };
+        const isNew = asked.notes || ('ifReference' in asked && asked.ifReference.case);
+        return isNew ? route.fulfill({ status: 400, json }) : route.continue();
+      });
+    }
+    await page.route('**/api/Bank/*', (route) =>
+      route.fulfill({ status: 404, json: { code: 'unimplemented', message: 'no such call' } }),
+    );
+    await find(page, `${payee}`);
+    await seesRows(page, 'Statement', (row) => row.at(-2)).toEqual(['25.00 EUR', '12.50 EUR']);
+    expect(await page.locator('.note').count()).toBe(0);
+    await goTo(page, `#/transfer/${noted}`);
+    await sees(page.locator('.value')).toEqual(['12.50 EUR']);
+    await follow(page, 'Transfers');
+    await seesRows(page, 'Transfers').not.toEqual([]);
+    await find(page, 'gone', 'reference');
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('too old for notes')]);
+    await follow(page, 'Institutions');
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('older release')]);
+  });
+
+  test.each([
+    ['light', 1_280],
+    ['dark', 390],
+  ] as const)('has no barrier in the %s, %i pixels wide', async (colorScheme, width) => {
+    const page = await open('#/members', { colorScheme, viewport: { width, height: 800 } });
+    const views = {
+      [currentPath]: 'main:has(.names):has(table[aria-label=Blocks]) table[aria-label=Statement]',
+      [`#/transfer/${noted}`]: 'section[aria-label=Note]',
+      [`#/transfers?ledger=${EUR}`]: 'td[data-name=Note]',
+      '#/institutions': 'table[aria-label=Institutions]',
+      [`#/institution/${BANK}`]:
+        'main:has(table[aria-label=Borrowers]) table[aria-label="Business days"]',
+      [`#/borrower/${BANK}/${PARTY}`]: '.names',
+      [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Contract]',
+      [`#/balance-sheet/${BANK}`]: 'table[aria-label=Assets]',
+      [`#/profit-and-loss/${BANK}`]: 'table[aria-label=Income]',
+    };
+    for (const [hash, sign] of Object.entries(views)) {
+      await goTo(page, hash);
+      await page.locator(sign).first().waitFor();
+      expect(await barriersOf(page), hash).toEqual([]);
+    }
+  });
+});
