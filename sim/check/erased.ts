@@ -1,6 +1,3 @@
-import { readEntry } from '../../ledger/entry.ts';
-import { SubBatchKind } from '../../ledger/layout.ts';
-import { asWords } from '../../server/core/words.ts';
 import { noteName, noteNamesIn } from '../load/notes.ts';
 import { Outcome } from '../load/request-log.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
@@ -33,7 +30,7 @@ function goneNames(run: CheckedRun): ReadonlySet<string> {
   const erased = erasedTimes(run);
   const erasures = readings.filter(({ erasures }) => erasures?.some(isErasing));
   const lastMs = Math.max(...erasures.map(({ row }) => requests.dueMs[row]!));
-  const [names, late] = [new Set<string>(), new Set(committedLate(run))];
+  const [names, late] = [new Set<string>(), new Set(committedFrom(run, lastMs))];
   for (let row = 0; row < requests.count; row += 1) {
     const ids = idsIn(wire.ids(row));
     const isOver = requests.answeredMs[row]! < lastMs && requests.outcome[row] !== Outcome.failed;
@@ -47,13 +44,9 @@ function goneNames(run: CheckedRun): ReadonlySet<string> {
 }
 
 /** An attempt that its client has given up may reach a unit at any time. */
-function committedLate({ watch }: CheckedRun): string[] {
-  return [...watch.logs].flatMap(([unit, log]) => {
-    if (unit === 0) return [];
-    const payloads = [...log.commands()].map(({ payload }) => payload);
-    const last = payloads.findLastIndex((payload) =>
-      readEntry(asWords(payload)).subBatches.some(({ kind }) => kind === SubBatchKind.eraseNotes),
-    );
-    return last < 0 ? [] : payloads.slice(last + 1).flatMap(noteNamesIn);
-  });
+function committedFrom({ watch, load }: CheckedRun, fromMs: number): string[] {
+  return [...watch.logs.values()]
+    .flatMap((log) => [...log.commands()])
+    .filter(({ appliedUs }) => appliedUs >= load.startUs + fromMs * 1_000)
+    .flatMap(({ payload }) => noteNamesIn(payload));
 }
