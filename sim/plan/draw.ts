@@ -64,7 +64,9 @@ function withNotes(plan: Plan): Plan {
   const random = new Random(plan.seed, 'notes');
   const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
   if (isLarge || !random.chance(NOTES_SHARE)) return plan;
-  const notes = oneOf(random, [0.1, 0.5, 1]);
+  // Older servers refuse all that has a note, and something must be booked for the checks.
+  const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
+  const notes = oneOf(random, [0.1, 0.5, isUpgraded ? 0.3 : 1]);
   const [erasures, blocks] = [oneOf(random, [0, 0.02, 0.1]), oneOf(random, [0, 0.05, 0.15])];
   return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
 }
