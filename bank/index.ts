@@ -56,6 +56,7 @@ export {
   type Standing,
   setLimit,
   standingOf,
+  standingsOf,
   writeOff,
 } from './orders.ts';
 export {
@@ -69,3 +70,4 @@ export {
 export type { Agreement, Schedule } from './schedule/agreement.ts';
 export type { Instalment } from './schedule/course.ts';
 export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';
+export { formatEvery, parseDayCount, parseEvery, parseRounding } from './schedule/text.ts';

@@ -3,6 +3,7 @@
 
 import { arrearsAgainst, pastDueOf } from './arrears/past-due.ts';
 import { BankError } from './basics/error.ts';
+import { inParallel } from './basics/in-parallel.ts';
 import {
   chargeFeeStep,
   drawOnce,
@@ -40,6 +41,8 @@ export interface Standing extends LineStanding {
   /** Only an instalment loan has this. */
   readonly schedule: LoanSchedule | null;
 }
+
+const LOANS_AT_ONCE = 4;
 
 /** Pays the amount into the current account. An instalment loan is paid out once. */
 export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
@@ -167,6 +170,15 @@ export async function standingOf(loan: Loan): Promise<Standing> {
     due,
     schedule,
   };
+}
+
+/** Reads several loans, a few at a time. */
+export async function standingsOf(loans: readonly Loan[]): Promise<Standing[]> {
+  const standings: Standing[] = [];
+  await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, loan]) => {
+    standings[i] = await standingOf(loan);
+  });
+  return standings;
 }
 
 function isLine({ contract }: Loan): boolean {

@@ -12,6 +12,8 @@ import type { Step } from './steps.ts';
 export interface LoanSchedule {
   readonly day: Day;
   readonly agreement: Agreement;
+  /** The loan was opened for this much. */
+  readonly principal: bigint;
   /** The yearly rate on that day, in millionths. */
   readonly rate: number;
   /** This was paid out, or null. The schedule of a loan that is not paid out is that of its limit. */
@@ -40,7 +42,12 @@ const DAYS_AHEAD_MAX = 3_660;
 export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> {
   const { institution, contract } = loan;
   if (contract.instalments === undefined)
-    throw new BankError('bad_input', `loan: ${loan.number} is a credit line, and has no schedule`);
+    throw new BankError(
+      'bad_input',
+      on === undefined
+        ? `loan: ${loan.number} is a credit line, and has no schedule`
+        : `day: loan ${loan.number} is a credit line, and has no schedule for other days; leave it out`,
+    );
   const history = await readHistory(loan);
   const { terms, today } = await institution.present();
   const { agreement } = history;
@@ -62,6 +69,7 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
     ...standing,
     day,
     agreement,
+    principal: limit,
     rate: rates.findLast(({ from }) => from <= day)!.rate,
     drawn: draw === undefined ? null : { day: draw.day, amount: draw.amount },
     instalments: planned.finish(),

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/bank.proto.
  */
 export const file_evenkeel_v1_bank: GenFile = /*@__PURE__*/
-  fileDesc("ChZldmVua2VlbC92MS9iYW5rLnByb3RvEgtldmVua2VlbC52MSJ0Cg9PcGVuTG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEg8KB3Byb2R1Y3QYBCABKA0SDQoFbGltaXQYBSABKAkSDgoGbWFyZ2luGAYgASgJEg8KB2R1ZV9kYXkYByABKA0ihgEKEE9wZW5Mb2FuUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIrCghhY2NvdW50cxgEIAEoCzIZLmV2ZW5rZWVsLnYxLkxvYW5BY2NvdW50cyJrCgxMb2FuQWNjb3VudHMSDwoHY3VycmVudBgBIAEoCRIRCglwcmluY2lwYWwYAiABKAkSFAoMaW50ZXJlc3RfZHVlGAMgASgJEhAKCGZlZXNfZHVlGAQgASgJEg8KB3VuZHJhd24YBSABKAkiMgoOR2V0TG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJInAKD0dldExvYW5SZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSIwoEbG9hbhgDIAEoCzIVLmV2ZW5rZWVsLnYxLkxvYW5JbmZvIvsCCghMb2FuSW5mbxIPCgdwcm9kdWN0GAEgASgNEg4KBm1hcmdpbhgCIAEoCRIPCgdkdWVfZGF5GAMgASgNEhEKCWZpcnN0X2RheRgEIAEoCRIoCgV0ZXJtcxgFIAEoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcxIQCghvcGVuX2RheRgGIAEoCRIXCg9jaGFyZ2VkX3Rocm91Z2gYByABKAkSDQoFbGltaXQYCCABKAkSDwoHdW5kcmF3bhgJIAEoCRIRCglwcmluY2lwYWwYCiABKAkSFAoMaW50ZXJlc3RfZHVlGAsgASgJEhAKCGZlZXNfZHVlGAwgASgJEhoKEnVuY2hhcmdlZF9pbnRlcmVzdBgNIAEoCRIMCgRvd2VkGA4gASgJEg8KB2N1cnJlbnQYDyABKAkSKwoIYWNjb3VudHMYECABKAsyGS5ldmVua2VlbC52MS5Mb2FuQWNjb3VudHMSEgoKb3Zlcl9saW1pdBgRIAEoCSJOCg9TZXRMaW1pdFJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg0KBWxpbWl0GAUgASgJIlkKEFNldExpbWl0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCSJsCgtEcmF3UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlIlUKDERyYXdSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIn0KDFJlcGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCCKYAQoNUmVwYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJEhEKCXBhaWRfZmVlcxgEIAEoCRIVCg1wYWlkX2ludGVyZXN0GAUgASgJEhYKDnBhaWRfcHJpbmNpcGFsGAYgASgJIn4KF1JldmVyc2VSZXBheW1lbnRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIKCgJpZBgEIAEoCRIUCgxyZXBheW1lbnRfaWQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUicQoYUmV2ZXJzZVJlcGF5bWVudFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSDgoGYW1vdW50GAQgASgJInEKEENoYXJnZUZlZVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgoKAmlkGAQgASgJEg4KBmFtb3VudBgFIAEoCRIfCgRub3RlGAYgASgLMhEuZXZlbmtlZWwudjEuTm90ZSJaChFDaGFyZ2VGZWVSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIrcBCg5Db3JyZWN0UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlEg4KBnBheV9pbhgHIAEoCBIpCgRraW5kGAggASgOMhsuZXZlbmtlZWwudjEuQ29ycmVjdGlvbktpbmQSCwoDZGF5GAkgASgJIlgKD0NvcnJlY3RSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJIjwKF0xpc3RJbnN0aXR1dGlvbnNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEhIKCnBhZ2VfdG9rZW4YAiABKAkioQEKGExpc3RJbnN0aXR1dGlvbnNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSMgoMaW5zdGl0dXRpb25zGAMgAygLMhwuZXZlbmtlZWwudjEuSW5zdGl0dXRpb25JbmZvEhcKD25leHRfcGFnZV90b2tlbhgEIAEoCSK6AQoPSW5zdGl0dXRpb25JbmZvEg4KBmxlZGdlchgBIAEoDRIMCgRuYW1lGAIgASgJEhUKDWN1cnJlbmN5X2NvZGUYAyABKAkSDQoFc2NhbGUYBCABKA0SEQoJdGltZV96b25lGAUgASgJEhEKCWZpcnN0X2RheRgGIAEoCRIQCghvcGVuX2RheRgHIAEoCRIUCgxvdmVyZHVlX2RheXMYCCABKA0SFQoNdW53b3JrZWRfZGF5cxgJIAEoDSInChVHZXRJbnN0aXR1dGlvblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNItYBChZHZXRJbnN0aXR1dGlvblJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIxCgtpbnN0aXR1dGlvbhgDIAEoCzIcLmV2ZW5rZWVsLnYxLkluc3RpdHV0aW9uSW5mbxIoCgV0ZXJtcxgEIAMoCzIZLmV2ZW5rZWVsLnYxLlByb2R1Y3RUZXJtcxIlCgVjaGFydBgFIAMoCzIWLmV2ZW5rZWVsLnYxLkNoYXJ0Q29kZSI7CglDaGFydENvZGUSDAoEY29kZRgBIAEoDRIMCgRuYW1lGAIgASgJEhIKCmNvZGVfY2xhc3MYAyABKAkidwoMUHJvZHVjdFRlcm1zEg8KB3Byb2R1Y3QYASABKA0SEAoIZnJvbV9kYXkYAiABKAkSDAoEcmF0ZRgDIAEoCRIRCglkYXlfY291bnQYBCABKAkSEAoIcm91bmRpbmcYBSABKAkSEQoJcmVwYXltZW50GAYgAygJIiwKDUdldERheVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgsKA2RheRgCIAEoCSJxCg5HZXREYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJQoDZGF5GAMgASgLMhguZXZlbmtlZWwudjEuQnVzaW5lc3NEYXkilwEKC0J1c2luZXNzRGF5EgsKA2RheRgBIAEoCRIOCgZjbG9zZWQYAiABKAgSFwoPaW50ZXJlc3RfYm9va2VkGAMgASgIEhgKEGNsb3NlZF90aW1lc3RhbXAYBCABKAYSDQoFZXBvY2gYBSABKA0SKQoIYmFsYW5jZXMYBiADKAsyFy5ldmVua2VlbC52MS5EYXlCYWxhbmNlIisKCkRheUJhbGFuY2USDAoEY29kZRgBIAEoDRIPCgdiYWxhbmNlGAIgASgJIkQKD0xpc3REYXlzUmVxdWVzdBIOCgZsZWRnZXIYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSKNAQoQTGlzdERheXNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJgoEZGF5cxgDIAMoCzIYLmV2ZW5rZWVsLnYxLkJ1c2luZXNzRGF5EhcKD25leHRfcGFnZV90b2tlbhgEIAEoCSJDCg9DbG9zZURheVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgsKA2RheRgCIAEoCRITCgt3aXRoX21pc3NlZBgDIAEoCCJzChBDbG9zZURheVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIlCgNkYXkYAyABKAsyGC5ldmVua2VlbC52MS5CdXNpbmVzc0RheSJoChBHZXRSZXBvcnRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIlCgRraW5kGAIgASgOMhcuZXZlbmtlZWwudjEuUmVwb3J0S2luZBILCgNkYXkYAyABKAkSEAoIZnJvbV9kYXkYBCABKAki2gEKEUdldFJlcG9ydFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSFwoPaW50ZXJlc3RfYm9va2VkGAQgASgIEjAKDWJhbGFuY2Vfc2hlZXQYBSABKAsyGS5ldmVua2VlbC52MS5CYWxhbmNlU2hlZXQSMwoPcHJvZml0X2FuZF9sb3NzGAYgASgLMhouZXZlbmtlZWwudjEuUHJvZml0QW5kTG9zcyLBAQoMQmFsYW5jZVNoZWV0EioKBmFzc2V0cxgBIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SLwoLbGlhYmlsaXRpZXMYAiABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEioKBmVxdWl0eRgDIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SKAoEbWVtbxgEIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24ivQEKDVByb2ZpdEFuZExvc3MSEAoIZnJvbV9kYXkYASABKAkSKgoGaW5jb21lGAIgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIsCghleHBlbnNlcxgDIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SDgoGcmVzdWx0GAQgASgJEjAKDHVuY2xhc3NpZmllZBgFIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24iRgoNUmVwb3J0U2VjdGlvbhImCgVsaW5lcxgBIAMoCzIXLmV2ZW5rZWVsLnYxLlJlcG9ydExpbmUSDQoFdG90YWwYAiABKAkiRgoKUmVwb3J0TGluZRIMCgRraW5kGAEgASgJEgwKBGNvZGUYAiABKA0SDAoEbmFtZRgDIAEoCRIOCgZhbW91bnQYBCABKAkiRAoQQ2xhaW1OYW1lUmVxdWVzdBIOCgZsZWRnZXIYASABKA0SDAoEbmFtZRgCIAEoCRISCgphY2NvdW50X2lkGAMgASgJIlsKEUNsYWltTmFtZVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIMCgRuYW1lGAMgASgJIkkKE1Jlc29sdmVOYW1lc1JlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEg0KBW5hbWVzGAIgAygJEhMKC2FjY291bnRfaWRzGAMgAygJIqcBChRSZXNvbHZlTmFtZXNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSKwoIYWNjb3VudHMYAyADKAsyGS5ldmVua2VlbC52MS5OYW1lZEFjY291bnQSKAoFbmFtZXMYBCADKAsyGS5ldmVua2VlbC52MS5BY2NvdW50TmFtZXMiQAoMTmFtZWRBY2NvdW50EgwKBG5hbWUYASABKAkSEgoKYWNjb3VudF9pZBgCIAEoCRIOCgZsZWRnZXIYAyABKA0iMQoMQWNjb3VudE5hbWVzEhIKCmFjY291bnRfaWQYASABKAkSDQoFbmFtZXMYAiADKAkquQUKCkJhbmtTdGF0dXMSGwoXQkFOS19TVEFUVVNfVU5TUEVDSUZJRUQQABISCg5CQU5LX1NUQVRVU19PSxABEhcKE0JBTktfU1RBVFVTX0NSRUFURUQQAhIWChJCQU5LX1NUQVRVU19FWElTVFMQAxIjCh9CQU5LX1NUQVRVU19JTlNUSVRVVElPTl9VTktOT1dOEAQSHwobQkFOS19TVEFUVVNfUFJPRFVDVF9VTktOT1dOEAUSHAoYQkFOS19TVEFUVVNfTE9BTl9VTktOT1dOEAYSHAoYQkFOS19TVEFUVVNfTE9BTl9ESUZGRVJTEAcSGgoWQkFOS19TVEFUVVNfT1ZFUl9MSU1JVBAIEiIKHkJBTktfU1RBVFVTX0lOU1VGRklDSUVOVF9GVU5EUxAJEh8KG0JBTktfU1RBVFVTX0FDQ09VTlRfQkxPQ0tFRBAKEiEKHUJBTktfU1RBVFVTX1JFUEFZTUVOVF9VTktOT1dOEAsSIAocQkFOS19TVEFUVVNfQUxSRUFEWV9SRVZFUlNFRBAMEhcKE0JBTktfU1RBVFVTX0lEX1VTRUQQDRIZChVCQU5LX1NUQVRVU19JRFNfVEFLRU4QDhIcChhCQU5LX1NUQVRVU19EQVlfTk9UX05FWFQQDxIdChlCQU5LX1NUQVRVU19EQVlfSU5fRlVUVVJFEBASHgoaQkFOS19TVEFUVVNfREFZX05PVF9DTE9TRUQQERIZChVCQU5LX1NUQVRVU19EQVlfU1RBTEUQEhIfChtCQU5LX1NUQVRVU19BQ0NPVU5UX1VOS05PV04QExIaChZCQU5LX1NUQVRVU19OQU1FX1RBS0VOEBQSHwobQkFOS19TVEFUVVNfUkVMRUFTRV9UT09fT0xEEBUSFwoTQkFOS19TVEFUVVNfUkVGVVNFRBAWKmoKDkNvcnJlY3Rpb25LaW5kEh8KG0NPUlJFQ1RJT05fS0lORF9VTlNQRUNJRklFRBAAEhgKFENPUlJFQ1RJT05fS0lORF9EUkFXEAESHQoZQ09SUkVDVElPTl9LSU5EX1JFUEFZTUVOVBACKmkKClJlcG9ydEtpbmQSGwoXUkVQT1JUX0tJTkRfVU5TUEVDSUZJRUQQABIdChlSRVBPUlRfS0lORF9CQUxBTkNFX1NIRUVUEAESHwobUkVQT1JUX0tJTkRfUFJPRklUX0FORF9MT1NTEAIyzAkKBEJhbmsSRwoIT3BlbkxvYW4SHC5ldmVua2VlbC52MS5PcGVuTG9hblJlcXVlc3QaHS5ldmVua2VlbC52MS5PcGVuTG9hblJlc3BvbnNlEkQKB0dldExvYW4SGy5ldmVua2VlbC52MS5HZXRMb2FuUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkdldExvYW5SZXNwb25zZRJHCghTZXRMaW1pdBIcLmV2ZW5rZWVsLnYxLlNldExpbWl0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLlNldExpbWl0UmVzcG9uc2USOwoERHJhdxIYLmV2ZW5rZWVsLnYxLkRyYXdSZXF1ZXN0GhkuZXZlbmtlZWwudjEuRHJhd1Jlc3BvbnNlEj4KBVJlcGF5EhkuZXZlbmtlZWwudjEuUmVwYXlSZXF1ZXN0GhouZXZlbmtlZWwudjEuUmVwYXlSZXNwb25zZRJfChBSZXZlcnNlUmVwYXltZW50EiQuZXZlbmtlZWwudjEuUmV2ZXJzZVJlcGF5bWVudFJlcXVlc3QaJS5ldmVua2VlbC52MS5SZXZlcnNlUmVwYXltZW50UmVzcG9uc2USSgoJQ2hhcmdlRmVlEh0uZXZlbmtlZWwudjEuQ2hhcmdlRmVlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkNoYXJnZUZlZVJlc3BvbnNlEkQKB0NvcnJlY3QSGy5ldmVua2VlbC52MS5Db3JyZWN0UmVxdWVzdBocLmV2ZW5rZWVsLnYxLkNvcnJlY3RSZXNwb25zZRJfChBMaXN0SW5zdGl0dXRpb25zEiQuZXZlbmtlZWwudjEuTGlzdEluc3RpdHV0aW9uc1JlcXVlc3QaJS5ldmVua2VlbC52MS5MaXN0SW5zdGl0dXRpb25zUmVzcG9uc2USWQoOR2V0SW5zdGl0dXRpb24SIi5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlcXVlc3QaIy5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlc3BvbnNlEkEKBkdldERheRIaLmV2ZW5rZWVsLnYxLkdldERheVJlcXVlc3QaGy5ldmVua2VlbC52MS5HZXREYXlSZXNwb25zZRJHCghMaXN0RGF5cxIcLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVxdWVzdBodLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVzcG9uc2USRwoIQ2xvc2VEYXkSHC5ldmVua2VlbC52MS5DbG9zZURheVJlcXVlc3QaHS5ldmVua2VlbC52MS5DbG9zZURheVJlc3BvbnNlEkoKCUdldFJlcG9ydBIdLmV2ZW5rZWVsLnYxLkdldFJlcG9ydFJlcXVlc3QaHi5ldmVua2VlbC52MS5HZXRSZXBvcnRSZXNwb25zZRJKCglDbGFpbU5hbWUSHS5ldmVua2VlbC52MS5DbGFpbU5hbWVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQ2xhaW1OYW1lUmVzcG9uc2USUwoMUmVzb2x2ZU5hbWVzEiAuZXZlbmtlZWwudjEuUmVzb2x2ZU5hbWVzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLlJlc29sdmVOYW1lc1Jlc3BvbnNlQjIKC2V2ZW5rZWVsLnYxQglCYW5rUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z", [file_evenkeel_v1_ledger]);
+  fileDesc("ChZldmVua2VlbC92MS9iYW5rLnByb3RvEgtldmVua2VlbC52MSK+AQoPT3BlbkxvYW5SZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIMCgRsb2FuGAMgASgNEg8KB3Byb2R1Y3QYBCABKA0SDQoFbGltaXQYBSABKAkSDgoGbWFyZ2luGAYgASgJEg8KB2R1ZV9kYXkYByABKA0SLAoIc2NoZWR1bGUYCCABKAsyGi5ldmVua2VlbC52MS5TY2hlZHVsZVRlcm1zEgwKBHJhdGUYCSABKAkiqAEKDVNjaGVkdWxlVGVybXMSEQoJcHJpbmNpcGFsGAEgASgJEhEKCXN0YXJ0X2RheRgCIAEoCRINCgVjb3VudBgDIAEoDRINCgVldmVyeRgEIAEoCRIXCg9lcXVhbF9wcmluY2lwYWwYBSABKAgSFQoNaW50ZXJlc3Rfb25seRgGIAEoDRIPCgdiYWxsb29uGAcgASgJEhIKCnNpemVkX292ZXIYCCABKA0ihgEKEE9wZW5Mb2FuUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIrCghhY2NvdW50cxgEIAEoCzIZLmV2ZW5rZWVsLnYxLkxvYW5BY2NvdW50cyJrCgxMb2FuQWNjb3VudHMSDwoHY3VycmVudBgBIAEoCRIRCglwcmluY2lwYWwYAiABKAkSFAoMaW50ZXJlc3RfZHVlGAMgASgJEhAKCGZlZXNfZHVlGAQgASgJEg8KB3VuZHJhd24YBSABKAkiTQoOR2V0TG9hblJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgwKBGxvYW4YAyABKA0SCwoDZGF5GAQgASgJIp0BCg9HZXRMb2FuUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEiMKBGxvYW4YAyABKAsyFS5ldmVua2VlbC52MS5Mb2FuSW5mbxIrCghzY2hlZHVsZRgEIAEoCzIZLmV2ZW5rZWVsLnYxLkxvYW5TY2hlZHVsZSKbBAoITG9hbkluZm8SDwoHcHJvZHVjdBgBIAEoDRIOCgZtYXJnaW4YAiABKAkSDwoHZHVlX2RheRgDIAEoDRIRCglmaXJzdF9kYXkYBCABKAkSKAoFdGVybXMYBSABKAsyGS5ldmVua2VlbC52MS5Qcm9kdWN0VGVybXMSEAoIb3Blbl9kYXkYBiABKAkSFwoPY2hhcmdlZF90aHJvdWdoGAcgASgJEg0KBWxpbWl0GAggASgJEg8KB3VuZHJhd24YCSABKAkSEQoJcHJpbmNpcGFsGAogASgJEhQKDGludGVyZXN0X2R1ZRgLIAEoCRIQCghmZWVzX2R1ZRgMIAEoCRIaChJ1bmNoYXJnZWRfaW50ZXJlc3QYDSABKAkSDAoEb3dlZBgOIAEoCRIPCgdjdXJyZW50GA8gASgJEisKCGFjY291bnRzGBAgASgLMhkuZXZlbmtlZWwudjEuTG9hbkFjY291bnRzEhIKCm92ZXJfbGltaXQYESABKAkSDgoGbnVtYmVyGBIgASgNEjIKDnNjaGVkdWxlX3Rlcm1zGBMgASgLMhouZXZlbmtlZWwudjEuU2NoZWR1bGVUZXJtcxISCgpmaXhlZF9yYXRlGBQgASgJEhUKDWRheXNfcGFzdF9kdWUYFSABKA0SCwoDZHVlGBYgASgJEhMKC3dyaXR0ZW5fb2ZmGBcgASgIEg0KBWNsYWltGBggASgJIr4CCgxMb2FuU2NoZWR1bGUSCwoDZGF5GAEgASgJEgwKBHJhdGUYAiABKAkSEQoJZGF5X2NvdW50GAMgASgJEhAKCHJvdW5kaW5nGAQgASgJEhEKCXJlcGF5bWVudBgFIAMoCRINCgVlYXJseRgGIAEoCRIRCglkcmF3bl9kYXkYByABKAkSLAoLaW5zdGFsbWVudHMYCCADKAsyFy5ldmVua2VlbC52MS5JbnN0YWxtZW50EioKCHBheW1lbnRzGAkgAygLMhguZXZlbmtlZWwudjEuTG9hblBheW1lbnQSEQoJcHJpbmNpcGFsGAogASgJEgsKA2R1ZRgLIAEoCRIVCg1kYXlzX3Bhc3RfZHVlGAwgASgNEg8KB3BheV9vZmYYDSABKAkSFwoPd3JpdHRlbl9vZmZfZGF5GA4gASgJIkwKCkluc3RhbG1lbnQSCwoDZHVlGAEgASgJEhEKCXByaW5jaXBhbBgCIAEoCRIQCghpbnRlcmVzdBgDIAEoCRIMCgRwYWlkGAQgASgJIncKC0xvYW5QYXltZW50EgoKAmlkGAEgASgJEgwKBGtpbmQYAiABKAkSCwoDZGF5GAMgASgJEg4KBmFtb3VudBgEIAEoCRIMCgRmZWVzGAUgASgJEhAKCGludGVyZXN0GAYgASgJEhEKCXByaW5jaXBhbBgHIAEoCSJXChBMaXN0TG9hbnNSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRINCgVsaW1pdBgDIAEoDRISCgpwYWdlX3Rva2VuGAQgASgJIowBChFMaXN0TG9hbnNSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJAoFbG9hbnMYAyADKAsyFS5ldmVua2VlbC52MS5Mb2FuSW5mbxIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAkieQoWUHJldmlld1NjaGVkdWxlUmVxdWVzdBIsCghzY2hlZHVsZRgCIAEoCzIaLmV2ZW5rZWVsLnYxLlNjaGVkdWxlVGVybXMSDAoEcmF0ZRgDIAEoCRIRCglkYXlfY291bnQYBCABKAkSEAoIcm91bmRpbmcYBSABKAkiqAEKF1ByZXZpZXdTY2hlZHVsZVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRIpCghzY2hlZHVsZRgDIAMoCzIXLmV2ZW5rZWVsLnYxLkluc3RhbG1lbnQSEAoIaW50ZXJlc3QYBCABKAkSFgoOZWZmZWN0aXZlX3JhdGUYBSABKAkiXAoPU2V0TGltaXRSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIMCgRsb2FuGAMgASgNEgoKAmlkGAQgASgJEg0KBWxpbWl0GAUgASgJIlkKEFNldExpbWl0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCSJ6CgtEcmF3UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSDAoEbG9hbhgDIAEoDRIKCgJpZBgEIAEoCRIOCgZhbW91bnQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUiVQoMRHJhd1Jlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkiiwEKDFJlcGF5UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSDAoEbG9hbhgDIAEoDRIKCgJpZBgEIAEoCRIOCgZhbW91bnQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUSDgoGcGF5X2luGAcgASgIIqsBCg1SZXBheVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSEQoJcGFpZF9mZWVzGAQgASgJEhUKDXBhaWRfaW50ZXJlc3QYBSABKAkSFgoOcGFpZF9wcmluY2lwYWwYBiABKAkSEQoJcmVjb3ZlcmVkGAcgASgJIowBChdSZXZlcnNlUmVwYXltZW50UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SEAoIYm9ycm93ZXIYAiABKAkSDAoEbG9hbhgDIAEoDRIKCgJpZBgEIAEoCRIUCgxyZXBheW1lbnRfaWQYBSABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUicQoYUmV2ZXJzZVJlcGF5bWVudFJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkSDgoGYW1vdW50GAQgASgJIn8KEENoYXJnZUZlZVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgwKBGxvYW4YAyABKA0SCgoCaWQYBCABKAkSDgoGYW1vdW50GAUgASgJEh8KBG5vdGUYBiABKAsyES5ldmVua2VlbC52MS5Ob3RlIloKEUNoYXJnZUZlZVJlc3BvbnNlEicKBnN0YXR1cxgBIAEoDjIXLmV2ZW5rZWVsLnYxLkJhbmtTdGF0dXMSDwoHbWVzc2FnZRgCIAEoCRILCgNkYXkYAyABKAkixQEKDkNvcnJlY3RSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRIQCghib3Jyb3dlchgCIAEoCRIMCgRsb2FuGAMgASgNEgoKAmlkGAQgASgJEg4KBmFtb3VudBgFIAEoCRIfCgRub3RlGAYgASgLMhEuZXZlbmtlZWwudjEuTm90ZRIOCgZwYXlfaW4YByABKAgSKQoEa2luZBgIIAEoDjIbLmV2ZW5rZWVsLnYxLkNvcnJlY3Rpb25LaW5kEgsKA2RheRgJIAEoCSJYCg9Db3JyZWN0UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCSJuCg9Xcml0ZU9mZlJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEhAKCGJvcnJvd2VyGAIgASgJEgwKBGxvYW4YAyABKA0SCgoCaWQYBCABKAkSHwoEbm90ZRgGIAEoCzIRLmV2ZW5rZWVsLnYxLk5vdGUiaQoQV3JpdGVPZmZSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJEg4KBmFtb3VudBgEIAEoCSI8ChdMaXN0SW5zdGl0dXRpb25zUmVxdWVzdBINCgVsaW1pdBgBIAEoDRISCgpwYWdlX3Rva2VuGAIgASgJIqEBChhMaXN0SW5zdGl0dXRpb25zUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEjIKDGluc3RpdHV0aW9ucxgDIAMoCzIcLmV2ZW5rZWVsLnYxLkluc3RpdHV0aW9uSW5mbxIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAkiugEKD0luc3RpdHV0aW9uSW5mbxIOCgZsZWRnZXIYASABKA0SDAoEbmFtZRgCIAEoCRIVCg1jdXJyZW5jeV9jb2RlGAMgASgJEg0KBXNjYWxlGAQgASgNEhEKCXRpbWVfem9uZRgFIAEoCRIRCglmaXJzdF9kYXkYBiABKAkSEAoIb3Blbl9kYXkYByABKAkSFAoMb3ZlcmR1ZV9kYXlzGAggASgNEhUKDXVud29ya2VkX2RheXMYCSABKA0iJwoVR2V0SW5zdGl0dXRpb25SZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDSLWAQoWR2V0SW5zdGl0dXRpb25SZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSMQoLaW5zdGl0dXRpb24YAyABKAsyHC5ldmVua2VlbC52MS5JbnN0aXR1dGlvbkluZm8SKAoFdGVybXMYBCADKAsyGS5ldmVua2VlbC52MS5Qcm9kdWN0VGVybXMSJQoFY2hhcnQYBSADKAsyFi5ldmVua2VlbC52MS5DaGFydENvZGUiOwoJQ2hhcnRDb2RlEgwKBGNvZGUYASABKA0SDAoEbmFtZRgCIAEoCRISCgpjb2RlX2NsYXNzGAMgASgJIrIBCgxQcm9kdWN0VGVybXMSDwoHcHJvZHVjdBgBIAEoDRIQCghmcm9tX2RheRgCIAEoCRIMCgRyYXRlGAMgASgJEhEKCWRheV9jb3VudBgEIAEoCRIQCghyb3VuZGluZxgFIAEoCRIRCglyZXBheW1lbnQYBiADKAkSDQoFZWFybHkYByABKAkSEgoKZ3JhY2VfZGF5cxgIIAEoDRIWCg5oYXNfZ3JhY2VfZGF5cxgJIAEoCCIsCg1HZXREYXlSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRILCgNkYXkYAiABKAkicQoOR2V0RGF5UmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEiUKA2RheRgDIAEoCzIYLmV2ZW5rZWVsLnYxLkJ1c2luZXNzRGF5IpcBCgtCdXNpbmVzc0RheRILCgNkYXkYASABKAkSDgoGY2xvc2VkGAIgASgIEhcKD2ludGVyZXN0X2Jvb2tlZBgDIAEoCBIYChBjbG9zZWRfdGltZXN0YW1wGAQgASgGEg0KBWVwb2NoGAUgASgNEikKCGJhbGFuY2VzGAYgAygLMhcuZXZlbmtlZWwudjEuRGF5QmFsYW5jZSIrCgpEYXlCYWxhbmNlEgwKBGNvZGUYASABKA0SDwoHYmFsYW5jZRgCIAEoCSJECg9MaXN0RGF5c1JlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkijQEKEExpc3REYXlzUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEiYKBGRheXMYAyADKAsyGC5ldmVua2VlbC52MS5CdXNpbmVzc0RheRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAkiQwoPQ2xvc2VEYXlSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRILCgNkYXkYAiABKAkSEwoLd2l0aF9taXNzZWQYAyABKAgicwoQQ2xvc2VEYXlSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSJQoDZGF5GAMgASgLMhguZXZlbmtlZWwudjEuQnVzaW5lc3NEYXkiaAoQR2V0UmVwb3J0UmVxdWVzdBIOCgZsZWRnZXIYASABKA0SJQoEa2luZBgCIAEoDjIXLmV2ZW5rZWVsLnYxLlJlcG9ydEtpbmQSCwoDZGF5GAMgASgJEhAKCGZyb21fZGF5GAQgASgJItoBChFHZXRSZXBvcnRSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSCwoDZGF5GAMgASgJEhcKD2ludGVyZXN0X2Jvb2tlZBgEIAEoCBIwCg1iYWxhbmNlX3NoZWV0GAUgASgLMhkuZXZlbmtlZWwudjEuQmFsYW5jZVNoZWV0EjMKD3Byb2ZpdF9hbmRfbG9zcxgGIAEoCzIaLmV2ZW5rZWVsLnYxLlByb2ZpdEFuZExvc3MiwQEKDEJhbGFuY2VTaGVldBIqCgZhc3NldHMYASABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEi8KC2xpYWJpbGl0aWVzGAIgASgLMhouZXZlbmtlZWwudjEuUmVwb3J0U2VjdGlvbhIqCgZlcXVpdHkYAyABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEigKBG1lbW8YBCABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uIr0BCg1Qcm9maXRBbmRMb3NzEhAKCGZyb21fZGF5GAEgASgJEioKBmluY29tZRgCIAEoCzIaLmV2ZW5rZWVsLnYxLlJlcG9ydFNlY3Rpb24SLAoIZXhwZW5zZXMYAyABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uEg4KBnJlc3VsdBgEIAEoCRIwCgx1bmNsYXNzaWZpZWQYBSABKAsyGi5ldmVua2VlbC52MS5SZXBvcnRTZWN0aW9uIkYKDVJlcG9ydFNlY3Rpb24SJgoFbGluZXMYASADKAsyFy5ldmVua2VlbC52MS5SZXBvcnRMaW5lEg0KBXRvdGFsGAIgASgJIkYKClJlcG9ydExpbmUSDAoEa2luZBgBIAEoCRIMCgRjb2RlGAIgASgNEgwKBG5hbWUYAyABKAkSDgoGYW1vdW50GAQgASgJIiQKEkdldExvYW5Cb29rUmVxdWVzdBIOCgZsZWRnZXIYASABKA0irQEKE0dldExvYW5Cb29rUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEgsKA2RheRgDIAEoCRIkCgViYW5kcxgEIAMoCzIVLmV2ZW5rZWVsLnYxLkxvYW5CYW5kEhkKEXdyaXR0ZW5fb2ZmX2xvYW5zGAUgASgNEg4KBmNsYWltcxgGIAEoCSJdCghMb2FuQmFuZBIRCglmcm9tX2RheXMYASABKA0SDwoHdG9fZGF5cxgCIAEoDRINCgVsb2FucxgDIAEoDRIRCglwcmluY2lwYWwYBCABKAkSCwoDZHVlGAUgASgJIkQKEENsYWltTmFtZVJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgwKBG5hbWUYAiABKAkSEgoKYWNjb3VudF9pZBgDIAEoCSJbChFDbGFpbU5hbWVSZXNwb25zZRInCgZzdGF0dXMYASABKA4yFy5ldmVua2VlbC52MS5CYW5rU3RhdHVzEg8KB21lc3NhZ2UYAiABKAkSDAoEbmFtZRgDIAEoCSJJChNSZXNvbHZlTmFtZXNSZXF1ZXN0Eg4KBmxlZGdlchgBIAEoDRINCgVuYW1lcxgCIAMoCRITCgthY2NvdW50X2lkcxgDIAMoCSKnAQoUUmVzb2x2ZU5hbWVzUmVzcG9uc2USJwoGc3RhdHVzGAEgASgOMhcuZXZlbmtlZWwudjEuQmFua1N0YXR1cxIPCgdtZXNzYWdlGAIgASgJEisKCGFjY291bnRzGAMgAygLMhkuZXZlbmtlZWwudjEuTmFtZWRBY2NvdW50EigKBW5hbWVzGAQgAygLMhkuZXZlbmtlZWwudjEuQWNjb3VudE5hbWVzIkAKDE5hbWVkQWNjb3VudBIMCgRuYW1lGAEgASgJEhIKCmFjY291bnRfaWQYAiABKAkSDgoGbGVkZ2VyGAMgASgNIjEKDEFjY291bnROYW1lcxISCgphY2NvdW50X2lkGAEgASgJEg0KBW5hbWVzGAIgAygJKq0GCgpCYW5rU3RhdHVzEhsKF0JBTktfU1RBVFVTX1VOU1BFQ0lGSUVEEAASEgoOQkFOS19TVEFUVVNfT0sQARIXChNCQU5LX1NUQVRVU19DUkVBVEVEEAISFgoSQkFOS19TVEFUVVNfRVhJU1RTEAMSIwofQkFOS19TVEFUVVNfSU5TVElUVVRJT05fVU5LTk9XThAEEh8KG0JBTktfU1RBVFVTX1BST0RVQ1RfVU5LTk9XThAFEhwKGEJBTktfU1RBVFVTX0xPQU5fVU5LTk9XThAGEhwKGEJBTktfU1RBVFVTX0xPQU5fRElGRkVSUxAHEhoKFkJBTktfU1RBVFVTX09WRVJfTElNSVQQCBIiCh5CQU5LX1NUQVRVU19JTlNVRkZJQ0lFTlRfRlVORFMQCRIfChtCQU5LX1NUQVRVU19BQ0NPVU5UX0JMT0NLRUQQChIhCh1CQU5LX1NUQVRVU19SRVBBWU1FTlRfVU5LTk9XThALEiAKHEJBTktfU1RBVFVTX0FMUkVBRFlfUkVWRVJTRUQQDBIXChNCQU5LX1NUQVRVU19JRF9VU0VEEA0SGQoVQkFOS19TVEFUVVNfSURTX1RBS0VOEA4SHAoYQkFOS19TVEFUVVNfREFZX05PVF9ORVhUEA8SHQoZQkFOS19TVEFUVVNfREFZX0lOX0ZVVFVSRRAQEh4KGkJBTktfU1RBVFVTX0RBWV9OT1RfQ0xPU0VEEBESGQoVQkFOS19TVEFUVVNfREFZX1NUQUxFEBISHwobQkFOS19TVEFUVVNfQUNDT1VOVF9VTktOT1dOEBMSGgoWQkFOS19TVEFUVVNfTkFNRV9UQUtFThAUEh8KG0JBTktfU1RBVFVTX1JFTEVBU0VfVE9PX09MRBAVEhcKE0JBTktfU1RBVFVTX1JFRlVTRUQQFhIbChdCQU5LX1NUQVRVU19TRUNPTkRfRFJBVxAXEhoKFkJBTktfU1RBVFVTX0lOX0FSUkVBUlMQGBIbChdCQU5LX1NUQVRVU19XUklUVEVOX09GRhAZEhwKGEJBTktfU1RBVFVTX05PVEhJTkdfT1dFRBAaKmoKDkNvcnJlY3Rpb25LaW5kEh8KG0NPUlJFQ1RJT05fS0lORF9VTlNQRUNJRklFRBAAEhgKFENPUlJFQ1RJT05fS0lORF9EUkFXEAESHQoZQ09SUkVDVElPTl9LSU5EX1JFUEFZTUVOVBACKmkKClJlcG9ydEtpbmQSGwoXUkVQT1JUX0tJTkRfVU5TUEVDSUZJRUQQABIdChlSRVBPUlRfS0lORF9CQUxBTkNFX1NIRUVUEAESHwobUkVQT1JUX0tJTkRfUFJPRklUX0FORF9MT1NTEAIykQwKBEJhbmsSRwoIT3BlbkxvYW4SHC5ldmVua2VlbC52MS5PcGVuTG9hblJlcXVlc3QaHS5ldmVua2VlbC52MS5PcGVuTG9hblJlc3BvbnNlEkQKB0dldExvYW4SGy5ldmVua2VlbC52MS5HZXRMb2FuUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkdldExvYW5SZXNwb25zZRJKCglMaXN0TG9hbnMSHS5ldmVua2VlbC52MS5MaXN0TG9hbnNSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuTGlzdExvYW5zUmVzcG9uc2USXAoPUHJldmlld1NjaGVkdWxlEiMuZXZlbmtlZWwudjEuUHJldmlld1NjaGVkdWxlUmVxdWVzdBokLmV2ZW5rZWVsLnYxLlByZXZpZXdTY2hlZHVsZVJlc3BvbnNlEkcKCFNldExpbWl0EhwuZXZlbmtlZWwudjEuU2V0TGltaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuU2V0TGltaXRSZXNwb25zZRI7CgREcmF3EhguZXZlbmtlZWwudjEuRHJhd1JlcXVlc3QaGS5ldmVua2VlbC52MS5EcmF3UmVzcG9uc2USPgoFUmVwYXkSGS5ldmVua2VlbC52MS5SZXBheVJlcXVlc3QaGi5ldmVua2VlbC52MS5SZXBheVJlc3BvbnNlEl8KEFJldmVyc2VSZXBheW1lbnQSJC5ldmVua2VlbC52MS5SZXZlcnNlUmVwYXltZW50UmVxdWVzdBolLmV2ZW5rZWVsLnYxLlJldmVyc2VSZXBheW1lbnRSZXNwb25zZRJKCglDaGFyZ2VGZWUSHS5ldmVua2VlbC52MS5DaGFyZ2VGZWVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQ2hhcmdlRmVlUmVzcG9uc2USRAoHQ29ycmVjdBIbLmV2ZW5rZWVsLnYxLkNvcnJlY3RSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQ29ycmVjdFJlc3BvbnNlEkcKCFdyaXRlT2ZmEhwuZXZlbmtlZWwudjEuV3JpdGVPZmZSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuV3JpdGVPZmZSZXNwb25zZRJfChBMaXN0SW5zdGl0dXRpb25zEiQuZXZlbmtlZWwudjEuTGlzdEluc3RpdHV0aW9uc1JlcXVlc3QaJS5ldmVua2VlbC52MS5MaXN0SW5zdGl0dXRpb25zUmVzcG9uc2USWQoOR2V0SW5zdGl0dXRpb24SIi5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlcXVlc3QaIy5ldmVua2VlbC52MS5HZXRJbnN0aXR1dGlvblJlc3BvbnNlEkEKBkdldERheRIaLmV2ZW5rZWVsLnYxLkdldERheVJlcXVlc3QaGy5ldmVua2VlbC52MS5HZXREYXlSZXNwb25zZRJHCghMaXN0RGF5cxIcLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVxdWVzdBodLmV2ZW5rZWVsLnYxLkxpc3REYXlzUmVzcG9uc2USRwoIQ2xvc2VEYXkSHC5ldmVua2VlbC52MS5DbG9zZURheVJlcXVlc3QaHS5ldmVua2VlbC52MS5DbG9zZURheVJlc3BvbnNlEkoKCUdldFJlcG9ydBIdLmV2ZW5rZWVsLnYxLkdldFJlcG9ydFJlcXVlc3QaHi5ldmVua2VlbC52MS5HZXRSZXBvcnRSZXNwb25zZRJQCgtHZXRMb2FuQm9vaxIfLmV2ZW5rZWVsLnYxLkdldExvYW5Cb29rUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldExvYW5Cb29rUmVzcG9uc2USSgoJQ2xhaW1OYW1lEh0uZXZlbmtlZWwudjEuQ2xhaW1OYW1lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkNsYWltTmFtZVJlc3BvbnNlElMKDFJlc29sdmVOYW1lcxIgLmV2ZW5rZWVsLnYxLlJlc29sdmVOYW1lc1JlcXVlc3QaIS5ldmVua2VlbC52MS5SZXNvbHZlTmFtZXNSZXNwb25zZUIyCgtldmVua2VlbC52MUIJQmFua1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw", [file_evenkeel_v1_ledger]);
 
 /**
  * @generated from message evenkeel.v1.OpenLoanRequest
@@ -29,12 +29,19 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
   borrower: string;
 
   /**
+   * 0 to 999. An instalment loan needs a number from 1 on.
+   *
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
+
+  /**
    * @generated from field: uint32 product = 4;
    */
   product: number;
 
   /**
-   * How much principal the borrower may owe.
+   * How much principal the borrower may owe. Only for a credit line.
    *
    * @generated from field: string limit = 5;
    */
@@ -48,11 +55,25 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
   margin: string;
 
   /**
-   * The day of the month on which interest is charged, 1 to 31. The default is 1.
+   * The day of the month on which interest is charged, 1 to 31. The default is 1. Only for a credit line.
    *
    * @generated from field: uint32 due_day = 7;
    */
   dueDay: number;
+
+  /**
+   * Makes it an instalment loan.
+   *
+   * @generated from field: evenkeel.v1.ScheduleTerms schedule = 8;
+   */
+  schedule?: ScheduleTerms | undefined;
+
+  /**
+   * A fixed yearly rate, in place of the product's and a margin. Only for an instalment loan.
+   *
+   * @generated from field: string rate = 9;
+   */
+  rate: string;
 };
 
 /**
@@ -61,6 +82,76 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
  */
 export const OpenLoanRequestSchema: GenMessage<OpenLoanRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 0);
+
+/**
+ * Says how an instalment loan is paid back.
+ *
+ * @generated from message evenkeel.v1.ScheduleTerms
+ */
+export type ScheduleTerms = Message<"evenkeel.v1.ScheduleTerms"> & {
+  /**
+   * One draw pays out this much at most.
+   *
+   * @generated from field: string principal = 1;
+   */
+  principal: string;
+
+  /**
+   * Due days are counted from this day. In OpenLoan the default is the day of opening.
+   *
+   * @generated from field: string start_day = 2;
+   */
+  startDay: string;
+
+  /**
+   * The number of instalments, 1 to 600.
+   *
+   * @generated from field: uint32 count = 3;
+   */
+  count: number;
+
+  /**
+   * The time between instalments in months or days, such as `1m` or `14d`.
+   *
+   * @generated from field: string every = 4;
+   */
+  every: string;
+
+  /**
+   * The instalments have equal principal. Otherwise they are equal.
+   *
+   * @generated from field: bool equal_principal = 5;
+   */
+  equalPrincipal: boolean;
+
+  /**
+   * So many of the first instalments have no principal.
+   *
+   * @generated from field: uint32 interest_only = 6;
+   */
+  interestOnly: number;
+
+  /**
+   * This much principal is due with the last instalment, on top of it. Empty means none.
+   *
+   * @generated from field: string balloon = 7;
+   */
+  balloon: string;
+
+  /**
+   * The instalment is that of a loan with so many periods, and the rest is a balloon. 0 means `count`.
+   *
+   * @generated from field: uint32 sized_over = 8;
+   */
+  sizedOver: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.ScheduleTerms.
+ * Use `create(ScheduleTermsSchema)` to create a new message.
+ */
+export const ScheduleTermsSchema: GenMessage<ScheduleTerms> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 1);
 
 /**
  * @generated from message evenkeel.v1.OpenLoanResponse
@@ -94,7 +185,7 @@ export type OpenLoanResponse = Message<"evenkeel.v1.OpenLoanResponse"> & {
  * Use `create(OpenLoanResponseSchema)` to create a new message.
  */
 export const OpenLoanResponseSchema: GenMessage<OpenLoanResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 1);
+  messageDesc(file_evenkeel_v1_bank, 2);
 
 /**
  * The ids of a loan's accounts.
@@ -133,7 +224,7 @@ export type LoanAccounts = Message<"evenkeel.v1.LoanAccounts"> & {
  * Use `create(LoanAccountsSchema)` to create a new message.
  */
 export const LoanAccountsSchema: GenMessage<LoanAccounts> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 2);
+  messageDesc(file_evenkeel_v1_bank, 3);
 
 /**
  * @generated from message evenkeel.v1.GetLoanRequest
@@ -148,6 +239,18 @@ export type GetLoanRequest = Message<"evenkeel.v1.GetLoanRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
+
+  /**
+   * The day of the `schedule`, past or future. The default is the open day. Only for an instalment loan.
+   *
+   * @generated from field: string day = 4;
+   */
+  day: string;
 };
 
 /**
@@ -155,7 +258,7 @@ export type GetLoanRequest = Message<"evenkeel.v1.GetLoanRequest"> & {
  * Use `create(GetLoanRequestSchema)` to create a new message.
  */
 export const GetLoanRequestSchema: GenMessage<GetLoanRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 3);
+  messageDesc(file_evenkeel_v1_bank, 4);
 
 /**
  * @generated from message evenkeel.v1.GetLoanResponse
@@ -172,9 +275,18 @@ export type GetLoanResponse = Message<"evenkeel.v1.GetLoanResponse"> & {
   message: string;
 
   /**
+   * This is as of the open day.
+   *
    * @generated from field: evenkeel.v1.LoanInfo loan = 3;
    */
   loan?: LoanInfo | undefined;
+
+  /**
+   * Set for an instalment loan.
+   *
+   * @generated from field: evenkeel.v1.LoanSchedule schedule = 4;
+   */
+  schedule?: LoanSchedule | undefined;
 };
 
 /**
@@ -182,7 +294,7 @@ export type GetLoanResponse = Message<"evenkeel.v1.GetLoanResponse"> & {
  * Use `create(GetLoanResponseSchema)` to create a new message.
  */
 export const GetLoanResponseSchema: GenMessage<GetLoanResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 4);
+  messageDesc(file_evenkeel_v1_bank, 5);
 
 /**
  * @generated from message evenkeel.v1.LoanInfo
@@ -194,11 +306,15 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
   product: number;
 
   /**
+   * Empty if the rate is fixed.
+   *
    * @generated from field: string margin = 2;
    */
   margin: string;
 
   /**
+   * 0 for an instalment loan.
+   *
    * @generated from field: uint32 due_day = 3;
    */
   dueDay: number;
@@ -288,6 +404,51 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
    * @generated from field: string over_limit = 17;
    */
   overLimit: string;
+
+  /**
+   * @generated from field: uint32 number = 18;
+   */
+  number: number;
+
+  /**
+   * Set for an instalment loan.
+   *
+   * @generated from field: evenkeel.v1.ScheduleTerms schedule_terms = 19;
+   */
+  scheduleTerms?: ScheduleTerms | undefined;
+
+  /**
+   * Empty if the loan follows its product's rate.
+   *
+   * @generated from field: string fixed_rate = 20;
+   */
+  fixedRate: string;
+
+  /**
+   * Counted from the oldest due day whose amount is not paid.
+   *
+   * @generated from field: uint32 days_past_due = 21;
+   */
+  daysPastDue: number;
+
+  /**
+   * This much interest and principal has fallen due and is not paid.
+   *
+   * @generated from field: string due = 22;
+   */
+  due: string;
+
+  /**
+   * @generated from field: bool written_off = 23;
+   */
+  writtenOff: boolean;
+
+  /**
+   * This much of what was written off is not recovered. Empty unless the loan is written off.
+   *
+   * @generated from field: string claim = 24;
+   */
+  claim: string;
 };
 
 /**
@@ -295,7 +456,353 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
  * Use `create(LoanInfoSchema)` to create a new message.
  */
 export const LoanInfoSchema: GenMessage<LoanInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 5);
+  messageDesc(file_evenkeel_v1_bank, 6);
+
+/**
+ * An instalment loan as it stands on a day, after that day's payments.
+ *
+ * @generated from message evenkeel.v1.LoanSchedule
+ */
+export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
+  /**
+   * From the write-off on, this is the day of the write-off, and all figures are from just before it.
+   *
+   * @generated from field: string day = 1;
+   */
+  day: string;
+
+  /**
+   * The loan's yearly rate on that day.
+   *
+   * @generated from field: string rate = 2;
+   */
+  rate: string;
+
+  /**
+   * The loan keeps these four terms as its product had them at the opening.
+   *
+   * @generated from field: string day_count = 3;
+   */
+  dayCount: string;
+
+  /**
+   * @generated from field: string rounding = 4;
+   */
+  rounding: string;
+
+  /**
+   * @generated from field: repeated string repayment = 5;
+   */
+  repayment: string[];
+
+  /**
+   * @generated from field: string early = 6;
+   */
+  early: string;
+
+  /**
+   * Empty until the loan is paid out. The instalments are then those of the whole principal.
+   *
+   * @generated from field: string drawn_day = 7;
+   */
+  drawnDay: string;
+
+  /**
+   * These suppose that what is overdue is paid on the day, and the rest when it is due.
+   *
+   * @generated from field: repeated evenkeel.v1.Instalment instalments = 8;
+   */
+  instalments: Instalment[];
+
+  /**
+   * The payments that are not reversed, ascending by day.
+   *
+   * @generated from field: repeated evenkeel.v1.LoanPayment payments = 9;
+   */
+  payments: LoanPayment[];
+
+  /**
+   * The principal that is owed, whether it is due or not.
+   *
+   * @generated from field: string principal = 10;
+   */
+  principal: string;
+
+  /**
+   * The instalments that have fallen due lack this much.
+   *
+   * @generated from field: string due = 11;
+   */
+  due: string;
+
+  /**
+   * @generated from field: uint32 days_past_due = 12;
+   */
+  daysPastDue: number;
+
+  /**
+   * This amount ends the loan on the day, if nothing else is paid until then.
+   *
+   * @generated from field: string pay_off = 13;
+   */
+  payOff: string;
+
+  /**
+   * Empty unless the loan was written off by the day asked for.
+   *
+   * @generated from field: string written_off_day = 14;
+   */
+  writtenOffDay: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.LoanSchedule.
+ * Use `create(LoanScheduleSchema)` to create a new message.
+ */
+export const LoanScheduleSchema: GenMessage<LoanSchedule> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 7);
+
+/**
+ * @generated from message evenkeel.v1.Instalment
+ */
+export type Instalment = Message<"evenkeel.v1.Instalment"> & {
+  /**
+   * The day on which it is due.
+   *
+   * @generated from field: string due = 1;
+   */
+  due: string;
+
+  /**
+   * @generated from field: string principal = 2;
+   */
+  principal: string;
+
+  /**
+   * @generated from field: string interest = 3;
+   */
+  interest: string;
+
+  /**
+   * This much of the two together is paid. Empty in PreviewSchedule.
+   *
+   * @generated from field: string paid = 4;
+   */
+  paid: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.Instalment.
+ * Use `create(InstalmentSchema)` to create a new message.
+ */
+export const InstalmentSchema: GenMessage<Instalment> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 8);
+
+/**
+ * @generated from message evenkeel.v1.LoanPayment
+ */
+export type LoanPayment = Message<"evenkeel.v1.LoanPayment"> & {
+  /**
+   * ReverseRepayment takes this id.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * `repayment`, `paid-in repayment`, or `collection` by the day's work.
+   *
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * The day from which it counts.
+   *
+   * @generated from field: string day = 3;
+   */
+  day: string;
+
+  /**
+   * The amount offered. What the loan did not need has stayed on the current account.
+   *
+   * @generated from field: string amount = 4;
+   */
+  amount: string;
+
+  /**
+   * @generated from field: string fees = 5;
+   */
+  fees: string;
+
+  /**
+   * @generated from field: string interest = 6;
+   */
+  interest: string;
+
+  /**
+   * @generated from field: string principal = 7;
+   */
+  principal: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.LoanPayment.
+ * Use `create(LoanPaymentSchema)` to create a new message.
+ */
+export const LoanPaymentSchema: GenMessage<LoanPayment> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 9);
+
+/**
+ * @generated from message evenkeel.v1.ListLoansRequest
+ */
+export type ListLoansRequest = Message<"evenkeel.v1.ListLoansRequest"> & {
+  /**
+   * @generated from field: uint32 ledger = 1;
+   */
+  ledger: number;
+
+  /**
+   * @generated from field: string borrower = 2;
+   */
+  borrower: string;
+
+  /**
+   * At most 100, which is also the default.
+   *
+   * @generated from field: uint32 limit = 3;
+   */
+  limit: number;
+
+  /**
+   * The `next_page_token` of the page before.
+   *
+   * @generated from field: string page_token = 4;
+   */
+  pageToken: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ListLoansRequest.
+ * Use `create(ListLoansRequestSchema)` to create a new message.
+ */
+export const ListLoansRequestSchema: GenMessage<ListLoansRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 10);
+
+/**
+ * @generated from message evenkeel.v1.ListLoansResponse
+ */
+export type ListLoansResponse = Message<"evenkeel.v1.ListLoansResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.BankStatus status = 1;
+   */
+  status: BankStatus;
+
+  /**
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * @generated from field: repeated evenkeel.v1.LoanInfo loans = 3;
+   */
+  loans: LoanInfo[];
+
+  /**
+   * Empty on the last page.
+   *
+   * @generated from field: string next_page_token = 4;
+   */
+  nextPageToken: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ListLoansResponse.
+ * Use `create(ListLoansResponseSchema)` to create a new message.
+ */
+export const ListLoansResponseSchema: GenMessage<ListLoansResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 11);
+
+/**
+ * @generated from message evenkeel.v1.PreviewScheduleRequest
+ */
+export type PreviewScheduleRequest = Message<"evenkeel.v1.PreviewScheduleRequest"> & {
+  /**
+   * It needs a `start_day`.
+   *
+   * @generated from field: evenkeel.v1.ScheduleTerms schedule = 2;
+   */
+  schedule?: ScheduleTerms | undefined;
+
+  /**
+   * The yearly rate, such as `12%`.
+   *
+   * @generated from field: string rate = 3;
+   */
+  rate: string;
+
+  /**
+   * As in ProductTerms.
+   *
+   * @generated from field: string day_count = 4;
+   */
+  dayCount: string;
+
+  /**
+   * As in ProductTerms. The default is `even`.
+   *
+   * @generated from field: string rounding = 5;
+   */
+  rounding: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.PreviewScheduleRequest.
+ * Use `create(PreviewScheduleRequestSchema)` to create a new message.
+ */
+export const PreviewScheduleRequestSchema: GenMessage<PreviewScheduleRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 12);
+
+/**
+ * @generated from message evenkeel.v1.PreviewScheduleResponse
+ */
+export type PreviewScheduleResponse = Message<"evenkeel.v1.PreviewScheduleResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.BankStatus status = 1;
+   */
+  status: BankStatus;
+
+  /**
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * @generated from field: repeated evenkeel.v1.Instalment schedule = 3;
+   */
+  schedule: Instalment[];
+
+  /**
+   * The interest of all instalments, which is the loan's total cost.
+   *
+   * @generated from field: string interest = 4;
+   */
+  interest: string;
+
+  /**
+   * At this rate, compounded yearly, the instalments are worth the principal.
+   *
+   * @generated from field: string effective_rate = 5;
+   */
+  effectiveRate: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.PreviewScheduleResponse.
+ * Use `create(PreviewScheduleResponseSchema)` to create a new message.
+ */
+export const PreviewScheduleResponseSchema: GenMessage<PreviewScheduleResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 13);
 
 /**
  * @generated from message evenkeel.v1.SetLimitRequest
@@ -310,6 +817,11 @@ export type SetLimitRequest = Message<"evenkeel.v1.SetLimitRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * @generated from field: string id = 4;
@@ -329,7 +841,7 @@ export type SetLimitRequest = Message<"evenkeel.v1.SetLimitRequest"> & {
  * Use `create(SetLimitRequestSchema)` to create a new message.
  */
 export const SetLimitRequestSchema: GenMessage<SetLimitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 6);
+  messageDesc(file_evenkeel_v1_bank, 14);
 
 /**
  * @generated from message evenkeel.v1.SetLimitResponse
@@ -358,7 +870,7 @@ export type SetLimitResponse = Message<"evenkeel.v1.SetLimitResponse"> & {
  * Use `create(SetLimitResponseSchema)` to create a new message.
  */
 export const SetLimitResponseSchema: GenMessage<SetLimitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 7);
+  messageDesc(file_evenkeel_v1_bank, 15);
 
 /**
  * @generated from message evenkeel.v1.DrawRequest
@@ -373,6 +885,11 @@ export type DrawRequest = Message<"evenkeel.v1.DrawRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * @generated from field: string id = 4;
@@ -397,7 +914,7 @@ export type DrawRequest = Message<"evenkeel.v1.DrawRequest"> & {
  * Use `create(DrawRequestSchema)` to create a new message.
  */
 export const DrawRequestSchema: GenMessage<DrawRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 8);
+  messageDesc(file_evenkeel_v1_bank, 16);
 
 /**
  * @generated from message evenkeel.v1.DrawResponse
@@ -426,7 +943,7 @@ export type DrawResponse = Message<"evenkeel.v1.DrawResponse"> & {
  * Use `create(DrawResponseSchema)` to create a new message.
  */
 export const DrawResponseSchema: GenMessage<DrawResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 9);
+  messageDesc(file_evenkeel_v1_bank, 17);
 
 /**
  * @generated from message evenkeel.v1.RepayRequest
@@ -441,6 +958,11 @@ export type RepayRequest = Message<"evenkeel.v1.RepayRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * @generated from field: string id = 4;
@@ -472,7 +994,7 @@ export type RepayRequest = Message<"evenkeel.v1.RepayRequest"> & {
  * Use `create(RepayRequestSchema)` to create a new message.
  */
 export const RepayRequestSchema: GenMessage<RepayRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 10);
+  messageDesc(file_evenkeel_v1_bank, 18);
 
 /**
  * @generated from message evenkeel.v1.RepayResponse
@@ -509,6 +1031,13 @@ export type RepayResponse = Message<"evenkeel.v1.RepayResponse"> & {
    * @generated from field: string paid_principal = 6;
    */
   paidPrincipal: string;
+
+  /**
+   * This much went to the claim of a loan that is written off.
+   *
+   * @generated from field: string recovered = 7;
+   */
+  recovered: string;
 };
 
 /**
@@ -516,7 +1045,7 @@ export type RepayResponse = Message<"evenkeel.v1.RepayResponse"> & {
  * Use `create(RepayResponseSchema)` to create a new message.
  */
 export const RepayResponseSchema: GenMessage<RepayResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 11);
+  messageDesc(file_evenkeel_v1_bank, 19);
 
 /**
  * @generated from message evenkeel.v1.ReverseRepaymentRequest
@@ -531,6 +1060,11 @@ export type ReverseRepaymentRequest = Message<"evenkeel.v1.ReverseRepaymentReque
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * The id of this order.
@@ -559,7 +1093,7 @@ export type ReverseRepaymentRequest = Message<"evenkeel.v1.ReverseRepaymentReque
  * Use `create(ReverseRepaymentRequestSchema)` to create a new message.
  */
 export const ReverseRepaymentRequestSchema: GenMessage<ReverseRepaymentRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 12);
+  messageDesc(file_evenkeel_v1_bank, 20);
 
 /**
  * @generated from message evenkeel.v1.ReverseRepaymentResponse
@@ -595,7 +1129,7 @@ export type ReverseRepaymentResponse = Message<"evenkeel.v1.ReverseRepaymentResp
  * Use `create(ReverseRepaymentResponseSchema)` to create a new message.
  */
 export const ReverseRepaymentResponseSchema: GenMessage<ReverseRepaymentResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 13);
+  messageDesc(file_evenkeel_v1_bank, 21);
 
 /**
  * @generated from message evenkeel.v1.ChargeFeeRequest
@@ -610,6 +1144,11 @@ export type ChargeFeeRequest = Message<"evenkeel.v1.ChargeFeeRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * @generated from field: string id = 4;
@@ -634,7 +1173,7 @@ export type ChargeFeeRequest = Message<"evenkeel.v1.ChargeFeeRequest"> & {
  * Use `create(ChargeFeeRequestSchema)` to create a new message.
  */
 export const ChargeFeeRequestSchema: GenMessage<ChargeFeeRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 14);
+  messageDesc(file_evenkeel_v1_bank, 22);
 
 /**
  * @generated from message evenkeel.v1.ChargeFeeResponse
@@ -663,7 +1202,7 @@ export type ChargeFeeResponse = Message<"evenkeel.v1.ChargeFeeResponse"> & {
  * Use `create(ChargeFeeResponseSchema)` to create a new message.
  */
 export const ChargeFeeResponseSchema: GenMessage<ChargeFeeResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 15);
+  messageDesc(file_evenkeel_v1_bank, 23);
 
 /**
  * @generated from message evenkeel.v1.CorrectRequest
@@ -678,6 +1217,11 @@ export type CorrectRequest = Message<"evenkeel.v1.CorrectRequest"> & {
    * @generated from field: string borrower = 2;
    */
   borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
 
   /**
    * @generated from field: string id = 4;
@@ -721,7 +1265,7 @@ export type CorrectRequest = Message<"evenkeel.v1.CorrectRequest"> & {
  * Use `create(CorrectRequestSchema)` to create a new message.
  */
 export const CorrectRequestSchema: GenMessage<CorrectRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 16);
+  messageDesc(file_evenkeel_v1_bank, 24);
 
 /**
  * @generated from message evenkeel.v1.CorrectResponse
@@ -750,7 +1294,82 @@ export type CorrectResponse = Message<"evenkeel.v1.CorrectResponse"> & {
  * Use `create(CorrectResponseSchema)` to create a new message.
  */
 export const CorrectResponseSchema: GenMessage<CorrectResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 17);
+  messageDesc(file_evenkeel_v1_bank, 25);
+
+/**
+ * @generated from message evenkeel.v1.WriteOffRequest
+ */
+export type WriteOffRequest = Message<"evenkeel.v1.WriteOffRequest"> & {
+  /**
+   * @generated from field: uint32 ledger = 1;
+   */
+  ledger: number;
+
+  /**
+   * @generated from field: string borrower = 2;
+   */
+  borrower: string;
+
+  /**
+   * @generated from field: uint32 loan = 3;
+   */
+  loan: number;
+
+  /**
+   * @generated from field: string id = 4;
+   */
+  id: string;
+
+  /**
+   * It is kept with the order. The bank sets its `value_day`.
+   *
+   * @generated from field: evenkeel.v1.Note note = 6;
+   */
+  note?: Note | undefined;
+};
+
+/**
+ * Describes the message evenkeel.v1.WriteOffRequest.
+ * Use `create(WriteOffRequestSchema)` to create a new message.
+ */
+export const WriteOffRequestSchema: GenMessage<WriteOffRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 26);
+
+/**
+ * @generated from message evenkeel.v1.WriteOffResponse
+ */
+export type WriteOffResponse = Message<"evenkeel.v1.WriteOffResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.BankStatus status = 1;
+   */
+  status: BankStatus;
+
+  /**
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * The business day on which it was booked.
+   *
+   * @generated from field: string day = 3;
+   */
+  day: string;
+
+  /**
+   * The principal, interest and fees that were written off.
+   *
+   * @generated from field: string amount = 4;
+   */
+  amount: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.WriteOffResponse.
+ * Use `create(WriteOffResponseSchema)` to create a new message.
+ */
+export const WriteOffResponseSchema: GenMessage<WriteOffResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 27);
 
 /**
  * @generated from message evenkeel.v1.ListInstitutionsRequest
@@ -776,7 +1395,7 @@ export type ListInstitutionsRequest = Message<"evenkeel.v1.ListInstitutionsReque
  * Use `create(ListInstitutionsRequestSchema)` to create a new message.
  */
 export const ListInstitutionsRequestSchema: GenMessage<ListInstitutionsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 18);
+  messageDesc(file_evenkeel_v1_bank, 28);
 
 /**
  * @generated from message evenkeel.v1.ListInstitutionsResponse
@@ -810,7 +1429,7 @@ export type ListInstitutionsResponse = Message<"evenkeel.v1.ListInstitutionsResp
  * Use `create(ListInstitutionsResponseSchema)` to create a new message.
  */
 export const ListInstitutionsResponseSchema: GenMessage<ListInstitutionsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 19);
+  messageDesc(file_evenkeel_v1_bank, 29);
 
 /**
  * @generated from message evenkeel.v1.InstitutionInfo
@@ -877,7 +1496,7 @@ export type InstitutionInfo = Message<"evenkeel.v1.InstitutionInfo"> & {
  * Use `create(InstitutionInfoSchema)` to create a new message.
  */
 export const InstitutionInfoSchema: GenMessage<InstitutionInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 20);
+  messageDesc(file_evenkeel_v1_bank, 30);
 
 /**
  * @generated from message evenkeel.v1.GetInstitutionRequest
@@ -894,7 +1513,7 @@ export type GetInstitutionRequest = Message<"evenkeel.v1.GetInstitutionRequest">
  * Use `create(GetInstitutionRequestSchema)` to create a new message.
  */
 export const GetInstitutionRequestSchema: GenMessage<GetInstitutionRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 21);
+  messageDesc(file_evenkeel_v1_bank, 31);
 
 /**
  * @generated from message evenkeel.v1.GetInstitutionResponse
@@ -935,7 +1554,7 @@ export type GetInstitutionResponse = Message<"evenkeel.v1.GetInstitutionResponse
  * Use `create(GetInstitutionResponseSchema)` to create a new message.
  */
 export const GetInstitutionResponseSchema: GenMessage<GetInstitutionResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 22);
+  messageDesc(file_evenkeel_v1_bank, 32);
 
 /**
  * @generated from message evenkeel.v1.ChartCode
@@ -966,7 +1585,7 @@ export type ChartCode = Message<"evenkeel.v1.ChartCode"> & {
  * Use `create(ChartCodeSchema)` to create a new message.
  */
 export const ChartCodeSchema: GenMessage<ChartCode> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 23);
+  messageDesc(file_evenkeel_v1_bank, 33);
 
 /**
  * @generated from message evenkeel.v1.ProductTerms
@@ -990,14 +1609,14 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
   rate: string;
 
   /**
-   * `ACT/360`, `ACT/365`, `ACT/ACT` or `30E/360`.
+   * `ACT/360`, `ACT/365`, `ACT/ACT`, `ACT/ACT-END`, `MONTH/12`, `30/360`, `30E/360` or `30E/360-ISDA`.
    *
    * @generated from field: string day_count = 4;
    */
   dayCount: string;
 
   /**
-   * `carry` or `nearest`.
+   * `carry`, `nearest` or `even`.
    *
    * @generated from field: string rounding = 5;
    */
@@ -1009,6 +1628,27 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
    * @generated from field: repeated string repayment = 6;
    */
   repayment: string[];
+
+  /**
+   * `next` if an early payment fills the coming instalments, or `last` if it shortens the term.
+   *
+   * @generated from field: string early = 7;
+   */
+  early: string;
+
+  /**
+   * A borrower who is more days past due cannot draw. The default is 0.
+   *
+   * @generated from field: uint32 grace_days = 8;
+   */
+  graceDays: number;
+
+  /**
+   * The terms name `grace_days`. Otherwise loan 0 is not held back by its own arrears.
+   *
+   * @generated from field: bool has_grace_days = 9;
+   */
+  hasGraceDays: boolean;
 };
 
 /**
@@ -1016,7 +1656,7 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
  * Use `create(ProductTermsSchema)` to create a new message.
  */
 export const ProductTermsSchema: GenMessage<ProductTerms> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 24);
+  messageDesc(file_evenkeel_v1_bank, 34);
 
 /**
  * @generated from message evenkeel.v1.GetDayRequest
@@ -1040,7 +1680,7 @@ export type GetDayRequest = Message<"evenkeel.v1.GetDayRequest"> & {
  * Use `create(GetDayRequestSchema)` to create a new message.
  */
 export const GetDayRequestSchema: GenMessage<GetDayRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 25);
+  messageDesc(file_evenkeel_v1_bank, 35);
 
 /**
  * @generated from message evenkeel.v1.GetDayResponse
@@ -1067,7 +1707,7 @@ export type GetDayResponse = Message<"evenkeel.v1.GetDayResponse"> & {
  * Use `create(GetDayResponseSchema)` to create a new message.
  */
 export const GetDayResponseSchema: GenMessage<GetDayResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 26);
+  messageDesc(file_evenkeel_v1_bank, 36);
 
 /**
  * The open day has only `day`.
@@ -1119,7 +1759,7 @@ export type BusinessDay = Message<"evenkeel.v1.BusinessDay"> & {
  * Use `create(BusinessDaySchema)` to create a new message.
  */
 export const BusinessDaySchema: GenMessage<BusinessDay> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 27);
+  messageDesc(file_evenkeel_v1_bank, 37);
 
 /**
  * @generated from message evenkeel.v1.DayBalance
@@ -1145,7 +1785,7 @@ export type DayBalance = Message<"evenkeel.v1.DayBalance"> & {
  * Use `create(DayBalanceSchema)` to create a new message.
  */
 export const DayBalanceSchema: GenMessage<DayBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 28);
+  messageDesc(file_evenkeel_v1_bank, 38);
 
 /**
  * @generated from message evenkeel.v1.ListDaysRequest
@@ -1176,7 +1816,7 @@ export type ListDaysRequest = Message<"evenkeel.v1.ListDaysRequest"> & {
  * Use `create(ListDaysRequestSchema)` to create a new message.
  */
 export const ListDaysRequestSchema: GenMessage<ListDaysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 29);
+  messageDesc(file_evenkeel_v1_bank, 39);
 
 /**
  * @generated from message evenkeel.v1.ListDaysResponse
@@ -1210,7 +1850,7 @@ export type ListDaysResponse = Message<"evenkeel.v1.ListDaysResponse"> & {
  * Use `create(ListDaysResponseSchema)` to create a new message.
  */
 export const ListDaysResponseSchema: GenMessage<ListDaysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 30);
+  messageDesc(file_evenkeel_v1_bank, 40);
 
 /**
  * @generated from message evenkeel.v1.CloseDayRequest
@@ -1241,7 +1881,7 @@ export type CloseDayRequest = Message<"evenkeel.v1.CloseDayRequest"> & {
  * Use `create(CloseDayRequestSchema)` to create a new message.
  */
 export const CloseDayRequestSchema: GenMessage<CloseDayRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 31);
+  messageDesc(file_evenkeel_v1_bank, 41);
 
 /**
  * @generated from message evenkeel.v1.CloseDayResponse
@@ -1268,7 +1908,7 @@ export type CloseDayResponse = Message<"evenkeel.v1.CloseDayResponse"> & {
  * Use `create(CloseDayResponseSchema)` to create a new message.
  */
 export const CloseDayResponseSchema: GenMessage<CloseDayResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 32);
+  messageDesc(file_evenkeel_v1_bank, 42);
 
 /**
  * @generated from message evenkeel.v1.GetReportRequest
@@ -1304,7 +1944,7 @@ export type GetReportRequest = Message<"evenkeel.v1.GetReportRequest"> & {
  * Use `create(GetReportRequestSchema)` to create a new message.
  */
 export const GetReportRequestSchema: GenMessage<GetReportRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 33);
+  messageDesc(file_evenkeel_v1_bank, 43);
 
 /**
  * @generated from message evenkeel.v1.GetReportResponse
@@ -1352,7 +1992,7 @@ export type GetReportResponse = Message<"evenkeel.v1.GetReportResponse"> & {
  * Use `create(GetReportResponseSchema)` to create a new message.
  */
 export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 34);
+  messageDesc(file_evenkeel_v1_bank, 44);
 
 /**
  * The total of `assets` is that of `liabilities` and `equity` together.
@@ -1390,7 +2030,7 @@ export type BalanceSheet = Message<"evenkeel.v1.BalanceSheet"> & {
  * Use `create(BalanceSheetSchema)` to create a new message.
  */
 export const BalanceSheetSchema: GenMessage<BalanceSheet> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 35);
+  messageDesc(file_evenkeel_v1_bank, 45);
 
 /**
  * @generated from message evenkeel.v1.ProfitAndLoss
@@ -1431,7 +2071,7 @@ export type ProfitAndLoss = Message<"evenkeel.v1.ProfitAndLoss"> & {
  * Use `create(ProfitAndLossSchema)` to create a new message.
  */
 export const ProfitAndLossSchema: GenMessage<ProfitAndLoss> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 36);
+  messageDesc(file_evenkeel_v1_bank, 46);
 
 /**
  * @generated from message evenkeel.v1.ReportSection
@@ -1453,7 +2093,7 @@ export type ReportSection = Message<"evenkeel.v1.ReportSection"> & {
  * Use `create(ReportSectionSchema)` to create a new message.
  */
 export const ReportSectionSchema: GenMessage<ReportSection> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 37);
+  messageDesc(file_evenkeel_v1_bank, 47);
 
 /**
  * @generated from message evenkeel.v1.ReportLine
@@ -1491,7 +2131,115 @@ export type ReportLine = Message<"evenkeel.v1.ReportLine"> & {
  * Use `create(ReportLineSchema)` to create a new message.
  */
 export const ReportLineSchema: GenMessage<ReportLine> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 38);
+  messageDesc(file_evenkeel_v1_bank, 48);
+
+/**
+ * @generated from message evenkeel.v1.GetLoanBookRequest
+ */
+export type GetLoanBookRequest = Message<"evenkeel.v1.GetLoanBookRequest"> & {
+  /**
+   * @generated from field: uint32 ledger = 1;
+   */
+  ledger: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.GetLoanBookRequest.
+ * Use `create(GetLoanBookRequestSchema)` to create a new message.
+ */
+export const GetLoanBookRequestSchema: GenMessage<GetLoanBookRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 49);
+
+/**
+ * @generated from message evenkeel.v1.GetLoanBookResponse
+ */
+export type GetLoanBookResponse = Message<"evenkeel.v1.GetLoanBookResponse"> & {
+  /**
+   * @generated from field: evenkeel.v1.BankStatus status = 1;
+   */
+  status: BankStatus;
+
+  /**
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * The open day.
+   *
+   * @generated from field: string day = 3;
+   */
+  day: string;
+
+  /**
+   * Ascending. A loan without principal and with nothing due is in none.
+   *
+   * @generated from field: repeated evenkeel.v1.LoanBand bands = 4;
+   */
+  bands: LoanBand[];
+
+  /**
+   * @generated from field: uint32 written_off_loans = 5;
+   */
+  writtenOffLoans: number;
+
+  /**
+   * This much of what was written off is not recovered.
+   *
+   * @generated from field: string claims = 6;
+   */
+  claims: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.GetLoanBookResponse.
+ * Use `create(GetLoanBookResponseSchema)` to create a new message.
+ */
+export const GetLoanBookResponseSchema: GenMessage<GetLoanBookResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 50);
+
+/**
+ * The loans that are `from_days` to `to_days` past due.
+ *
+ * @generated from message evenkeel.v1.LoanBand
+ */
+export type LoanBand = Message<"evenkeel.v1.LoanBand"> & {
+  /**
+   * @generated from field: uint32 from_days = 1;
+   */
+  fromDays: number;
+
+  /**
+   * 0 in the last band, which has no end.
+   *
+   * @generated from field: uint32 to_days = 2;
+   */
+  toDays: number;
+
+  /**
+   * @generated from field: uint32 loans = 3;
+   */
+  loans: number;
+
+  /**
+   * @generated from field: string principal = 4;
+   */
+  principal: string;
+
+  /**
+   * This much of their interest and principal has fallen due and is not paid.
+   *
+   * @generated from field: string due = 5;
+   */
+  due: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.LoanBand.
+ * Use `create(LoanBandSchema)` to create a new message.
+ */
+export const LoanBandSchema: GenMessage<LoanBand> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_bank, 51);
 
 /**
  * @generated from message evenkeel.v1.ClaimNameRequest
@@ -1520,7 +2268,7 @@ export type ClaimNameRequest = Message<"evenkeel.v1.ClaimNameRequest"> & {
  * Use `create(ClaimNameRequestSchema)` to create a new message.
  */
 export const ClaimNameRequestSchema: GenMessage<ClaimNameRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 39);
+  messageDesc(file_evenkeel_v1_bank, 52);
 
 /**
  * @generated from message evenkeel.v1.ClaimNameResponse
@@ -1549,7 +2297,7 @@ export type ClaimNameResponse = Message<"evenkeel.v1.ClaimNameResponse"> & {
  * Use `create(ClaimNameResponseSchema)` to create a new message.
  */
 export const ClaimNameResponseSchema: GenMessage<ClaimNameResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 40);
+  messageDesc(file_evenkeel_v1_bank, 53);
 
 /**
  * @generated from message evenkeel.v1.ResolveNamesRequest
@@ -1582,7 +2330,7 @@ export type ResolveNamesRequest = Message<"evenkeel.v1.ResolveNamesRequest"> & {
  * Use `create(ResolveNamesRequestSchema)` to create a new message.
  */
 export const ResolveNamesRequestSchema: GenMessage<ResolveNamesRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 41);
+  messageDesc(file_evenkeel_v1_bank, 54);
 
 /**
  * @generated from message evenkeel.v1.ResolveNamesResponse
@@ -1618,7 +2366,7 @@ export type ResolveNamesResponse = Message<"evenkeel.v1.ResolveNamesResponse"> &
  * Use `create(ResolveNamesResponseSchema)` to create a new message.
  */
 export const ResolveNamesResponseSchema: GenMessage<ResolveNamesResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 42);
+  messageDesc(file_evenkeel_v1_bank, 55);
 
 /**
  * @generated from message evenkeel.v1.NamedAccount
@@ -1651,7 +2399,7 @@ export type NamedAccount = Message<"evenkeel.v1.NamedAccount"> & {
  * Use `create(NamedAccountSchema)` to create a new message.
  */
 export const NamedAccountSchema: GenMessage<NamedAccount> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 43);
+  messageDesc(file_evenkeel_v1_bank, 56);
 
 /**
  * @generated from message evenkeel.v1.AccountNames
@@ -1675,7 +2423,7 @@ export type AccountNames = Message<"evenkeel.v1.AccountNames"> & {
  * Use `create(AccountNamesSchema)` to create a new message.
  */
 export const AccountNamesSchema: GenMessage<AccountNames> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_bank, 44);
+  messageDesc(file_evenkeel_v1_bank, 57);
 
 /**
  * Every value after `exists` is a refusal. Later releases may add refusals.
@@ -1724,7 +2472,7 @@ export const BankStatus = {
   PRODUCT_UNKNOWN: 5,
 
   /**
-   * The borrower has no loan.
+   * The borrower has no loan with that number.
    *
    * @generated from enum value: BANK_STATUS_LOAN_UNKNOWN = 6;
    */
@@ -1841,6 +2589,34 @@ export const BankStatus = {
    * @generated from enum value: BANK_STATUS_REFUSED = 22;
    */
   REFUSED: 22,
+
+  /**
+   * The instalment loan is paid out already. Open another one.
+   *
+   * @generated from enum value: BANK_STATUS_SECOND_DRAW = 23;
+   */
+  SECOND_DRAW: 23,
+
+  /**
+   * A loan of the borrower is past due or written off, so nothing can be drawn.
+   *
+   * @generated from enum value: BANK_STATUS_IN_ARREARS = 24;
+   */
+  IN_ARREARS: 24,
+
+  /**
+   * The loan is written off, and takes only repayments.
+   *
+   * @generated from enum value: BANK_STATUS_WRITTEN_OFF = 25;
+   */
+  WRITTEN_OFF: 25,
+
+  /**
+   * Nothing is owed on the loan, so it cannot be written off.
+   *
+   * @generated from enum value: BANK_STATUS_NOTHING_OWED = 26;
+   */
+  NOTHING_OWED: 26,
 } as const;
 
 /**
@@ -1921,7 +2697,7 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
 /**
  * Keeps the loans, business days, reports and account names of institutions, which `evenkeel bank open`
  * makes. Every server offers it. A request names an institution by the number of its `ledger`, and a loan by
- * that and the `borrower`, which is a party's number.
+ * that, the `borrower`, which is a party's number, and its number `loan`, which is 0 unless it is given.
  *
  * ## Numbers and days
  *
@@ -1933,7 +2709,7 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
  *
  * An order has an `id` from 1 to 2^128-2, which the caller chooses before the first try. It becomes the id of
  * the order's first transfer. Sent again to any server, the order answers `exists`
- * with the result of the first booking. OpenLoan is identified by its borrower, CloseDay by its day, and
+ * with the result of the first booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and
  * ClaimName by its name.
  *
  * ## Refusals and errors
@@ -1953,8 +2729,8 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
  */
 export const Bank: GenService<{
   /**
-   * Creates a borrower's accounts and grants the limit. A repeat completes a call that broke off. A repeat
-   * with other values is `loan_differs`.
+   * Opens a credit line, or with a `schedule` an instalment loan. A repeat completes a call that broke off. A
+   * repeat with other values is `loan_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenLoan
    */
@@ -1964,7 +2740,7 @@ export const Bank: GenService<{
     output: typeof OpenLoanResponseSchema;
   },
   /**
-   * Returns a loan's contract and what the borrower owes.
+   * Returns a loan's contract, what the borrower owes, and the schedule of an instalment loan.
    *
    * @generated from rpc evenkeel.v1.Bank.GetLoan
    */
@@ -1972,6 +2748,26 @@ export const Bank: GenService<{
     methodKind: "unary";
     input: typeof GetLoanRequestSchema;
     output: typeof GetLoanResponseSchema;
+  },
+  /**
+   * Returns a borrower's loans in pages, ascending by number.
+   *
+   * @generated from rpc evenkeel.v1.Bank.ListLoans
+   */
+  listLoans: {
+    methodKind: "unary";
+    input: typeof ListLoansRequestSchema;
+    output: typeof ListLoansResponseSchema;
+  },
+  /**
+   * Works out a schedule, as `evenkeel loan plan` does. It needs no institution, and books nothing.
+   *
+   * @generated from rpc evenkeel.v1.Bank.PreviewSchedule
+   */
+  previewSchedule: {
+    methodKind: "unary";
+    input: typeof PreviewScheduleRequestSchema;
+    output: typeof PreviewScheduleResponseSchema;
   },
   /**
    * Changes how much principal the borrower may owe. A limit below the principal stops further draws.
@@ -1984,7 +2780,7 @@ export const Bank: GenService<{
     output: typeof SetLimitResponseSchema;
   },
   /**
-   * Pays an amount of the credit into the borrower's current account.
+   * Pays an amount of the credit into the borrower's current account. An instalment loan is drawn once.
    *
    * @generated from rpc evenkeel.v1.Bank.Draw
    */
@@ -1995,7 +2791,7 @@ export const Bank: GenService<{
   },
   /**
    * Charges the interest of all closed days, and pays debts from the current account in the order of the
-   * product's terms. What is left over stays on the current account.
+   * product's terms. What is left over stays on the current account. After a write-off it pays the claim.
    *
    * @generated from rpc evenkeel.v1.Bank.Repay
    */
@@ -2033,6 +2829,16 @@ export const Bank: GenService<{
     methodKind: "unary";
     input: typeof CorrectRequestSchema;
     output: typeof CorrectResponseSchema;
+  },
+  /**
+   * Takes all that is owed on a loan to the losses, for good. The borrower still owes it as a claim.
+   *
+   * @generated from rpc evenkeel.v1.Bank.WriteOff
+   */
+  writeOff: {
+    methodKind: "unary";
+    input: typeof WriteOffRequestSchema;
+    output: typeof WriteOffResponseSchema;
   },
   /**
    * Returns the institutions that the caller may use, in pages, ascending by ledger.
@@ -2094,6 +2900,16 @@ export const Bank: GenService<{
     methodKind: "unary";
     input: typeof GetReportRequestSchema;
     output: typeof GetReportResponseSchema;
+  },
+  /**
+   * Returns the loans by days past due. It reads every loan, so a large institution needs a long deadline.
+   *
+   * @generated from rpc evenkeel.v1.Bank.GetLoanBook
+   */
+  getLoanBook: {
+    methodKind: "unary";
+    input: typeof GetLoanBookRequestSchema;
+    output: typeof GetLoanBookResponseSchema;
   },
   /**
    * Gives an account an IBAN or account number for good. The ledger need not be an institution's.

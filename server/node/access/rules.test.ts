@@ -32,9 +32,13 @@ const TABLE = `
   Bank/ReverseRepayment        .      .     .      x      .        .       .             .      x      .
   Bank/ChargeFee               .      .     .      x      .        .       .             .      x      .
   Bank/Correct                 .      .     .      x      .        .       .             .      x      .
+  Bank/WriteOff                .      .     .      x      .        .       .             .      x      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .
   Bank/ClaimName               .      .     .      x      .        .       .             .      x      .
   Bank/GetLoan                 .      .     x      .      .        .       .             .      x      .
+  Bank/ListLoans               .      .     x      .      .        .       .             .      x      .
+  Bank/PreviewSchedule         .      .     x      .      .        .       .             .      x      .
+  Bank/GetLoanBook             .      .     x      .      .        .       .             .      x      .
   Bank/ListInstitutions        .      .     x      .      .        .       .             .      x      .
   Bank/GetInstitution          .      .     x      .      .        .       .             .      x      .
   Bank/GetDay                  .      .     x      .      .        .       .             .      x      .

@@ -133,9 +133,16 @@ export const DAY_CALLS = {
   },
 } satisfies Partial<Answerers>;
 
-export function termsMessage({ product, from, rate, dayCount, rounding, repayment }: Terms) {
-  const choices = { dayCount, rounding, repayment: [...repayment] };
-  return { product, fromDay: formatDay(from), rate: formatRate(rate), ...choices };
+export function termsMessage({ from, rate, repayment, graceDays, ...terms }: Terms) {
+  return {
+    early: 'next',
+    ...terms,
+    fromDay: formatDay(from),
+    rate: formatRate(rate),
+    repayment: [...repayment],
+    graceDays: graceDays ?? 0,
+    hasGraceDays: graceDays !== undefined,
+  };
 }
 
 /** The bank's messages name the options of its commands, and these calls have fields for them. */
@@ -148,12 +155,12 @@ function reworded(error: unknown): never {
   throw new BankError(error.code, message);
 }
 
-function dayIn(field: string, text: string): Day | undefined {
+export function dayIn(field: string, text: string): Day | undefined {
   return text === '' ? undefined : parseDay(field, text);
 }
 
-/** A token is the number of the ledger or day with which the page begins. */
-function tokenIn(token: string): number | undefined {
+/** A token is the number of the ledger, day or loan with which the page begins. */
+export function tokenIn(token: string): number | undefined {
   if (token === '') return undefined;
   if (/^\d{1,10}$/.test(token)) return Number(token);
   throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');

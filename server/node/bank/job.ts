@@ -14,6 +14,7 @@ import type { Ask } from '../jobs/serve.ts';
 import { DAY_CALLS } from './days.ts';
 import { type Answerer, type Answerers, noteIn } from './fields.ts';
 import { Institutions } from './institutions.ts';
+import { LOAN_READS } from './loan-reads.ts';
 import { LOAN_CALLS } from './loans.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from './messages.ts';
 import { NAME_CALLS } from './names.ts';
@@ -24,7 +25,7 @@ interface RunningJob {
   readonly failures: Map<unknown, number>;
 }
 
-const CALLS: Answerers = { ...LOAN_CALLS, ...DAY_CALLS, ...NAME_CALLS };
+const CALLS: Answerers = { ...LOAN_CALLS, ...LOAN_READS, ...DAY_CALLS, ...NAME_CALLS };
 
 /** All jobs share the institutions, and so their client. Each of its calls is made for one job. */
 const running = new AsyncLocalStorage<RunningJob>();

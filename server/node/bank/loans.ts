@@ -5,20 +5,20 @@ import {
   bookRepayment,
   dayOfOpening,
   formatDay,
-  formatRate,
   Loan,
+  openInstalmentLoan,
   openLoan,
   parseDay,
   parseRate,
   type Receipt,
   reverseRepayment,
   setLimit,
-  standingOf,
+  writeOff,
 } from '../../../bank/index.ts';
-import { CorrectionKind } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { CorrectionKind, type OpenLoanRequest } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { termsMessage } from './days.ts';
 import { type Answerers, type Context, numberIn, statusOfWrite } from './fields.ts';
+import { scheduleIn, withFieldNames } from './schedules.ts';
 
 /** Higher parties belong to the ledger itself. */
 const BORROWER_MAX = 2n ** 64n - 3n;
@@ -26,47 +26,11 @@ const BORROWER_MAX = 2n ** 64n - 3n;
 /** Each of these checks all fields before its first call to the ledger. */
 export const LOAN_CALLS = {
   async openLoan(request, context) {
-    const { product, margin, dueDay } = request;
-    if (product === 0) throw invalid('product: missing; GetInstitution lists the products');
-    if (dueDay > 31) throw invalid('due_day: must be 1 to 31');
-    const asked = {
-      party: borrowerIn(request),
-      product,
-      limit: numberIn('limit', request.limit),
-      margin: margin === '' ? 0 : parseRate('margin', margin),
-      dueDate: dueDay || 1,
-    };
-    const opened = await openLoan(await context.institution(), asked);
+    if (request.product === 0) throw invalid('product: missing; GetInstitution lists the products');
+    const open = request.schedule === undefined ? openLine : openWithSchedule;
+    const opened = await open(request, context);
     const day = await dayOfOpening(opened.loan);
     return { ...receiptMessage({ ...opened, day }), accounts: accountsMessage(opened.loan) };
-  },
-
-  async getLoan(request, context) {
-    const loan = await loanIn(request, context);
-    const { contract } = loan;
-    const standing = await standingOf(loan);
-    const { terms, chargedThrough } = standing;
-    return {
-      loan: {
-        product: contract.product,
-        margin: formatRate(contract.margin),
-        dueDay: contract.dueDate,
-        firstDay: formatDay(contract.firstDay),
-        ...(terms && { terms: termsMessage(terms) }),
-        openDay: formatDay(standing.today),
-        chargedThrough: chargedThrough < contract.firstDay ? '' : formatDay(chargedThrough),
-        limit: `${standing.limit}`,
-        undrawn: `${standing.undrawn}`,
-        overLimit: `${standing.overLimit}`,
-        principal: `${standing.principal}`,
-        interestDue: `${standing.interest}`,
-        feesDue: `${standing.fees}`,
-        unchargedInterest: `${standing.uncharged}`,
-        owed: `${standing.owed}`,
-        current: `${standing.current}`,
-        accounts: accountsMessage(loan),
-      },
-    };
   },
 
   async setLimit(request, context) {
@@ -81,12 +45,16 @@ export const LOAN_CALLS = {
 
   async repay(request, context) {
     const order = { ...orderIn(request, context), paysIn: request.payIn };
-    const { paid, ...receipt } = await bookRepayment(await loanIn(request, context), order);
+    const { paid, recovered, ...receipt } = await bookRepayment(
+      await loanIn(request, context),
+      order,
+    );
     return {
       ...receiptMessage(receipt),
       paidFees: `${paid.fees}`,
       paidInterest: `${paid.interest}`,
       paidPrincipal: `${paid.principal}`,
+      recovered: `${recovered}`,
     };
   },
 
@@ -119,17 +87,57 @@ export const LOAN_CALLS = {
     } as const;
     return receiptMessage(await bookCorrection(await loanIn(request, context), order));
   },
+
+  async writeOff(request, context) {
+    const order = { id: numberIn('id', request.id), ...noteOf(context) };
+    const receipt = await writeOff(await loanIn(request, context), order);
+    return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
+  },
 } satisfies Partial<Answerers>;
 
-function borrowerIn({ borrower }: { readonly borrower: string }): bigint {
+async function openLine(request: OpenLoanRequest, context: Context) {
+  const { product, margin, dueDay, loan: number } = request;
+  if (dueDay > 31) throw invalid('due_day: must be 1 to 31');
+  if (request.rate !== '')
+    throw invalid('rate: only an instalment loan has a fixed one; give a schedule, or a margin');
+  const asked = {
+    party: borrowerIn(request),
+    number,
+    product,
+    limit: numberIn('limit', request.limit),
+    margin: margin === '' ? 0 : parseRate('margin', margin),
+    dueDate: dueDay || 1,
+  };
+  return openLoan(await context.institution(), asked);
+}
+
+async function openWithSchedule(request: OpenLoanRequest, context: Context) {
+  const { product, margin, rate, loan: number } = request;
+  if (request.limit !== '') throw invalid('limit: a schedule has its principal; leave it out');
+  if (request.dueDay !== 0) throw invalid('due_day: a schedule has its start_day; leave it out');
+  const asked = {
+    party: borrowerIn(request),
+    number,
+    product,
+    ...scheduleIn(request.schedule),
+    ...(margin !== '' && { margin: parseRate('margin', margin) }),
+    ...(rate !== '' && { fixedRate: parseRate('rate', rate) }),
+  };
+  return openInstalmentLoan(await context.institution(), asked).catch(withFieldNames);
+}
+
+export function borrowerIn({ borrower }: { readonly borrower: string }): bigint {
   const party = numberIn('borrower', borrower);
   if (party < 1n || party > BORROWER_MAX) throw invalid('borrower: must be a party, 1 to 2^64-3');
   return party;
 }
 
-async function loanIn(request: { readonly borrower: string }, context: Context): Promise<Loan> {
+export async function loanIn(
+  request: { readonly borrower: string; readonly loan: number },
+  context: Context,
+): Promise<Loan> {
   const party = borrowerIn(request);
-  return Loan.load(await context.institution(), party);
+  return Loan.load(await context.institution(), party, request.loan);
 }
 
 function orderIn({ id, amount }: Readonly<Record<'id' | 'amount', string>>, context: Context) {
@@ -145,7 +153,7 @@ function receiptMessage(receipt: Receipt) {
   return { status: statusOfWrite(receipt), day: formatDay(receipt.day) };
 }
 
-function accountsMessage(loan: Loan) {
+export function accountsMessage(loan: Loan) {
   return {
     current: `${loan.account('current')}`,
     principal: `${loan.account('principal')}`,

@@ -36,6 +36,10 @@ const STREAM_ONLY = [
 /** Only the ledger sets these. A request may have them, so that a transfer can be sent as it was read. */
 const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp'];
 
+const SCHEDULE_AMOUNTS = ['ScheduleTerms.principal', 'ScheduleTerms.balloon'];
+/** Only some loans have these amounts. */
+const OPTIONAL = ['OpenLoanRequest.limit', 'ScheduleTerms.balloon'];
+
 /** The statuses that a result's `ok` stands for. */
 export const SUCCESSES: readonly string[] = ['ok', 'created', 'exists'];
 
@@ -52,6 +56,7 @@ export function formOf(field: DescField): Form {
 
 /** The service Bank has its ids and amounts as text. Requests write them as those of Ledger. */
 export function numberFormOf(field: DescField): 'id' | 'u128' | null {
+  if (SCHEDULE_AMOUNTS.includes(nameOf(field))) return 'u128';
   if (field.scalar !== ScalarType.STRING || !field.parent.name.endsWith('Request')) return null;
   if (ID.test(field.name)) return 'id';
   return field.name === 'amount' || field.name === 'limit' ? 'u128' : null;
@@ -63,6 +68,7 @@ export function requiredOf({ fields, file }: DescMessage): DescField[] {
   return fields.filter(
     (field) =>
       field.fieldKind === 'scalar' &&
+      !OPTIONAL.includes(nameOf(field)) &&
       (numberFormOf(field) !== null || (isOfBank && field.name === 'ledger')),
   );
 }

@@ -83,13 +83,13 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
 }
 
 /**
- * Every request but that of ListInstitutions has its ledger in field 1. The worker reads the rest. Null
+ * A request that names a ledger has it in field 1. The worker reads the rest. Null
  * stands for all ledgers that the caller may use.
  */
 function ledgerOf(method: DescMethod, request: Buffer): number | null {
   if (request.length > BANK_REQUEST_BYTES_MAX)
     throw invalid(`the request has ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}`);
-  if (method === Bank.method.listInstitutions) return null;
+  if (method.input.field.ledger === undefined) return null;
   let ledger: number;
   try {
     ({ ledger } = fromBinary(GetInstitutionRequestSchema, request, { readUnknownFields: false }));

@@ -1,0 +1,37 @@
+// Commands and the service Bank read and write these parts of an agreement in the same words.
+
+import { BankError } from '../basics/error.ts';
+import { DAY_COUNTS, type DayCount, dayCountName } from '../interest/day-count.ts';
+import type { Timing } from '../interest/periods.ts';
+import { ROUNDINGS, type Rounding } from '../interest/terms.ts';
+
+type Every = Pick<Timing, 'every' | 'step'>;
+
+/** Reads `1m` or `14d`. The agreement checks the range. */
+export function parseEvery(field: string, text: string): Every {
+  const [, count, unit] = /^(\d{1,9}) ?(m|months?|d|days?)$/.exec(text.trim().toLowerCase()) ?? [];
+  if (unit !== undefined)
+    return { every: Number(count), step: unit[0] === 'm' ? 'months' : 'days' };
+  throw new BankError(
+    'bad_input',
+    `${field}: ${JSON.stringify(text)} is not a number of months or days; write it as 1m or 14d`,
+  );
+}
+
+export function formatEvery({ every, step }: Every): string {
+  return `${every}${step[0]}`;
+}
+
+export function parseDayCount(field: string, text: string): DayCount {
+  return oneOf(field, dayCountName(text), DAY_COUNTS);
+}
+
+export function parseRounding(field: string, text: string): Rounding {
+  return oneOf(field, text, ROUNDINGS);
+}
+
+function oneOf<Word extends string>(field: string, text: string, words: readonly Word[]): Word {
+  const word = words.find((one) => one === text);
+  if (word !== undefined) return word;
+  throw new BankError('bad_input', `${field}: must be one of ${words.join(', ')}`);
+}

@@ -1,0 +1,117 @@
+import {
+  formatDay,
+  formatRate,
+  type Loan,
+  loanBook,
+  loansOf,
+  parseDay,
+  parseDayCount,
+  parseRate,
+  parseRounding,
+  planLoan,
+  readSchedule,
+  type Standing,
+  standingOf,
+  standingsOf,
+} from '../../../bank/index.ts';
+import { dayIn, termsMessage, tokenIn } from './days.ts';
+import { type Answerers, pageRowsIn } from './fields.ts';
+import { accountsMessage, borrowerIn, loanIn } from './loans.ts';
+import {
+  instalmentMessage,
+  scheduleIn,
+  scheduleMessage,
+  scheduleTermsMessage,
+  withFieldNames,
+} from './schedules.ts';
+
+export const LOAN_READS = {
+  async getLoan(request, context) {
+    const day = dayIn('day', request.day);
+    const loan = await loanIn(request, context);
+    const then = day === undefined ? null : await readSchedule(loan, day);
+    const standing = await standingOf(loan);
+    const schedule = then ?? standing.schedule;
+    return {
+      loan: loanMessage(loan, standing),
+      ...(schedule && { schedule: scheduleMessage(schedule) }),
+    };
+  },
+
+  async listLoans(request, context) {
+    const [party, rows] = [borrowerIn(request), pageRowsIn(request.limit)];
+    const first = tokenIn(request.pageToken) ?? 0;
+    const all = await loansOf(await context.institution(), party);
+    const left = all.filter(({ number }) => number >= first);
+    const standings = await standingsOf(left.slice(0, rows));
+    return {
+      loans: standings.map((standing, i) => loanMessage(left[i]!, standing)),
+      nextPageToken: `${left[rows]?.number ?? ''}`,
+    };
+  },
+
+  async previewSchedule({ schedule: terms, rate, dayCount, rounding }) {
+    try {
+      const { schedule, interest, effectiveRate } = planLoan({
+        ...scheduleIn(terms),
+        start: parseDay('schedule.start_day', terms!.startDay),
+        rate: parseRate('rate', rate),
+        dayCount: parseDayCount('day_count', dayCount),
+        rounding: parseRounding('rounding', rounding || 'even'),
+      });
+      return {
+        schedule: schedule.map(instalmentMessage),
+        interest: `${interest}`,
+        effectiveRate: formatRate(effectiveRate),
+      };
+    } catch (error) {
+      return withFieldNames(error);
+    }
+  },
+
+  async getLoanBook(_, context) {
+    const { day, bands, writtenOff } = await loanBook(await context.institution());
+    return {
+      day: formatDay(day),
+      bands: bands.map(({ toDays, principal, due, ...band }) => ({
+        ...band,
+        toDays: toDays ?? 0,
+        principal: `${principal}`,
+        due: `${due}`,
+      })),
+      writtenOffLoans: writtenOff.loans,
+      claims: `${writtenOff.claims}`,
+    };
+  },
+} satisfies Partial<Answerers>;
+
+function loanMessage(loan: Loan, standing: Standing) {
+  const { contract } = loan;
+  const { terms, chargedThrough, schedule, claim } = standing;
+  const rate = formatRate(contract.margin);
+  return {
+    number: loan.number,
+    product: contract.product,
+    ...(contract.instalments?.isFixed ? { fixedRate: rate } : { margin: rate }),
+    dueDay: contract.dueDate,
+    firstDay: formatDay(contract.firstDay),
+    ...(terms && { terms: termsMessage(terms) }),
+    ...(schedule && { scheduleTerms: scheduleTermsMessage(schedule) }),
+    openDay: formatDay(standing.today),
+    chargedThrough: chargedThrough < contract.firstDay ? '' : formatDay(chargedThrough),
+    limit: `${standing.limit}`,
+    undrawn: `${standing.undrawn}`,
+    overLimit: `${standing.overLimit}`,
+    principal: `${standing.principal}`,
+    interestDue: `${standing.interest}`,
+    feesDue: `${standing.fees}`,
+    unchargedInterest: `${standing.uncharged}`,
+    owed: `${standing.owed}`,
+    current: `${standing.current}`,
+    daysPastDue: standing.daysPastDue,
+    due: `${standing.due}`,
+    writtenOff: claim !== null,
+    claim: `${claim ?? ''}`,
+    accounts: accountsMessage(loan),
+  };
+}
