@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { NameCode, ownAccountId, spareAccountId, TransferCode } from '../bank/basics/chart.ts';
 import { allNames, claimName, namesOf, resolveNames } from '../bank/index.ts';
 import { claimId, keyOf } from '../bank/names/claims.ts';
-import { AccountFlag, accountId, id } from '../client/index.ts';
+import { AccountFlag, accountId, ClientError, id } from '../client/index.ts';
 import { parseBorrower, partyOf } from '../cmd/bank/borrower-arg.ts';
 import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
 import { refusal, startBanks } from './bank-setup.ts';
@@ -137,6 +137,18 @@ describe('digits', () => {
       accountIdOf(null as never, parseAccount('account', text)),
     );
     expect(await Promise.all(ids)).toEqual([9999n, 0x12345n, 123_456n]);
+  });
+
+  it('are taken as ids, after one wait and one warning, while names are unavailable', async () => {
+    const whoami = vi.fn(() => client.whoami());
+    const topology = vi.fn(() => Promise.reject(new ClientError('unavailable', 'a unit is down')));
+    const failing = { whoami, topology } as never;
+    const idOf = (text: string) => accountIdOf(failing, parseAccount('account', text));
+    const warn = vi.spyOn(console, 'error').mockImplementation(() => {});
+    const ids = [...(await Promise.all(['700001', '700002'].map(idOf))), await idOf('700003')];
+    expect(ids).toEqual([700_001n, 700_002n, 700_003n]);
+    expect([warn, whoami, topology].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 2]);
+    warn.mockRestore();
   });
 
   it("name a borrower only as the current account's name", async () => {

@@ -21,6 +21,8 @@ export interface NameFlags {
 
 /** A command that was given ids goes on without the names after this time. */
 const NAMES_WAIT_MS = 2_000;
+/** These clients have waited in vain, and their commands do not wait again. */
+const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
 
 export function withNameLedger(command: Command): Command {
   return command.option(
@@ -89,12 +91,14 @@ export async function ifReadable<T>(
   what: string,
   read: (timeoutMs: number) => Promise<T>,
 ): Promise<T | null> {
-  if ((await readableIn(client, ledger)) === 'none') return null;
+  if (WITHOUT_NAMES.has(client) || (await readableIn(client, ledger)) === 'none') return null;
   try {
     return await read(NAMES_WAIT_MS);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    console.error(`warning: not all units answer, so it is not known ${what}`);
+    if (!WITHOUT_NAMES.has(client))
+      console.error(`warning: not all units answer, so it is not known ${what}`);
+    WITHOUT_NAMES.add(client);
     return null;
   }
 }

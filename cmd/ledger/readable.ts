@@ -1,4 +1,7 @@
-import { ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { ClientError, type EvenkeelClient, type Identity } from '../../client/index.ts';
+
+/** A command asks once who it is, however many accounts and ledgers it reads. */
+const IDENTITIES = new WeakMap<EvenkeelClient, Promise<Identity>>();
 
 /**
  * Tells which accounts of a ledger, or of any, the caller may read. Finding out by trying would put a refusal
@@ -8,8 +11,9 @@ export async function readableIn(
   client: EvenkeelClient,
   ledger: number | undefined,
 ): Promise<'all' | 'some' | 'none'> {
+  if (!IDENTITIES.has(client)) IDENTITIES.set(client, client.whoami());
   try {
-    const { inForce, grants } = await client.whoami();
+    const { inForce, grants } = await IDENTITIES.get(client)!;
     const own = grants.filter(
       (one) => one.role === 'reader' && [0, ledger ?? one.ledger].includes(one.ledger),
     );
