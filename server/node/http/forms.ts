@@ -63,14 +63,17 @@ export function numberFormOf(field: DescField): 'id' | 'u128' | null {
 }
 
 /** Lists the fields without which the bank would refuse a request. */
-export function requiredOf({ fields, file }: DescMessage): DescField[] {
-  const isOfBank = file.name.endsWith('/bank');
-  return fields.filter(
+export function requiredOf(message: DescMessage): DescField[] {
+  return message.fields.filter(
     (field) =>
       field.fieldKind === 'scalar' &&
       !OPTIONAL.includes(nameOf(field)) &&
-      (numberFormOf(field) !== null || (isOfBank && field.name === 'ledger')),
+      (numberFormOf(field) !== null || (isOfBank(message) && field.name === 'ledger')),
   );
+}
+
+export function isOfBank({ file }: DescMessage): boolean {
+  return file.name.endsWith('/bank');
 }
 
 export function fieldsOf({ fields }: DescMessage): DescField[] {

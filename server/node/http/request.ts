@@ -8,6 +8,7 @@ import {
   formOf,
   type Integer,
   isIgnored,
+  isOfBank,
   numberFormOf,
   perMessage,
   requiredOf,
@@ -86,6 +87,8 @@ class Translation {
       const field = fieldsByName(schema).get(name);
       this.#path.push(/^[\w-]{1,64}$/.test(name) ? name : '?');
       if (field === undefined) {
+        if (name === 'id' && isOfBank(schema))
+          this.#fail('this call needs none, and is safe to repeat as it is; leave it out');
         const known = fieldsOf(schema).map(({ jsonName }) => jsonName);
         this.#fail(`unknown field; ${schema.name} has ${known.join(', ') || 'no fields'}`);
       }
