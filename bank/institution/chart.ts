@@ -1,4 +1,4 @@
-import type { Transfer } from '../../client/index.ts';
+import type { EvenkeelClient, Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
   LaterBorrowerCode,
@@ -73,6 +73,12 @@ const TRIES_MAX = 64;
 /** Gives the institution's chart as it is now. */
 export async function chartOf(institution: Institution): Promise<Chart> {
   return chartFrom(await entriesOf(institution));
+}
+
+/** Rejects with `release_too_old` unless the cluster keeps notes, which a search for a reference needs too. */
+export async function assertKeepsCharts(client: EvenkeelClient): Promise<void> {
+  const search = client.queryTransfers({ reference: 'the chart', limit: 1 });
+  await Array.fromAsync(search).catch(tooOldFor('chart'));
 }
 
 /** Enters the codes that are new or differ, all or none, and gives their number. */

@@ -5,7 +5,7 @@ import { tooOldFor } from '../basics/too-old.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { enterChart } from './chart.ts';
+import { assertKeepsCharts, enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
@@ -50,6 +50,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
         `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
       );
   }
+  if (charter.chart?.length) await assertKeepsCharts(client);
   await client.createLedger(ledger).catch(tooOldFor('currency'));
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
