@@ -165,6 +165,7 @@ describe('a loan', () => {
       [{ note: { partyName: '\u001b[31m' } }, 'note.party_name: character 1'],
       [{ note: { reference: 'x'.repeat(36) } }, 'note.reference: 36 characters'],
       [{ note: { text: 'x'.repeat(2_000) } }, 'note.text: 2000 bytes'],
+      [{ note: { text: 'x'.repeat(70_000) } }, 'the request: 700'],
       [{ note: { valueDay: '2024-01-01' } }, 'note.value_day: the bank sets it'],
     ] as const) {
       const refused = lender.call(method.draw, { ...order('1'), ...fields });

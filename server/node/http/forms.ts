@@ -33,8 +33,17 @@ const STREAM_ONLY = [
   'CreateTransfersResponse.message',
   'CreateTransfersResponse.messages',
 ];
-/** Only the ledger sets these. A request may have them, so that a transfer can be sent as it was read. */
+/** Only the ledger sets these, and a request's values are dropped. */
 const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp'];
+/** The bank needs these beside the ledger, ids and amounts. */
+const REQUIRED = [
+  'OpenLoanRequest.product',
+  'CorrectRequest.kind',
+  'CorrectRequest.day',
+  'CloseDayRequest.day',
+  'GetReportRequest.kind',
+  'ClaimNameRequest.name',
+];
 
 const SCHEDULE_AMOUNTS = ['ScheduleTerms.principal', 'ScheduleTerms.balloon'];
 /** Only some loans have these amounts. */
@@ -66,9 +75,10 @@ export function numberFormOf(field: DescField): 'id' | 'u128' | null {
 export function requiredOf(message: DescMessage): DescField[] {
   return message.fields.filter(
     (field) =>
-      field.fieldKind === 'scalar' &&
-      !OPTIONAL.includes(nameOf(field)) &&
-      (numberFormOf(field) !== null || (isOfBank(message) && field.name === 'ledger')),
+      REQUIRED.includes(nameOf(field)) ||
+      (field.fieldKind === 'scalar' &&
+        !OPTIONAL.includes(nameOf(field)) &&
+        (numberFormOf(field) !== null || (isOfBank(message) && field.name === 'ledger'))),
   );
 }
 

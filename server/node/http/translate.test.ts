@@ -1,7 +1,11 @@
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DrawRequestSchema, OpenLoanRequestSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import {
+  CloseDayRequestSchema,
+  DrawRequestSchema,
+  OpenLoanRequestSchema,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
 import {
   CreateTransfersRequestSchema,
   CreateTransfersResponseSchema,
@@ -48,6 +52,7 @@ describe('a request', () => {
     expect(draw).toMatchObject({ borrower: '255', id: '7', amount: '0' });
     expect(() => read(DrawRequestSchema, '{"amount": 12.5}')).toThrow('amount: a JSON number');
     expect(() => read(DrawRequestSchema, '{"ledger": 1}')).toThrow('borrower: missing');
+    expect(() => read(CloseDayRequestSchema, '{"ledger": 1}')).toThrow('day: missing');
     expect(() => read(OpenLoanRequestSchema, '{"id": "1"}')).toThrow('id: this call needs none');
   });
 

@@ -88,7 +88,9 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
  */
 function ledgerOf(method: DescMethod, request: Buffer): number | null {
   if (request.length > BANK_REQUEST_BYTES_MAX)
-    throw invalid(`the request has ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}`);
+    throw invalid(
+      `the request: ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}; shorten its note or its lists`,
+    );
   if (method.input.field.ledger === undefined) return null;
   let ledger: number;
   try {
