@@ -178,7 +178,7 @@ describe('a loan', () => {
       call.end(Buffer.concat([encodeMessage(method.draw.input, order('1')), Buffer.from(bytes)]));
       return (await ended).details;
     };
-    expect(await withField(0x18, 2)).toContain('unknown field 3: this server is older');
+    expect(await withField(0x78, 2)).toContain('unknown field 15: this server is older');
     expect(await withField(0x32, 3, 0x12, 1, 0xff)).toBe('note.text: not UTF-8');
     expect(await standing()).toMatchObject({ principal: '0' });
   });
