@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type DescMessage, fromBinary } from '@bufbuild/protobuf';
+import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import {
   CreateLedgerResponseSchema,
@@ -455,6 +455,23 @@ export class EvenkeelClient {
       ...plain(fromBinary(ListLedgersResponseSchema, response)).ledgers,
     ];
     return this.#read('Cluster/ListLedgers', nothing, decode, options);
+  }
+
+  /**
+   * Gives the id of the ledger's account with this IBAN or account number, or null. The roles `lender`
+   * and `compliance` may ask this too.
+   */
+  async resolveName(
+    ledger: number,
+    name: string,
+    options: CallOptions = {},
+  ): Promise<bigint | null> {
+    const { method } = (await import('../proto/evenkeel/v1/bank_pb.ts')).Bank;
+    const { input, output } = method.resolveNames;
+    const encode = () => Buffer.from(toBinary(input, create(input, { ledger, names: [name] })));
+    const decode = (response: Buffer) => fromBinary(output, response).accounts[0]?.accountId;
+    const accountId = await this.#read('Bank/ResolveNames', encode, decode, options);
+    return accountId ? BigInt(accountId) : null;
   }
 
   /**

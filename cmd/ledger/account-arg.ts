@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { type NamedAccount, resolveNames } from '../../bank/names/claims.ts';
 import { parseName, plainName } from '../../bank/names/name.ts';
-import { ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { type CallOptions, ClientError, type EvenkeelClient } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger } from '../../tools/terminal/parse.ts';
 import { readableIn } from './readable.ts';
@@ -46,30 +46,28 @@ export function parseAccount(field: string, typed: string, max = 2n ** 128n - 1n
 /**
  * Gives the id of an account that was typed. A name is looked for in `ledger`, a number or the text of
  * a flag, or else in all that the caller may read. `isMeant` says whether the digits of an id stand for
- * this account too.
+ * this account too. `lookUp` finds names for a caller who may not read their claims.
  */
 export async function accountIdOf(
   client: EvenkeelClient,
   arg: AccountArg,
   ledger?: number | string,
   isMeant: (accountId: bigint) => boolean = (accountId) => accountId === arg.id,
+  lookUp?: (name: string, ledger: number | undefined) => Promise<NamedAccount[]>,
 ): Promise<bigint> {
   if (arg.name === null) return arg.id!;
   const { field, id, name } = arg;
   const only =
     typeof ledger === 'string' ? parseLedger(await client.ledgers(), ledger).number : ledger;
-  if (id === null)
-    return theOnly(field, (await resolveNames(client, [name], { ledger: only }))[0]!, name, only);
-  const found = await ifReadable(
-    client,
-    only,
-    `whether ${name} is also an account's name`,
-    async (timeoutMs) => {
-      const [named] = await resolveNames(client, [name], { ledger: only, timeoutMs });
-      return named!.filter(({ accountId }) => !isMeant(accountId));
-    },
-  );
-  if (found === null || found.length === 0) return id;
+  const resolve = async (options: CallOptions = {}) =>
+    lookUp?.(name, only) ?? (await resolveNames(client, [name], { ledger: only, ...options }))[0]!;
+  if (id === null) return theOnly(field, await resolve(), name, only);
+  const what = `whether ${name} is also an account's name`;
+  const named = await (lookUp
+    ? resolve()
+    : ifReadable(client, only, what, (timeoutMs) => resolve({ timeoutMs })));
+  const found = named?.filter(({ accountId }) => !isMeant(accountId)) ?? [];
+  if (found.length === 0) return id;
   const own = only ?? (await client.lookupAccounts([id]))[0]?.ledger;
   const rival = found.find((one) => one.ledger === (own ?? one.ledger));
   const text = ({ accountId, ledger: number }: NamedAccount) =>

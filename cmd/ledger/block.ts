@@ -18,7 +18,13 @@ import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
-import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
+import {
+  type AccountArg,
+  accountIdOf,
+  type NameFlags,
+  parseAccount,
+  withNameLedger,
+} from './account-arg.ts';
 import { type EndFlags, endOf, isEndOf, parseEnd } from './block-end.ts';
 import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount, refusalOf } from './refusal.ts';
@@ -69,7 +75,7 @@ async function add(text: string, flags: AddFlags): Promise<void> {
   const blockId = flags.id === undefined ? id() : parseId('--id', flags.id);
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
-    const accountId = await accountIdOf(client, arg, flags.ledger);
+    const accountId = await meantBy(client, arg, flags);
     const { ledger } = await accountOf(client, accountId);
     await needBlockAccount(client, ledger, accountId);
     let order = block({ id: blockId, accountId, ledger, sides, reason, reference, timeout });
@@ -113,7 +119,7 @@ async function lift(text: string, flags: LiftFlags): Promise<void> {
 async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<void> {
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
-    const accountId = await accountIdOf(client, arg, flags.ledger);
+    const accountId = await meantBy(client, arg, flags);
     const account = await accountOf(client, accountId);
     const rows = [['block', 'stops', 'since', 'until', 'reference', 'reason']];
     // A cluster that is too old for the query has no blocked accounts.
@@ -135,6 +141,26 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
     }
     if (flags.json) return;
     console.log(rows.length > 1 ? table(rows) : `account ${formatId(accountId)} is not blocked`);
+  });
+}
+
+/** The role `compliance` can't read the claims of names, so the servers resolve them for it. */
+async function meantBy(
+  client: EvenkeelClient,
+  arg: AccountArg,
+  { ledger }: NameFlags,
+): Promise<bigint> {
+  const { inForce, grants } = await client.whoami();
+  const own = grants.filter(({ role }) => role === 'compliance').map((grant) => grant.ledger);
+  if (!inForce || own.length === 0) return accountIdOf(client, arg, ledger);
+  return accountIdOf(client, arg, ledger, undefined, async (name, only) => {
+    const all = own.includes(0) ? (await client.ledgers()).map(({ number }) => number) : own;
+    const found = [];
+    for (const number of only === undefined ? all : [only]) {
+      const accountId = await client.resolveName(number, name);
+      if (accountId !== null) found.push({ name, ledger: number, accountId });
+    }
+    return found;
   });
 }
 

@@ -24,7 +24,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'watchBatches',
   ],
   'Connecting and closing': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
-  Ledgers: ['createLedger', 'ledgers', 'trialBalance'],
+  Ledgers: ['createLedger', 'ledgers', 'trialBalance', 'resolveName'],
   'Names and rights': ['whoami', 'grants', 'grant', 'revoke', 'enableRights', 'approve', 'reject'],
   'The cluster': [
     'topology',
