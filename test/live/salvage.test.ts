@@ -47,6 +47,12 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
     eve: { unit: 3 },
   });
 
+  const ledgers = [
+    { number: 7, currency: 'kept', scale: 2, currencyCode: 'CNY' },
+    { number: 8, currency: 'lost', scale: 2, currencyCode: 'USD' },
+  ];
+  await client.createLedger(ledgers[0]!);
+
   // The far server's books wait for rounds, and it still seals, cosigns, exports and backs up.
   writeFileSync(file('former-policy'), await evenkeel(`audit policy ${near}`));
   await evenkeel(`backup ${file('backup')} ${far}`);
@@ -73,6 +79,9 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   const note = { text: '工资', metadata: { month: '1' }, valueDay: '2026-01-31' };
   const last = Array.from({ length: 50 }, () => ({ ...payment(bob, eve, 3n), note }));
   expectAllOk(await client.createTransfers(last));
+  await client.createLedger(ledgers[1]!);
+  const toAnn = payment(bob, ann, 7n);
+  expectAllOk(await client.createTransfers([toAnn]));
   const blocks = (['debits', 'credits'] as const).map((sides) =>
     block({ id: id(), accountId: eve, ledger: EUR, sides, reason: 'court order' }),
   );
@@ -102,6 +111,10 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   await old.ended;
   const successor = connect(onTestFinished, [cluster.server(3).address]);
   expectAllOk(await successor.createTransfers([payment(ann, eve, 1n)]));
+  expect(await successor.ledgers()).toContainEqual(ledgers[0]);
+  await successor.createAccounts([blockAccount(EUR)]);
+  const newer = block({ id: id(), accountId: ann, ledger: EUR, sides: 'credits', reason: 'new' });
+  expectAllOk(await successor.createTransfers([newer]));
 
   const disks = () => [one!, two!].map(folderDigest);
   const before = disks();
@@ -131,17 +144,26 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   await successor.enableRights();
   expect(await evenkeel(`${salvage} --book`, 1)).toContain('needs the role writer for all ledgers');
   await successor.grant({ name: 'local', role: 'writer' });
-  await successor.grant({ name: 'local', role: 'compliance' });
   const killed = new Command(onTestFinished, `${salvage} --book`.split(' '));
   await killed.says('stdout', /booked now/, 30_000);
   killed.signal('SIGKILL');
   await killed.ended;
-  const { code, stdout } = await run(onTestFinished, `${salvage} --book --json`.split(' '));
-  const lines = stdout
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
-  expect([code, lines.at(-1)]).toMatchObject([1, { ok: false, toCheck: 1, warnings: [] }]);
+  const book = async () => {
+    const { code, stdout } = await run(onTestFinished, `${salvage} --book --json`.split(' '));
+    expect(code).toBe(1);
+    return stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+  };
+  expect((await book()).flatMap(({ notSent }) => notSent ?? [])).toEqual([
+    'account_blocked',
+    ...Array(4).fill('needs_compliance'),
+  ]);
+  await successor.grant({ name: 'local', role: 'compliance' });
+  const lines = await book();
+  expect(lines.at(-1)).toMatchObject({ ok: false, toCheck: 2, warnings: [] });
+  expect(await successor.ledgers()).toContainEqual(ledgers[1]);
   expect(lines.find(({ check }) => check)).toMatchObject({ amount: '100', outcome: 'refused' });
   const all = [...lost.slice(1), ...last].map(({ id }) => id);
   expect(await successor.lookupTransfers(all)).toHaveLength(all.length);

@@ -60,7 +60,7 @@ function lossText(findings: Findings): string {
         `Acknowledged transfers and accounts may be lost. The commit rule was 'survive ${survives}', and commits could be made without this server.`,
         `Everything that was answered with a timestamp before ${from} is kept.`,
         'Programs must send everything from that time on again, with the same ids, and also their latest imports.',
-        'The latest changes of rights and ledgers may be lost too.',
+        'The latest changes of rights, ledgers and blocks may be lost too.',
         'So may erasures of notes, whose texts are back then: repeat those from that time on.',
       ];
   const named = partialAccounts.slice(0, ACCOUNTS_NAMED).join(', ');
