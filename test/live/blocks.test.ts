@@ -31,7 +31,7 @@ const defer = forFile();
 const cluster = await GuardedCluster.start(1);
 const clients: EvenkeelClient[] = [];
 afterAll(async () => {
-  for (const client of clients) await client.close();
+  for (const client of clients) client.close();
   await cluster.remove();
 });
 

@@ -46,7 +46,7 @@ type Noted = Partial<TransferFields> & { note?: string | undefined; day?: number
 
 /** The text of a note is its reference here. */
 function send(cluster: BareCluster, transfers: readonly Noted[]) {
-  const events = transfers.map(({ note, day: _, flags = 0, ...fields }) =>
+  const events = transfers.map(({ note, day: _day, flags = 0, ...fields }) =>
     transferOf({ debit: A, credit: B, ...fields, flags: note ? flags | noted : flags & ~noted }),
   );
   const notes = transfers.flatMap(({ note, day }) => (note ? [packNote(field(1, note), day)] : []));
