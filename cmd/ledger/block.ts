@@ -8,7 +8,6 @@ import {
   id,
   liftOf,
   type NewTransfer,
-  noteProblem,
   type TransferResult,
   unitOfAccount,
 } from '../../client/index.ts';
@@ -18,6 +17,7 @@ import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
+import { typedNoteProblem } from '../options/note.ts';
 import {
   type AccountArg,
   accountIdOf,
@@ -165,7 +165,7 @@ async function meantBy(
 }
 
 function checkTexts(text?: string, reference?: string): void {
-  const problem = noteProblem({ text, reference });
+  const problem = typedNoteProblem({ text, reference });
   if (problem === null) return;
   throw new MisuseError(
     `${problem.field === 'text' ? '--reason' : '--reference'}: ${problem.text}`,

@@ -16,6 +16,8 @@ it('makes a note of the options, and none without them', () => {
 it.each([
   [['--party-name', 'a\u001b[2J'], /^--party-name: /],
   [['--reference', 'x'.repeat(36)], /^--reference: /],
+  [['--text', 'M\ufffdller'], /^--text: not UTF-8/],
+  [['--metadata', 'a=M\ufffdller'], /^--metadata: not UTF-8/],
   [['--metadata', 'a'], /pair 1 has no =/],
   [['--metadata', 'a=1', '--metadata', 'a=2'], /pair 2 repeats a key/],
 ])('refuses %j', (args, message) => {

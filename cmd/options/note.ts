@@ -33,10 +33,18 @@ export function noteOf(flags: NoteFlags): Note | undefined {
   const metadata = flags.metadata && metadataOf(flags.metadata);
   const note = { reference, text, partyName, partyAccount, metadata, valueDay };
   if (!Object.values(note).some(Boolean)) return undefined;
-  const problem = noteProblem(note);
+  const problem = typedNoteProblem(note);
   if (problem === null) return note;
   const flag = problem.field.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   throw new MisuseError(`${flag === '' ? 'note' : `--${flag}`}: ${problem.text}`);
+}
+
+/** Node puts U+FFFD for the bytes of an argument that are not UTF-8, and a note would keep that for good. */
+export function typedNoteProblem(note: Note): ReturnType<typeof noteProblem> {
+  const [field] =
+    Object.entries(note).find((entry) => JSON.stringify(entry).includes('\ufffd')) ?? [];
+  if (field === undefined) return noteProblem(note);
+  return { field, text: 'not UTF-8; set your terminal or script to that encoding' };
 }
 
 function metadataOf(texts: readonly string[]): Record<string, string> {
