@@ -144,6 +144,7 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   await successor.enableRights();
   expect(await evenkeel(`${salvage} --book`, 1)).toContain('needs the role writer for all ledgers');
   await successor.grant({ name: 'local', role: 'writer' });
+  await successor.grant({ name: 'local', role: 'operator' });
   const killed = new Command(onTestFinished, `${salvage} --book`.split(' '));
   await killed.says('stdout', /booked now/, 30_000);
   killed.signal('SIGKILL');
@@ -158,7 +159,7 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   };
   expect((await book()).flatMap(({ notSent }) => notSent ?? [])).toEqual([
     'account_blocked',
-    ...Array(4).fill('needs_compliance'),
+    ...Array(5).fill('needs_compliance'),
   ]);
   await successor.grant({ name: 'local', role: 'compliance' });
   const lines = await book();
