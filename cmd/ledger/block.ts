@@ -130,7 +130,7 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
       const [sides, end] = [blockedSidesOf(one.flags)!, endOf(one)];
       if (flags.json) console.log(toJson({ ...one, sides, endTimestamp: end }));
       const { reference = '', text: reason = '', erased } = one.note ?? {};
-      const times = [timeText(one.timestamp), end === null ? 'lifted' : timeText(end)];
+      const times = [timeText(one.timestamp), end === null ? 'no end' : timeText(end)];
       rows.push([
         formatId(one.id),
         sidesText(sides),

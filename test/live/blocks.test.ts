@@ -93,13 +93,15 @@ it('the commands block, list and lift with the role compliance alone, from nothi
 
 it('compliance blocks by IBAN or account number, and is told if digits could be either', async () => {
   const [account, other] = [await open(1), await open(2)];
-  await teller.createAccounts([{ id: 471100n, ledger: EUR, code: 1 }]);
   await claimName(teller, { name: 'DE89 3704 0044 0532 0130 00', accountId: account });
   await claimName(teller, { name: '471100', accountId: other });
+  await teller.createAccounts([{ id: 471100n, ledger: EUR, code: 1 }]);
   const options = ['--debits', '--reason', REASON, '--servers', cluster.addresses[0]!];
   const add = (name: string) => run(defer, ['block', 'add', name, ...options]);
   expect((await add('DE89370400440532013000')).stdout).toContain(`account ${formatId(account)}`);
   expect(await pay(account, employer)).toBe('debit_account_blocked');
+  const listed = await run(defer, ['block', 'list', 'DE89370400440532013000', ...options.slice(3)]);
+  expect(listed.stdout).toMatch(/ debits +\S+ +no end /);
   expect((await add('471100')).stderr).toContain('write name:471100 for that account');
   expect((await add('NOBODY')).stderr).toContain('no account has the name NOBODY');
 });

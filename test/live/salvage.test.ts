@@ -94,6 +94,8 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
   const { confirmation } = JSON.parse(await evenkeel(`promote --config ${config} --json`));
   const confirm = `promote --config ${config} --confirm ${confirmation} --reason flood --json`;
   const { report } = JSON.parse(await evenkeel(confirm)).files;
+  // Once it runs again, the server may clear its log of the erased notes.
+  cpSync(one!, file('corrupt'), { recursive: true });
   const old = new Command(onTestFinished, [
     'server',
     '--config',
@@ -128,7 +130,6 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
     /bad_report.*was changed/,
   );
 
-  cpSync(one!, file('corrupt'), { recursive: true });
   const segment = readdirSync(file('corrupt/log'))
     .sort()
     .find((name) => /\d{4}/.test(name))!;
