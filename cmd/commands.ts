@@ -1,6 +1,6 @@
 import type { Register } from './command-line.ts';
 
-type Load = () => Promise<{ register: Register }>;
+type Load = (args: readonly string[]) => Promise<{ register: Register }>;
 
 /**
  * The commands under their headings, in the order of `evenkeel --help`. Loading all of them takes
@@ -26,7 +26,9 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
   },
   'Lending:': {
     bank: () => import('./bank/bank.ts'),
-    loan: () => import('./bank/loan.ts'),
+    // `loan plan` needs no cluster, and starts sooner without the client.
+    loan: ([, second]) =>
+      second === 'plan' ? import('./bank/loan-plan.ts') : import('./bank/loan.ts'),
     day: () => import('./bank/day.ts'),
     report: () => import('./bank/report.ts'),
   },

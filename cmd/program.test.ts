@@ -36,6 +36,7 @@ it.each([
   ['--help', 30],
   ['stauts', 30],
   ['help transfer', 200],
+  ['loan plan --help', 60],
 ])("'evenkeel %s' loads at most %i modules", (line, max) => {
   const hook = `--import=data:text/javascript,${encodeURIComponent(PRINT_MODULES)}`;
   const args = [hook, fileURLToPath(MAIN), ...line.split(' ')];

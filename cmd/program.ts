@@ -23,7 +23,7 @@ export function commandsFor(args: readonly string[]): Promise<Register[]> {
   const named = args.find((arg) => all.some(({ name }) => name === arg));
   return Promise.all(
     all.map(async ({ heading, name, load }): Promise<Register> => {
-      const loaded = named === name || named === 'completion' ? await load() : null;
+      const loaded = named === name || named === 'completion' ? await load(args) : null;
       return (program) => {
         if (loaded === null) program.command(name);
         else loaded.register(program);

@@ -1,14 +1,15 @@
 import type { AccountTransfer, TrialBalance } from '../../client/index.ts';
-import { BorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, LaterBorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Loan } from '../loans/loan.ts';
+import { loanNumberOf } from '../statements/line.ts';
 import type { Footprint } from './estimate.ts';
 
 /** Counts what the books hold for a loan. A trial balance counts the loans, and nothing is booked. */
 export async function footprintOf(loan: Loan): Promise<Footprint> {
   const { institution, contract } = loan;
   const { client, ledger } = institution;
-  const names = Object.keys(BorrowerCode) as (keyof typeof BorrowerCode)[];
-  const ids = [...names, 'overLimit' as const].map((name) => loan.account(name));
+  const codes = { ...BorrowerCode, ...LaterBorrowerCode };
+  const ids = (Object.keys(codes) as (keyof typeof codes)[]).map((name) => loan.account(name));
   const accounts = await client.lookupAccounts(ids);
   const own = accounts.map(({ id }) => id);
   const from = accounts.find(({ id }) => id === loan.account('principal'))!.timestamp;
@@ -17,21 +18,26 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
     client.trialBalance(),
     count(client.statement(institution.own('diary'), { from })),
     count(client.statement(institution.own('interestIncome'), { from, code: TransferCode.total })),
-    // A transfer between two of the loan's accounts counts with the one that it debits.
+    // A transfer between two of the loan's accounts counts with the one that it debits. The current
+    // account also has those of the borrower's other loans.
     ...own.map((accountId) =>
       count(
         client.statement(accountId),
-        ({ debitAccountId }) => debitAccountId === accountId || !own.includes(debitAccountId),
+        (row) =>
+          (row.debitAccountId === accountId || !own.includes(row.debitAccountId)) &&
+          (loanNumberOf(row) ?? loan.number) === loan.number,
       ),
     ),
   ]);
+  // The account that stops earlier releases has the code of a loan.
+  const guards = Number(institution.version > 0);
   return {
     closedDays: today - contract.firstDay,
     accounts: own.length,
     transfers: transfers.reduce((sum, some) => sum + some),
     commonTransfers: diary + totals,
-    institutionLoans: loansIn(ledgers.filter((one) => one.ledger === ledger.number)),
-    clusterLoans: loansIn(ledgers),
+    institutionLoans: loansIn(ledgers.filter((one) => one.ledger === ledger.number)) - guards,
+    clusterLoans: loansIn(ledgers) - guards,
   };
 }
 

@@ -240,7 +240,9 @@ function chainOf(
     [one.debitAccountId, one.creditAccountId].includes(current.id);
   const transfers = [
     head,
-    ...members.map((one) => (isSeen(one) ? { ...one, userData128: head.id } : one)),
+    ...members.map((one) =>
+      isSeen(one) ? { ...one, userData128: head.id, userData32: step.day } : one,
+    ),
   ];
   const moving = transfers.filter(({ amount }) => amount > 0n);
   const refusal =

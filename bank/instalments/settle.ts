@@ -60,7 +60,9 @@ export function settle(
   const payments = paid.map(([debt, amount]) => {
     const { loss, payment, returned } = TransferCode;
     const code = isLoss ? loss : amount < 0n ? returned : payment;
-    return loan.transfer(code, source, loan.account(ACCOUNT_OF_DEBT[debt]), amount);
+    const transfer = loan.transfer(code, source, loan.account(ACCOUNT_OF_DEBT[debt]), amount);
+    // Statements show this as the value date.
+    return { ...transfer, userData32: step.day };
   });
   const memos = [
     overdueTransfer(reading, course.payable),

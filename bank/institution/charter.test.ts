@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { dateIn, formatDay, parseDay } from '../basics/dates.ts';
 import { termsEntry, termsOf } from '../diary/entries.ts';
-import { parseCharter, parseRate } from './charter.ts';
+import { parseRate } from '../interest/rate.ts';
+import { parseCharter } from './charter.ts';
 
 const TERMS = { product: 7, from: '2026-01-01', rate: '8.25%', dayCount: 'ACT/ACT' };
 const FILE = {

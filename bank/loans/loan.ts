@@ -165,10 +165,14 @@ export class Loan {
     return this.institution.unitOf(this.account('principal'));
   }
 
-  /** Makes a transfer with a new id. An amount below 0 goes the other way. */
+  /**
+   * Makes a transfer with a new id. An amount below 0 goes the other way. On the current account, which
+   * the borrower's loans share, `userData64` is the loan's number.
+   */
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
     const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
     const ledger = this.institution.ledger.number;
+    const isShared = this.number > 0 && [debit, credit].includes(this.account('current'));
     return {
       id: id(),
       debitAccountId,
@@ -176,6 +180,7 @@ export class Loan {
       amount: amount < 0n ? -amount : amount,
       ledger,
       code,
+      ...(isShared && { userData64: BigInt(this.number) }),
     };
   }
 

@@ -71,7 +71,7 @@ export function headOf(loan: Loan, code: number, repayment: Repayment): NewTrans
 /** Says which of the borrower's credit lines a head on the current account is for. */
 export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
   if (number === 0) return head;
-  return { ...head, code: head.code + NUMBERED_CODES, userData64: BigInt(number) };
+  return { ...head, code: head.code + NUMBERED_CODES };
 }
 
 /**

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
-import { parseRate } from '../institution/charter.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
+import { parseRate } from '../interest/rate.ts';
 import { EARLY, ROUNDINGS } from '../interest/terms.ts';
 import { type Agreement, METHODS } from './agreement.ts';
 import { Course } from './course.ts';

@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { BorrowerCode, borrowerAccountId, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  borrowerAccountId,
+  NUMBERED_CODES,
+  OwnCode,
+  ownAccountId,
+  TransferCode,
+} from '../basics/chart.ts';
 import { type Booking, partiesOf, valueDayOf, wordsOf } from './line.ts';
 
 const account = (name: keyof typeof BorrowerCode, party = 7n) =>
@@ -12,6 +19,7 @@ const PAYMENT: Booking = {
   ledger: 1,
   code: TransferCode.payment,
   userData32: 0,
+  userData64: 0n,
   timestamp: 1n,
 };
 
@@ -28,6 +36,20 @@ it("prefers a note's value day to the business day, also once the note is erased
   expect(valueDayOf({ ...PAYMENT, note }, 1, 1)).toBe('2026-01-31');
   expect(valueDayOf(PAYMENT, 1, 1)).toBe('1970-01-02');
   expect(valueDayOf(PAYMENT, null, 0)).toBeNull();
+});
+
+it('names a loan that has a number, and the day from which its payment counts', () => {
+  const late = { ...PAYMENT, userData64: 2n, userData32: 3 };
+  expect([wordsOf(late), valueDayOf(late, 5, 1)]).toEqual(['Interest, loan 2', '1970-01-04']);
+  const foreign = { ...late, creditAccountId: account('current', 8n) };
+  expect([wordsOf(foreign), valueDayOf(foreign, 5, 1)]).toEqual([null, '1970-01-06']);
+  const ofLine = {
+    ...late,
+    code: TransferCode.backdatedRepayment + NUMBERED_CODES,
+    debitAccountId: ownAccountId(1, OwnCode.cash),
+    creditAccountId: account('current'),
+  };
+  expect([wordsOf(ofLine), valueDayOf(ofLine, 5, 1)]).toEqual(['Paid in, loan 2', '1970-01-04']);
 });
 
 it('does not show a payee to itself as the other party', () => {

@@ -4,10 +4,13 @@ import {
   hasBankId,
   hasOwnId,
   LaterBorrowerCode,
+  LaterOwnCode,
+  NUMBERED_CODES,
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
+import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
 import { isIban, plainName } from '../names/name.ts';
 
 // Statements for customers and camt.053 take their words, dates and parties from here.
@@ -21,6 +24,7 @@ export type Booking = Pick<
   | 'ledger'
   | 'code'
   | 'userData32'
+  | 'userData64'
   | 'timestamp'
   | 'note'
 >;
@@ -32,8 +36,8 @@ export interface Party {
   readonly name: string | null;
 }
 
-const { principal, interestDue, feesDue, undrawn } = BorrowerCode;
-const { cash, accrued, corrections, interestIncome } = OwnCode;
+const { current, principal, interestDue, feesDue, undrawn } = BorrowerCode;
+const { cash, accrued, corrections, interestIncome, losses } = OwnCode;
 
 /**
  * The words for the bank's bookings, by transfer code and by the code of an account that the transfer
@@ -56,7 +60,20 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.backdatedRepayment]: { [cash]: 'Paid in' },
   [TransferCode.correction]: { [corrections]: 'Correction' },
   [TransferCode.backdatedCharge]: { [interestDue]: 'Interest' },
-  [TransferCode.returned]: { [cash]: 'Payment returned' },
+  [TransferCode.returned]: {
+    [cash]: 'Payment returned',
+    [principal]: 'Principal returned',
+    [interestDue]: 'Interest returned',
+    [feesDue]: 'Fee returned',
+  },
+  [TransferCode.paidIn]: { [cash]: 'Paid in' },
+  [TransferCode.adjustment]: { [interestDue]: 'Interest adjusted' },
+  [TransferCode.loss]: { [losses]: 'Written off' },
+  [TransferCode.recovery]: { [LaterOwnCode.recoveries]: 'Repayment after write-off' },
+  [TransferCode.memo]: {
+    [LaterBorrowerCode.overdue]: 'Due and unpaid',
+    [LaterBorrowerCode.writtenOff]: 'Claim after write-off',
+  },
 };
 
 /** A transfer with one of these codes names its day, if it passes this account of the institution. */
@@ -66,29 +83,57 @@ const BACKDATED: Readonly<Record<number, number>> = {
   [TransferCode.correction]: corrections,
 };
 
+/** An instalment loan's transfer with one of these codes names its day, if it passes the current account. */
+const OF_STEPS: readonly number[] = [
+  TransferCode.draw,
+  TransferCode.payment,
+  TransferCode.returned,
+  TransferCode.paidIn,
+];
+
 /** This is 9999-12-31. Another program may have put any number where a correction has its day. */
 const DAY_MAX = 2_932_896;
 
 /** Says what one of the bank's own bookings is. Gives null for any other transfer. */
-export function wordsOf({ code, ledger, debitAccountId, creditAccountId }: Booking): string | null {
+export function wordsOf(booking: Booking): string | null {
+  const [words, loan] = [plainWordsOf(booking), loanNumberOf(booking)];
+  return loan ? `${words}, loan ${loan}` : words;
+}
+
+/** Says for which loan the bank has booked on a current account. Gives null for any other transfer. */
+export function loanNumberOf(booking: Booking): number | null {
+  const { ledger, debitAccountId, creditAccountId, userData64 } = booking;
+  const isSeen = [debitAccountId, creditAccountId].some((id) => hasBankId(id, ledger, current));
+  const isOfLoan = isSeen && userData64 <= LOAN_NUMBER_MAX && plainWordsOf(booking) !== null;
+  return isOfLoan ? Number(userData64) : null;
+}
+
+/** A credit line with a number begins some orders with a higher code. */
+function plainCodeOf({ code, userData64 }: Booking): number {
+  return code > NUMBERED_CODES && userData64 > 0n ? code - NUMBERED_CODES : code;
+}
+
+function plainWordsOf(booking: Booking): string | null {
+  const { ledger, debitAccountId, creditAccountId } = booking;
   for (const id of [debitAccountId, creditAccountId]) {
     const account = Number(BigInt.asUintN(16, id));
-    const words = WORDS[code]?.[account];
+    const words = WORDS[plainCodeOf(booking)]?.[account];
     if (words !== undefined && hasBankId(id, ledger, account)) return words;
   }
   return null;
 }
 
 /**
- * Gives the note's value day, the day of a correction, or else `booked`, the business day of the
+ * Gives the note's value day, the day of a correction or of an instalment loan's payment, or else `booked`, the business day of the
  * booking. `booked` is null where that is not known, and `firstDay` then 0.
  */
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
   if (note?.valueDay) return note.valueDay;
-  const account = BACKDATED[code];
+  const account = BACKDATED[plainCodeOf(booking)];
   const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
-  if (!passes(debitAccountId) && !passes(creditAccountId))
+  const isOfStep = userData32 > 0 && OF_STEPS.includes(code) && Boolean(loanNumberOf(booking));
+  if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
   // The day that a correction names may be a first day that was corrected since.
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));

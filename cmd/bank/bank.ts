@@ -72,6 +72,10 @@ async function open(
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  if (addedTerms > 0 && institution.version > 0)
+    console.log(
+      '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
+    );
   if (chartedCodes > 0) console.log(`  chart: ${counted(chartedCodes, 'code')} added or corrected`);
   if (isRehearsal)
     console.log(

@@ -43,7 +43,7 @@ async function run(
     console.log(
       json
         ? toJson({ ...namesOf(institution), ...worked, day, interest, ok: refusals.count === 0 })
-        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${counted(charges, 'charge')}`,
+        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}`,
     );
     days += 1;
     refused.count += refusals.count;
@@ -53,6 +53,12 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${counted(refused.count, 'charge')} refused; a loan's next charge makes up for it. The first was of ${refused.first}`,
+    `${name}: ${chargesText(institution, refused.count)} refused; a loan's next charge makes up for it. The first was of ${refused.first}`,
   );
+}
+
+/** Only an institution with numbered loans can have instalments to collect. */
+function chargesText({ version }: Institution, count: number): string {
+  if (version === 0) return counted(count, 'charge');
+  return count === 1 ? '1 charge or collection' : `${count} charges and collections`;
 }

@@ -14,9 +14,10 @@ import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
-import { counted, type InstitutionFlags, namesOf } from './institutions.ts';
+import { type LoanFlags, loanName } from './borrower-arg.ts';
+import { counted, namesOf } from './institutions.ts';
 
-export interface CostFlags extends InstitutionFlags {
+export interface CostFlags extends LoanFlags {
   readonly coreHour: string;
   readonly gbMonth: string;
   readonly years: string;
@@ -51,12 +52,12 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
     const footprint = await footprintOf(loan);
     progress.done();
     const { used, share } = estimate(footprint, measured, prices);
-    const names = { ...namesOf(loan.institution), borrower: loan.party };
+    const names = { ...namesOf(loan.institution), borrower: loan.party, loan: loan.number };
     console.log(
       flags.json
         ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
         : [
-            `borrower ${names.borrower} of ${names.institution}, in the currency of your prices`,
+            `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
             billsText(used, share, footprint, prices),
             ...methodLines(footprint, measured),
           ].join('\n'),

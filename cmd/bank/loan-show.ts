@@ -1,14 +1,38 @@
-import { formatDay, formatRate, type Loan, standingOf } from '../../bank/index.ts';
+import {
+  type Day,
+  formatDay,
+  formatRate,
+  type Loan,
+  readSchedule,
+  standingOf,
+} from '../../bank/index.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+import { loanName } from './borrower-arg.ts';
+import { counted, type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+import { kindOf } from './loan-list.ts';
+import { agreementLines, scheduleFacts, scheduleLines } from './loan-schedule.ts';
+import { withFlagName } from './schedule-flags.ts';
 
-export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<void> {
+/** The accounts are always those of today. The schedule, the arrears and the pay-off figure are of `day`. */
+export async function showLoan(
+  loan: Loan,
+  day: Day | undefined,
+  { json }: InstitutionFlags,
+): Promise<void> {
   const { institution, party, contract } = loan;
-  const { terms, today, chargedThrough, ...amounts } = await standingOf(loan);
+  const then = day === undefined ? null : await readSchedule(loan, day).catch(withFlagName);
+  const { terms, today, chargedThrough, schedule: now, ...amounts } = await standingOf(loan);
+  const schedule = then ?? now;
+  const isLost = schedule === null ? amounts.claim !== null : schedule.writtenOffOn !== null;
+  const { due, daysPastDue } = isLost ? amounts : (schedule ?? amounts);
+  const payOff = isLost ? amounts.claim! : (schedule?.payOff ?? amounts.owed);
+  const ofDay = { day: formatDay(day ?? today), due, daysPastDue, payOff };
   const facts = {
     ...namesOf(institution),
     borrower: party,
+    loan: loan.number,
+    kind: kindOf(loan),
     product: contract.product,
     rate: terms === undefined ? null : formatRate(terms.rate),
     margin: formatRate(contract.margin),
@@ -27,30 +51,43 @@ export async function showLoan(loan: Loan, { json }: InstitutionFlags): Promise<
   ] as const;
   if (json) {
     const ids = accounts.map(([, , name]) => [`${name}AccountId`, loan.account(name)] as const);
-    console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids) }));
+    const more = schedule && scheduleFacts(loan, schedule);
+    console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids), ...ofDay, ...more }));
     return;
   }
   const money = (minor: bigint) => moneyText(institution, minor);
-  const unchargedNote =
+  const lineNote =
     amounts.uncharged < 0n
       ? 'the next charge credits it'
       : `of the closed days from ${formatDay(chargedThrough + 1)} on`;
+  const unchargedNote = schedule === null ? lineNote : 'up to today';
   const overNote = amounts.overLimit > 0n ? `exceeded by ${money(amounts.overLimit)}` : '';
   const orLast = facts.dueDay > 28 ? ', or on its last' : '';
+  const arrears =
+    due === 0n ? 'nothing is due' : `${money(due)} due, ${counted(daysPastDue, 'day')} past due`;
+  const state = isLost
+    ? `written off; ${money(payOff)} are not recovered, and a repayment counts as a recovery`
+    : `on ${ofDay.day}: ${arrears}; ${money(payOff)} would pay the loan off`;
   console.log(
     [
-      `borrower ${party} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
-      `  product ${facts.product}: ${facts.rate} and a margin of ${facts.margin}, ${facts.dayCount}, due on day ${facts.dueDay} of each month${orLast}`,
+      `${loanName(loan)} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
+      ...(schedule === null
+        ? [
+            `  product ${facts.product}: ${facts.rate} and a margin of ${facts.margin}, ${facts.dayCount}, due on day ${facts.dueDay} of each month${orLast}`,
+          ]
+        : agreementLines(loan, schedule)),
       table([
         ...accounts.map(([label, minor, name]) => [
           `  ${label}`,
           money(minor),
           `account ${formatId(loan.account(name))}`,
         ]),
-        ['  limit', money(amounts.limit), overNote],
+        ...(schedule === null ? [['  limit', money(amounts.limit), overNote]] : []),
         ['  interest not charged', money(amounts.uncharged), unchargedNote],
         ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
       ]),
+      ...(schedule === null ? [] : [...scheduleLines(loan, schedule), '']),
+      ...(schedule?.drawn || isLost || due > 0n ? [state] : []),
     ].join('\n'),
   );
 }

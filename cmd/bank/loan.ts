@@ -4,24 +4,23 @@ import {
   bookDraw,
   bookFee,
   bookRepayment,
-  dayOfOpening,
   formatDay,
-  Loan,
+  type Institution,
+  type Loan,
   type OrderNote,
-  openLoan,
   parseDay,
-  parseRate,
   type Receipt,
   reverseRepayment,
   setLimit,
+  writeOff,
 } from '../../bank/index.ts';
-import { accountId, ClientError, id } from '../../client/index.ts';
+import { ClientError, id } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { formatId, parseAmount, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
-import { parseBorrower, partyOf } from './borrower-arg.ts';
+import { type LoanFlags, loanNumberOf, loanOf, parseBorrower, partyOf } from './borrower-arg.ts';
 import {
   type InstitutionFlags,
   institutionOf,
@@ -30,16 +29,12 @@ import {
   withInstitution,
 } from './institutions.ts';
 import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';
+import { listLoans } from './loan-list.ts';
+import { addOpen } from './loan-open.ts';
+import { addPlan } from './loan-plan.ts';
 import { showLoan } from './loan-show.ts';
 
-interface OpenFlags extends InstitutionFlags {
-  readonly product: string;
-  readonly limit: string;
-  readonly margin: string;
-  readonly dueDay: string;
-}
-
-interface OrderFlags extends InstitutionFlags, NoteFlags {
+interface OrderFlags extends LoanFlags, NoteFlags {
   readonly id?: string;
   readonly payIn?: true;
 }
@@ -50,8 +45,8 @@ interface CorrectFlags extends OrderFlags {
   readonly day: string;
 }
 
-/** A repayment also tells how much of each debt it has paid. */
-type Outcome = Receipt & { readonly paid?: Record<string, bigint> };
+/** A repayment also tells how much of each debt it has paid, and of a claim. */
+type Outcome = Receipt & { readonly paid?: Record<string, bigint>; readonly recovered?: bigint };
 type Send = (loan: Loan, order: Parameters<typeof bookRepayment>[1]) => Promise<Outcome>;
 type Booking = (
   loan: Loan,
@@ -63,22 +58,8 @@ const PAY_IN = "pay the amount in from the institution's cash first";
 
 export function register(program: Command): void {
   const loan = program.command('loan');
-  withInstitution(
-    loan
-      .command('open [borrower]')
-      .requiredOption('--product <n>', 'the number of the loan product')
-      .requiredOption('--limit <amount>', 'how much principal the borrower may owe')
-      .option(
-        '--margin <rate>',
-        "a yearly rate on top of the product's, such as 1.5% or -0.2%",
-        '0%',
-      )
-      .option(
-        '--due-day <n>',
-        'the day of the month on which interest is charged, 1 to 31; shorter months use their last day',
-        '1',
-      ),
-  ).action(open);
+  addPlan(loan);
+  addOpen(loan);
   const order = (name: string, what: string, send: Send) =>
     withOrder(loan.command(`${name} <borrower> <amount>`)).action(
       (borrower: string, amount: string, flags: OrderFlags) =>
@@ -87,10 +68,17 @@ export function register(program: Command): void {
   order('draw', 'draw', bookDraw);
   order('repay', 'repayment', bookRepayment).option('--pay-in', PAY_IN);
   order('fee', 'fee', bookFee);
-  withInstitution(loan.command('show <borrower>')).action(
-    (borrower: string, flags: InstitutionFlags) =>
-      withLoan(borrower, flags, (found) => showLoan(found, flags)),
+  withInstitution(loan.command('list <borrower>')).action((borrower: string, flags: LoanFlags) =>
+    withBorrower(borrower, flags, (institution, party) => listLoans(institution, party, flags)),
   );
+  withNumber(
+    loan
+      .command('show <borrower>')
+      .option('--day <date>', "give an instalment loan's schedule and pay-off figure for this day"),
+  ).action((borrower: string, flags: LoanFlags & { readonly day?: string }) => {
+    const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
+    return withLoan(borrower, flags, (found) => showLoan(found, day, flags));
+  });
   withOrder(
     loan
       .command('correct <borrower>')
@@ -103,7 +91,10 @@ export function register(program: Command): void {
   ).action(correct);
   withOrder(loan.command('reverse <borrower> <repayment>')).action(reverse);
   withId(loan.command('limit <borrower> <amount>')).action(changeLimit);
-  withInstitution(withPrices(loan.command('cost <borrower>'))).action(
+  withOrder(loan.command('write-off <borrower>')).action((borrower: string, flags: OrderFlags) =>
+    book('write-off', borrower, flags, (found, id, note) => writeOff(found, { id, note })),
+  );
+  withNumber(withPrices(loan.command('cost <borrower>'))).action(
     (borrower: string, flags: CostFlags) => {
       const prices = pricesOf(flags);
       return withLoan(borrower, flags, (found) => showCost(found, prices, flags));
@@ -116,7 +107,7 @@ function withOrder(command: Command): Command {
 }
 
 function withId(command: Command): Command {
-  return withInstitution(
+  return withNumber(
     command.option(
       '--id <id>',
       "the order's id; give the same one to retry safely (default: a new one)",
@@ -124,54 +115,36 @@ function withId(command: Command): Command {
   );
 }
 
-function parseParty(borrower: string): bigint {
-  return parseId('borrower', borrower, 2n ** 64n - 1n);
+function withNumber(command: Command): Command {
+  return withInstitution(
+    command.option(
+      '--loan <n>',
+      "the loan's number (default: 0, or else the borrower's only loan)",
+    ),
+  );
 }
 
-function withLoan(
+function withBorrower(
   borrower: string,
   flags: InstitutionFlags,
-  use: (loan: Loan) => Promise<void>,
+  use: (institution: Institution, party: bigint) => Promise<void>,
 ): Promise<void> {
   const arg = parseBorrower(borrower);
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
-    await use(await Loan.load(institution, await partyOf(institution, arg)));
+    await use(institution, await partyOf(institution, arg));
   });
 }
 
-function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
-  const party = borrower === undefined ? accountId() >> 64n : parseParty(borrower);
-  const pricing = {
-    product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
-    margin: parseRate('--margin', flags.margin),
-    dueDate: parseWhole('--due-day', flags.dueDay, 31, 1),
-  };
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    const limit = parseAmount(flags.limit, institution.ledger, '--limit');
-    const failed = (error: unknown): never => {
-      if (!(error instanceof ClientError)) throw error;
-      const hint = `repeat this command as 'evenkeel loan open ${party}'`;
-      throw new FailedError(error.message, { hint, cause: error });
-    };
-    const { loan, isNew } = await openLoan(institution, { party, limit, ...pricing }).catch(failed);
-    const day = formatDay(await dayOfOpening(loan).catch(failed));
-    const status = isNew ? 'created' : 'exists';
-    const currentAccountId = loan.account('current');
-    console.log(
-      flags.json
-        ? toJson({
-            ...namesOf(institution),
-            borrower: party,
-            currentAccountId,
-            status,
-            day,
-            ok: true,
-          })
-        : `borrower ${party}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
-    );
-  });
+function withLoan(
+  borrower: string,
+  flags: LoanFlags,
+  use: (loan: Loan) => Promise<void>,
+): Promise<void> {
+  const number = loanNumberOf(flags);
+  return withBorrower(borrower, flags, async (institution, party) =>
+    use(await loanOf(institution, party, number)),
+  );
 }
 
 function correct(borrower: string, flags: CorrectFlags): Promise<void> {
@@ -214,19 +187,23 @@ function book(what: string, borrower: string, flags: OrderFlags, booking: Bookin
       const hint = `repeat this command with --id ${formatId(orderId)}`;
       throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
     };
-    const { isNew, amount, paid, ...receipt } = await booking(loan, orderId, note).catch(failed);
+    const { isNew, amount, paid, recovered, ...receipt } = await booking(loan, orderId, note).catch(
+      failed,
+    );
     const day = formatDay(receipt.day);
     if (flags.json) {
       const status = isNew ? 'created' : 'exists';
-      const facts = { ...namesOf(institution), borrower: party, amount, day, paid, status };
-      console.log(toJson({ id: orderId, ...facts, ok: true }));
+      const facts = { ...namesOf(institution), borrower: party, loan: loan.number, amount, day };
+      console.log(toJson({ id: orderId, ...facts, paid, recovered, status, ok: true }));
       return;
     }
-    const lines = Object.entries(paid ?? {}).map(
-      ([debt, part]) => `${moneyText(institution, part)} of ${debt} paid`,
-    );
+    const money = (minor: bigint) => moneyText(institution, minor);
+    const lines = recovered
+      ? [`${money(recovered)} recovered of what was written off`]
+      : Object.entries(paid ?? {}).map(([debt, part]) => `${money(part)} of ${debt} paid`);
     if (!isNew) lines.push('an earlier try booked it, and nothing was booked now');
-    const head = `${what} ${formatId(orderId)}: booked, ${moneyText(institution, amount)}; counts for ${day}`;
+    const on = loan.number === 0 ? '' : ` on loan ${loan.number}`;
+    const head = `${what} ${formatId(orderId)}: booked${on}, ${money(amount)}; counts for ${day}`;
     console.log([head, ...lines].join('\n  '));
   });
 }

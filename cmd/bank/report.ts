@@ -20,6 +20,7 @@ import {
   namesOf,
   withInstitution,
 } from './institutions.ts';
+import { showLoanBook } from './loan-book.ts';
 
 interface PeriodFlags extends InstitutionFlags {
   readonly from?: string;
@@ -71,6 +72,9 @@ export function register(program: Command): void {
       );
     });
   });
+  withInstitution(report.command('loan-book')).action((flags: InstitutionFlags) =>
+    withClient(flags, async (client) => showLoanBook(await institutionOf(client, flags), flags)),
+  );
 }
 
 function dayOf(field: string, text: string | undefined): Day | undefined {

@@ -144,32 +144,44 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'bank demo --borrowers 100 --days 30',
   ],
   loan: [
-    'open, draw, repay and inspect loans',
-    'Manage the loans of an institution. A loan is a set of accounts, and is named by the party number of its borrower, or by a name of the current account.',
+    'plan, open, draw, repay and inspect loans',
+    'Manage the credit lines and instalment loans of an institution. A loan is named by the party number of its borrower, or by a name of the current account, and by --loan if the borrower has several.',
     'loan open 7 --product 1 --limit 5000',
     'loan draw 7 1000',
   ],
+  'loan plan': [
+    'work out a schedule of instalments',
+    'Print the instalments of a loan with its total cost and its effective yearly rate. It needs no cluster.',
+    'loan plan --principal 10,000.00 --rate 12% --start 2026-01-31 --count 6 --every 1m --day-count MONTH/12',
+  ],
   'loan open': [
     'open a loan',
-    'Create the accounts of a borrower. The borrower is a party number; without one, a new number is chosen and printed.',
+    'Open a credit line, or with a schedule an instalment loan, which one draw then pays out. The borrower is a party number; without one, a new number is chosen and printed.',
     'loan open 7 --product 1 --limit 5000 --margin 1.5%',
+    'loan open 7 --product 1 --principal 10,000.00 --count 6 --every 1m --rate 12%',
   ],
   'loan draw': [
     'draw on a loan',
-    "Pay an amount out of the credit line into the borrower's current account.",
+    "Pay an amount out of the credit line into the borrower's current account. An instalment loan is paid out by one draw. A borrower in arrears cannot draw.",
     'loan draw 7 1000',
   ],
   'loan repay': [
     'repay a loan',
-    "Charge the interest of all closed days, then pay the borrower's debts from the current account.",
+    "Charge the interest of all closed days, then pay the borrower's debts from the current account. On a loan that is written off, the payment is a recovery.",
     'loan repay 7 250 --pay-in',
     'loan repay 7 250 --id 1001 --reference INV-2026-17',
   ],
   'loan fee': ['charge a fee', 'Add a fee to what the borrower owes.', 'loan fee 7 15'],
+  'loan list': [
+    "list a borrower's loans",
+    'List the loans of a borrower, with what is owed and what is past due.',
+    'loan list 7',
+  ],
   'loan show': [
     'show a loan',
-    'Show the terms of a loan, its accounts, and what the borrower owes.',
+    'Show the terms of a loan, its accounts, and what the borrower owes. An instalment loan also has its schedule with what is paid, its payments, its days past due and its pay-off figure.',
     'loan show 7',
+    'loan show 7 --loan 1 --day 2026-06-30',
   ],
   'loan correct': [
     'book a backdated draw or repayment',
@@ -178,13 +190,18 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'loan reverse': [
     'reverse a repayment that bounced',
-    'Correct a loan as if the repayment with this id had never come, and send its money back to where it came from.',
+    'Correct a loan as if the repayment or collection with this id had never come, and send its money back to where it came from.',
     'loan reverse 7 1001 --reference RETURN-17',
   ],
   'loan limit': [
     "change a loan's limit",
     'Set how much principal the borrower may owe. A limit below what is drawn leaves no credit, and takes nothing back.',
     'loan limit 7 8000',
+  ],
+  'loan write-off': [
+    'write a loan off',
+    'Take the principal, interest and fees of a loan to the losses. Interest stops, and the borrower still owes the sum. This cannot be undone.',
+    'loan write-off 7 --loan 1',
   ],
   'loan cost': [
     'estimate what a loan costs to run',
@@ -205,7 +222,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'day run': [
     'book outstanding interest and charges',
-    'Book the interest and charges of all closed days that do not have them yet. It is safe to run again after an interruption.',
+    'Book the interest and charges of all closed days that do not have them yet, and collect the instalments that are due. It is safe to run again after an interruption.',
     'day run --all',
   ],
   'day status': [
@@ -219,14 +236,19 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'day check 2026-01-31',
   ],
   report: [
-    'show a balance sheet or a profit and loss account',
-    "Report on an institution's closed business days, by the classes of its chart of accounts.",
+    'show a balance sheet, profit and loss, or the loan book',
+    "Report on an institution's closed business days, by the classes of its chart of accounts, or on its loans.",
     'report balance-sheet',
   ],
   'report balance-sheet': [
     'show the balance sheet of a closed day',
     "Show assets, liabilities and equity at the end of a closed day, with that day's interest. Without a date, show the last closed day.",
     'report balance-sheet 2026-01-31',
+  ],
+  'report loan-book': [
+    'show the loans by days past due',
+    'Count the loans, their principal and what is due by days past due, as they stand now, and those that are written off.',
+    'report loan-book',
   ],
   'report profit-and-loss': [
     'show income and expenses of closed days',

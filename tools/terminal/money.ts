@@ -1,4 +1,4 @@
-import { formatAmount, parseAmount } from '../../client/index.ts';
+import { formatAmount, parseAmount } from '../../client/amount.ts';
 
 /**
  * A currency, or another quantity that has a name. `numeric` is the ledger that holds it, and
@@ -16,7 +16,7 @@ export const CZK: Currency = { code: 'CZK', numeric: 203, scale: 2 };
 export function formatMoney(minor: bigint, { code, scale }: Currency): string {
   const [whole = '', fraction] = formatAmount(minor, scale).split('.');
   const grouped = whole.replace(/\B(?=(\d{3})+$)/g, ',');
-  return `${grouped}${fraction === undefined ? '' : `.${fraction}`} ${code}`;
+  return `${grouped}${fraction === undefined ? '' : `.${fraction}`} ${code}`.trimEnd();
 }
 
 /**
@@ -41,7 +41,7 @@ export function parseMoney(text: string, currency: Currency): bigint {
   if (parts === null) throw refuse('digits, grouped by three or not at all');
   const [, before, sign, whole = '', fraction = '', behind] = parts;
   if ((before ?? behind ?? currency.code) !== currency.code || (before && behind))
-    throw refuse(`the currency ${currency.code}`);
+    throw refuse(currency.code === '' ? 'no letters' : `the currency ${currency.code}`);
   if (fraction.length > currency.scale) {
     throw refuse(currency.scale === 0 ? 'no decimals' : `at most ${currency.scale} decimals`);
   }

@@ -1,4 +1,6 @@
-import { currencyOf, type Ledger, parseId as parseU128 } from '../../client/index.ts';
+import { currencyOf } from '../../client/amount.ts';
+import { parseId as parseU128 } from '../../client/id.ts';
+import type { Ledger } from '../../client/index.ts';
 import { isoNumber } from '../../proto/iso-4217.ts';
 import { comparableName, isNumberText } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from './exit.ts';
@@ -6,7 +8,7 @@ import { parseMoney } from './money.ts';
 
 const U128_MAX = 2n ** 128n - 1n;
 
-export { formatId } from '../../client/index.ts';
+export { formatId } from '../../client/id.ts';
 
 /** A cluster may have thousands of ledgers, which no message can list. */
 const LEDGERS_NAMED_MAX = 12;

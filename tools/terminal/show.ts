@@ -1,4 +1,6 @@
-import { type Balances, currencyOf, jsonReplacer, type Ledger } from '../../client/index.ts';
+import { currencyOf } from '../../client/amount.ts';
+import type { Balances, Ledger } from '../../client/index.ts';
+import { jsonReplacer } from '../../client/json.ts';
 import { formatMoney } from './money.ts';
 
 /** Writes a value as one line of JSON, in which ids have the form that the command line takes. */

@@ -41,6 +41,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   feed: './lake --until now',
   'bank open': 'bank.json',
   'day close': '2024-01-01 --institution 99',
+  'loan open': '99 --product 99 --limit 99',
   'loan correct': '99 --day 2024-01-01 --draw 1',
   replay: 'book.csv',
   compare: 'balances.csv --ledger 99',

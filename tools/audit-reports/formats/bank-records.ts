@@ -109,6 +109,7 @@ export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
     ledger: words[body + TransferWord.ledger]!,
     code: words[body + TransferWord.codeAndFlags]! & 0xffff,
     userData32: words[body + TransferWord.userData32]!,
+    userData64: readU64(words, body + TransferWord.userData64),
     timestamp: readU64(words, body + TransferWord.timestamp),
     ...(note !== null && { note }),
   };

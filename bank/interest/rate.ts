@@ -1,0 +1,22 @@
+import { BankError } from '../basics/error.ts';
+import { RATE_MAX } from './terms.ts';
+
+/**
+ * Reads a yearly rate such as "8.25%", "8,25 %" or "-0.5%" as millionths. A bare number could mean a
+ * hundred times more. "1,000%" is the only rate in range whose comma could separate thousands.
+ */
+export function parseRate(field: string, text: string): number {
+  const plain = text.normalize('NFKC').trim().replace('\u2212', '-');
+  const [, sign, whole, decimals = ''] =
+    /^([+-]?)(?!1,000 ?%)(\d{1,4})(?:[.,](\d{1,4}))? ?%$/.exec(plain) ?? [];
+  const size = Number(`${whole}${decimals.padEnd(4, '0')}`);
+  if (size <= RATE_MAX) return sign === '-' && size > 0 ? -size : size;
+  throw new BankError(
+    'bad_input',
+    `${field}: ${JSON.stringify(text)} is not a yearly rate; write it as 8.25%, with up to four decimals, from -1000% to 1000%`,
+  );
+}
+
+export function formatRate(rate: number): string {
+  return `${rate / 10_000}%`;
+}

@@ -1,0 +1,65 @@
+import {
+  formatDay,
+  type Institution,
+  Loan,
+  loansOf,
+  type Standing,
+  standingsOf,
+} from '../../bank/index.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import { counted, type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+
+/** The JSON has a line for each loan. */
+export async function listLoans(
+  institution: Institution,
+  party: bigint,
+  { json }: InstitutionFlags,
+): Promise<void> {
+  const found = await loansOf(institution, party);
+  // This says that the borrower has none.
+  const loans = found.length > 0 ? found : [await Loan.load(institution, party)];
+  const rows = (await standingsOf(loans)).map((standing, i) => {
+    const { number, contract } = loans[i]!;
+    const { limit, principal, owed, due, daysPastDue, claim } = standing;
+    return {
+      loan: number,
+      kind: kindOf(loans[i]!),
+      product: contract.product,
+      firstDay: formatDay(contract.firstDay),
+      ...{ limit, principal, owed, due, daysPastDue, claim },
+      state: stateOf(institution, standing),
+    };
+  });
+  if (json) {
+    for (const { state: _, ...row } of rows)
+      console.log(toJson({ ...namesOf(institution), borrower: party, ...row }));
+    return;
+  }
+  const head = ['loan', 'kind', 'product', 'since', 'limit', 'principal', 'owed', 'due', ''];
+  const cells = rows.map(
+    ({ loan, kind, product, firstDay, limit, principal, owed, due, state }) => [
+      `${loan}`,
+      kind,
+      `${product}`,
+      firstDay,
+      ...[limit, principal, owed, due].map((minor) => moneyText(institution, minor)),
+      state,
+    ],
+  );
+  console.log(table([head, ...cells], [4, 5, 6, 7]));
+}
+
+export function kindOf({ contract }: Loan): string {
+  return contract.instalments === undefined ? 'credit line' : 'instalment loan';
+}
+
+function stateOf(
+  institution: Institution,
+  { claim, daysPastDue, schedule, owed }: Standing,
+): string {
+  if (claim !== null) return `written off, ${moneyText(institution, claim)} not recovered`;
+  if (daysPastDue > 0) return `${counted(daysPastDue, 'day')} past due`;
+  if (schedule === null) return '';
+  if (schedule.drawn === null) return 'not paid out';
+  return owed === 0n ? 'repaid' : '';
+}

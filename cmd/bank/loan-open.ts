@@ -1,0 +1,171 @@
+import { type Command, Option } from 'commander';
+import {
+  BankError,
+  dayOfOpening,
+  formatDay,
+  type Institution,
+  Loan,
+  openInstalmentLoan,
+  openLoan,
+  parseDayCount,
+  parseRate,
+  parseRounding,
+} from '../../bank/index.ts';
+import { termsToOpenWith } from '../../bank/loans/open.ts';
+import { accountId, ClientError } from '../../client/index.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { withClient } from '../cluster/connect.ts';
+import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
+import { institutionOf, namesOf, withInstitution } from './institutions.ts';
+import {
+  amountsOf,
+  COUNT,
+  EVERY,
+  given,
+  type ScheduleFlags,
+  scheduleOf,
+  withFlagName,
+  withShape,
+} from './schedule-flags.ts';
+
+interface OpenFlags extends LoanFlags, ScheduleFlags {
+  readonly product: string;
+  readonly limit?: string;
+  readonly margin?: string;
+  readonly dueDay?: string;
+  readonly rate?: string;
+  readonly dayCount?: string;
+  readonly rounding?: string;
+}
+
+type Opener = (institution: Institution) => Promise<{ loan: Loan; isNew: boolean }>;
+
+/** Each of these makes the loan one with instalments. */
+const OF_SCHEDULE: (keyof OpenFlags)[] = [
+  'principal',
+  'start',
+  'count',
+  'every',
+  'equalPrincipal',
+  'interestOnly',
+  'balloon',
+  'sizedOver',
+  'rate',
+  'dayCount',
+  'rounding',
+];
+
+export function addOpen(loan: Command): void {
+  const ofLine = (flags: string, text: string) => new Option(flags, text).conflicts(OF_SCHEDULE);
+  const command = loan
+    .command('open [borrower]')
+    .requiredOption('--product <n>', 'the number of the loan product')
+    .option('--loan <n>', "the loan's number, up to 999 (default: 0, or 1 with a schedule)")
+    .option('--margin <rate>', "a yearly rate on top of the product's, such as 1.5% or -0.2%")
+    .optionsGroup('A credit line:')
+    .addOption(ofLine('--limit <amount>', 'how much principal the borrower may owe'))
+    .addOption(
+      ofLine(
+        '--due-day <n>',
+        'the day of the month on which interest is charged, 1 to 31; shorter months use their last day (default: 1)',
+      ),
+    )
+    .optionsGroup('An instalment loan:')
+    .option('--principal <amount>', 'the amount that one draw pays out')
+    .option(...COUNT)
+    .option(...EVERY)
+    .option('--start <date>', 'the day from which due days are counted (default: today)')
+    .addOption(
+      new Option('--rate <rate>', "a fixed yearly rate, in place of the product's").conflicts(
+        'margin',
+      ),
+    );
+  withShape(command)
+    .option('--day-count <name>', 'refuse unless the product has this day count')
+    .option('--rounding <rule>', 'refuse unless the product has this rounding');
+  withInstitution(command.optionsGroup('Options:')).action(open);
+}
+
+function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
+  const party =
+    borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
+  const product = parseWhole('--product', flags.product, 0xffff_ffff, 1);
+  const hasSchedule = OF_SCHEDULE.some((name) => flags[name] !== undefined);
+  const opener = (hasSchedule ? instalmentsOf : lineOf)(party, product, flags);
+  const failed = (error: unknown): never => {
+    if (!(error instanceof ClientError)) throw error;
+    const hint = `repeat this command as 'evenkeel loan open ${party}'`;
+    throw new FailedError(error.message, { hint, cause: error });
+  };
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    const { loan, isNew } = await opener(institution).catch(failed);
+    const day = formatDay(await dayOfOpening(loan).catch(failed));
+    const status = isNew ? 'created' : 'exists';
+    const currentAccountId = loan.account('current');
+    const facts = { borrower: party, loan: loan.number, currentAccountId, status, day };
+    console.log(
+      flags.json
+        ? toJson({ ...namesOf(institution), ...facts, ok: true })
+        : `${loanName(loan)}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
+    );
+  });
+}
+
+function lineOf(party: bigint, product: number, flags: OpenFlags): Opener {
+  const { limit, margin = '0%', dueDay = '1' } = flags;
+  if (limit === undefined)
+    throw new MisuseError(
+      '--limit is missing: give it for a credit line, or --principal, --count and --every for an instalment loan',
+    );
+  const asked = {
+    party,
+    product,
+    number: loanNumberOf(flags) ?? 0,
+    margin: parseRate('--margin', margin),
+    dueDate: parseWhole('--due-day', dueDay, 31, 1),
+  };
+  return async (institution) =>
+    openLoan(institution, { ...asked, limit: parseAmount(limit, institution.ledger, '--limit') });
+}
+
+function instalmentsOf(party: bigint, product: number, flags: OpenFlags): Opener {
+  const { margin, rate, dayCount, rounding } = flags;
+  given('--principal', flags.principal);
+  const asked = {
+    party,
+    product,
+    number: loanNumberOf(flags) ?? 1,
+    ...scheduleOf(flags),
+    ...(margin !== undefined && { margin: parseRate('--margin', margin) }),
+    ...(rate !== undefined && { fixedRate: parseRate('--rate', rate) }),
+  };
+  const expected = [
+    [
+      '--day-count',
+      'dayCount',
+      dayCount === undefined ? null : parseDayCount('--day-count', dayCount),
+    ],
+    [
+      '--rounding',
+      'rounding',
+      rounding === undefined ? null : parseRounding('--rounding', rounding),
+    ],
+  ] as const;
+  return async (institution) => {
+    const amounts = amountsOf(flags, institution.ledger);
+    for (const [flag, name, value] of expected) {
+      if (value === null) continue;
+      const terms = termsToOpenWith(institution, await institution.present(), product);
+      // A repeat may come after the product has got other terms.
+      if (terms[name] === value || (await Loan.find(institution, party, asked.number))) continue;
+      throw new BankError(
+        'bad_input',
+        `${flag}: product ${product} has ${terms[name]}; take that, or another product`,
+      );
+    }
+    return openInstalmentLoan(institution, { ...asked, ...amounts }).catch(withFlagName);
+  };
+}

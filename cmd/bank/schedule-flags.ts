@@ -1,0 +1,76 @@
+// `loan plan` and `loan open` share these options. Nothing here may load the client.
+
+import type { Command } from 'commander';
+import { parseDay } from '../../bank/basics/dates.ts';
+import { BankError } from '../../bank/basics/error.ts';
+import { INSTALMENTS_MAX, SIZED_OVER_MAX } from '../../bank/schedule/agreement.ts';
+import type { NewSchedule } from '../../bank/schedule/plan.ts';
+import { parseEvery } from '../../bank/schedule/text.ts';
+import type { Ledger } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
+
+export interface ScheduleFlags {
+  readonly principal?: string;
+  readonly start?: string;
+  readonly count?: string;
+  readonly every?: string;
+  readonly equalPrincipal?: true;
+  readonly interestOnly?: string;
+  readonly balloon?: string;
+  readonly sizedOver?: string;
+}
+
+/** Adds the options that say how the principal is spread over the instalments. */
+export function withShape(command: Command): Command {
+  return command
+    .option('--equal-principal', 'repay equal principal, in place of equal instalments')
+    .option('--interest-only <n>', 'so many of the first instalments have no principal')
+    .option('--balloon <amount>', 'principal that is due on top of the last instalment')
+    .option(
+      '--sized-over <n>',
+      'size the instalment for so many periods, and leave the rest as a balloon',
+    );
+}
+
+export const COUNT = ['--count <n>', `the number of instalments, 1 to ${INSTALMENTS_MAX}`] as const;
+export const EVERY = [
+  '--every <time>',
+  'the months or days between them, such as 1m or 14d',
+] as const;
+
+export function scheduleOf(flags: ScheduleFlags): NewSchedule {
+  const { start, count, every, interestOnly = '0', sizedOver } = flags;
+  return {
+    ...(start !== undefined && { start: parseDay('--start', start) }),
+    count: parseWhole('--count', given('--count', count), INSTALMENTS_MAX, 1),
+    ...parseEvery('--every', given('--every', every)),
+    method: flags.equalPrincipal ? 'equal-principal' : 'equal-instalments',
+    interestOnly: parseWhole('--interest-only', interestOnly, INSTALMENTS_MAX - 1),
+    sizedOver:
+      sizedOver === undefined ? 0 : parseWhole('--sized-over', sizedOver, SIZED_OVER_MAX, 2),
+  };
+}
+
+export function amountsOf(
+  { principal, balloon = '0' }: ScheduleFlags,
+  ledger: Ledger,
+): { principal: bigint; balloon: bigint } {
+  return {
+    principal: parseAmount(given('--principal', principal), ledger, '--principal'),
+    balloon: parseAmount(balloon, ledger, '--balloon'),
+  };
+}
+
+export function given(flag: string, text: string | undefined): string {
+  if (text !== undefined) return text;
+  throw new MisuseError(`${flag} is missing: a schedule needs --principal, --count and --every`);
+}
+
+/** The bank's messages begin with a field, which is nearly always the name of its option. */
+export function withFlagName(error: unknown): never {
+  if (!(error instanceof BankError) || !['bad_input', 'loan_differs'].includes(error.code))
+    throw error;
+  const message = error.message.replace(/^method:/, 'equal-principal:');
+  throw new BankError(error.code, message.replace(/^(?!borrower:)(?=[a-z][a-z-]*:)/, '--'));
+}
