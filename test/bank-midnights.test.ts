@@ -22,7 +22,7 @@ import {
 } from '../bank/index.ts';
 import { endOfDate } from '../bank/institution/calendar.ts';
 import { chain, id, pending, post } from '../client/index.ts';
-import { statementOn } from '../cmd/ledger/by-day.ts';
+import { businessDays } from '../cmd/ledger/by-day.ts';
 import { SubBatchKind } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
 import { refusal, startBanks, TERMS } from './bank-setup.ts';
@@ -80,7 +80,14 @@ it('cuts each missed date at its own midnight, and tells an order its day', asyn
     Promise.all([dayOfOrder(early, sunday.id), dayOfOpening(late), dayOfOrder(late, monday.id)]);
   expect(await told()).toEqual([friday + 2, friday + 3, friday + 3]);
   const [principal] = await client.lookupAccounts([early.account('principal')]);
-  expect(await Array.fromAsync(await statementOn(client, principal!, friday, {}))).toHaveLength(1);
+  const days = await businessDays(
+    institution,
+    principal!,
+    await institution.today(),
+    friday,
+    friday,
+  );
+  expect(await Array.fromAsync(days.rows({}))).toHaveLength(1);
 
   goTo(4, 9);
   await closeDay([institution], { day: friday + 3, withMissed: true, nowMs: Date.now() });

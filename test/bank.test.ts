@@ -18,7 +18,7 @@ import {
   workDays,
 } from '../bank/index.ts';
 import { id } from '../client/index.ts';
-import { statementOn } from '../cmd/ledger/by-day.ts';
+import { businessDays } from '../cmd/ledger/by-day.ts';
 import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
@@ -283,7 +283,7 @@ it('customers draw, repay and pay each other while days close, and each entry li
     const [found] = await client.lookupAccounts([account]);
     const days = await Promise.all(
       daysFrom(FIRST, FIRST + 4).map(async (day) =>
-        Array.fromAsync(await statementOn(client, found!, day, {})),
+        Array.fromAsync((await businessDays(institution, found!, FIRST + 5, day, day)).rows({})),
       ),
     );
     const idsOf = (rows: typeof whole) => rows.map((row) => String(row.id)).sort();
