@@ -1,4 +1,4 @@
-import { formatAmount, formatId, type NewTransfer } from '../../client/index.ts';
+import { formatId, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
@@ -71,7 +71,7 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
     if (amount > limit)
       return new BankError(
         'over_limit',
-        `amount: more than the loan's ${formatAmount(limit, loan.institution.ledger.scale)}; draw less`,
+        `amount: more than the loan's ${loan.institution.amountText(limit)}; draw less`,
       );
     assertAgreement(agreement, amount);
     return { kind: 'draw', day: on, amount };

@@ -1,4 +1,4 @@
-import { type Account, formatAmount, formatId, type NewTransfer } from '../../client/index.ts';
+import { type Account, formatId, type NewTransfer } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { withDay } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
@@ -149,7 +149,7 @@ function mismatchOf(
   };
   const debt = DEBTS.find((one) => booked[one] !== owed[one]);
   if (debt === undefined) return null;
-  const text = (minor: bigint) => formatAmount(minor, loan.institution.ledger.scale);
+  const text = (minor: bigint) => loan.institution.amountText(minor);
   return new BankError(
     'loan_differs',
     `loan: account ${formatId(loan.account(ACCOUNT_OF_DEBT[debt]))} has ${text(booked[debt])} of ${debt}, and the schedule ${text(owed[debt])}; reverse what another program has booked there`,

@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
 import {
+  currencyOf,
   type EvenkeelClient,
+  formatAmount,
   type Ledger,
   type Topology,
   type Transfer,
@@ -118,6 +120,11 @@ export class Institution {
     if (account === 'recoveries' || account === 'arrearsContra')
       return siblingId(this.#laterId, LaterOwnCode[account]);
     return siblingId(this.diary.accountId, OwnCode[account]);
+  }
+
+  /** Writes an amount for a message, with its currency. */
+  amountText(minor: bigint): string {
+    return `${formatAmount(minor, this.ledger.scale)} ${currencyOf(this.ledger)}`;
   }
 
   /** This is the version of its books when the diary was last read. */

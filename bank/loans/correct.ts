@@ -1,4 +1,3 @@
-import { formatAmount } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
@@ -74,7 +73,7 @@ async function overLimitBefore(
   });
   const at = excesses.findIndex((excess) => excess > 0n);
   if (at < 0) return null;
-  const over = formatAmount(excesses[at]!, institution.ledger.scale);
+  const over = institution.amountText(excesses[at]!);
   return new BankError(
     'over_limit',
     `amount: the loan would have been ${over} above its limit on ${formatDay(contract.firstDay + at)}; draw less, or take a later day`,

@@ -1,4 +1,4 @@
-import { chain, formatAmount, type NewTransfer, TransferFlag } from '../../client/index.ts';
+import { chain, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
@@ -38,7 +38,7 @@ export async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
   const booked = await send(loan, 'the draw', order, transfers);
   if (booked !== null) return booked;
   const { undrawn } = creditAfter(await readCredit(loan), 0n);
-  const left = formatAmount(undrawn, loan.institution.ledger.scale);
+  const left = loan.institution.amountText(undrawn);
   throw new BankError(
     'over_limit',
     `amount: more than the ${left} of credit that are left; draw less, or repay first`,

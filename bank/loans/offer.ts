@@ -1,4 +1,4 @@
-import { formatAmount, type NewTransfer } from '../../client/index.ts';
+import type { NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -174,7 +174,7 @@ export function shortageOf(
     return debitAccountId === current ? sum - amount : sum;
   }, free);
   if (left >= 0n) return null;
-  const text = (minor: bigint) => formatAmount(minor, loan.institution.ledger.scale);
+  const text = (minor: bigint) => loan.institution.amountText(minor);
   const lacks = `the current account lacks ${text(-left)} for that; have it paid in first`;
   const reversal = `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`;
   const messages: Record<number, string> = {
